@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Ottla.Log.Compaction;
 
 /// <summary>The latest offset of each key in the part of a log that is compacted now.</summary>
@@ -10,14 +12,15 @@ internal sealed class OffsetMap
     /// <summary>Hash and offset.</summary>
     private const int SlotBytes = 24;
 
-    /// <summary>384 KiB: a small log's keys, and the least that a doubling is worth.</summary>
-    private const int SlotsFirst = 16 << 10;
+    /// <summary>24 to 48 KiB: a small log's keys. From 85,000 bytes on, an array is left to collections of the whole heap, and brings them about.</summary>
+    private const int SlotsFirst = 1 << 10;
 
     private readonly KeyHash _hash;
     private readonly double _loadFactor;
     private readonly int _slotsMax;
     private Slot[] _slots;
     private int _countMax;
+    private int _doublingsLeft;
 
     /// <param name="bytesMax">Memory that it may take, both tables of a doubling together.</param>
     /// <param name="loadFactor">Share of the slots that may be taken.</param>
@@ -27,11 +30,10 @@ internal sealed class OffsetMap
         const double loadFactorLeast = 0.1, loadFactorMost = 0.95;
         _hash = hash;
         _loadFactor = double.IsNaN(loadFactor) ? loadFactorMost : Math.Clamp(loadFactor, loadFactorLeast, loadFactorMost);
-        _slotsMax = (int)Math.Max(1024, Math.Min(bytesMax, int.MaxValue) / SlotBytes * 2 / 3);
-        var first = _slotsMax;
-        while (first / 2 >= SlotsFirst) first /= 2;
-        _slots = new Slot[first];
-        _countMax = CountMax(first);
+        _slotsMax = (int)Math.Max(SlotsFirst, Math.Min(bytesMax, int.MaxValue) / SlotBytes * 2 / 3);
+        _doublingsLeft = int.Log2(_slotsMax / SlotsFirst);
+        _slots = new Slot[_slotsMax >> _doublingsLeft];
+        _countMax = CountMax(_slots.Length);
     }
 
     /// <summary>Keys in it.</summary>
@@ -83,7 +85,7 @@ internal sealed class OffsetMap
 
     private void Grow()
     {
-        var larger = new Slot[_slots.Length > _slotsMax / 2 ? _slotsMax : Math.Min(_slotsMax, _slots.Length * 2)];
+        var larger = new Slot[_slotsMax >> --_doublingsLeft];
         foreach (ref readonly var slot in _slots.AsSpan())
         {
             if (slot.OffsetPlusOne != 0) Find(larger, slot.Hash) = slot;
@@ -93,6 +95,8 @@ internal sealed class OffsetMap
         _countMax = CountMax(larger.Length);
     }
 
+    // else padded to 32 bytes, for a UInt128 is aligned to 16
+    [StructLayout(LayoutKind.Sequential, Pack = sizeof(long))]
     private struct Slot
     {
         public UInt128 Hash;

@@ -37,6 +37,26 @@ public sealed class BrainTests
     }
 
     [Fact]
+    public void A_map_that_doubles_stays_within_its_bytes()
+    {
+        const int bytesMax = 2_000_003, headerBytes = 64;
+        var map = new OffsetMap(bytesMax, 0.9, Hash);
+        long table = 0;
+        for (var isTaken = true; isTaken;)
+        {
+            var key = Key(map.Count);
+            var (bytes, before) = (map.Bytes, GC.GetAllocatedBytesForCurrentThread());
+            isTaken = map.TryPut(key, 0);
+            var larger = GC.GetAllocatedBytesForCurrentThread() - before;
+            if (map.Bytes == bytes) continue;
+            Assert.InRange(table + larger, 0, bytesMax + (2 * headerBytes));
+            table = larger;
+        }
+
+        Assert.InRange(table, bytesMax / 2, bytesMax);
+    }
+
+    [Fact]
     public void A_full_map_takes_no_new_key_and_goes_on_with_those_that_it_has()
     {
         var map = new OffsetMap(100_000, 0.5, Hash);
