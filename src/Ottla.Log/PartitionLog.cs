@@ -199,6 +199,9 @@ public sealed class PartitionLog
         return new(Offset.Min(Offset.Max(stable, LogStartOffset), highWatermark.Value));
     }
 
+    /// <summary>The high watermark has moved. Nobody asks a follower for its last stable offset, so it would else remember each transaction for ever. Any thread.</summary>
+    internal void NoteHighWatermark(Offset highWatermark) => _log.Producers.Known?.ForgetReplicated(highWatermark);
+
     /// <summary>The aborted transactions that a reader of the offsets from <paramref name="from"/> up to <paramref name="upTo"/> has to
     /// know, by their markers' order. Any thread.</summary>
     public IReadOnlyList<AbortedTransaction> AbortedTransactions(Offset from, Offset upTo) => AbortedLookup.Find(_log, from.Value, upTo.Value);
@@ -350,6 +353,7 @@ public sealed class PartitionLog
         _log.Active.CutToEnd();
         _log.Active.Seal();
         _log.Producers.Snapshot(_log, _log.End);
+        foreach (var segment in _log.Segments) segment.FlushIfNoted();
         if (flush) _log.Durability.Flush(_log, _log.End, @sealed: true);
         else _log.Durability.RaiseTo(_log, _log.End);
         _log.Epochs.Save(_log.Context, _log.Folder, durable: flush);

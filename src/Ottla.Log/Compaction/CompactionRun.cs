@@ -157,6 +157,7 @@ internal sealed class CompactionRun : IDisposable
 
         var settings = _log.Settings;
         var count = SegmentGroups.Length(_sizes, _groupAt, settings.SegmentBytes, settings.SegmentIndexBytes);
+        foreach (var original in _segments.AsSpan(_groupAt, count)) original.FlushIfNoted();
         _group = new GroupCleaning(
             _log, _segments.AsMemory(_groupAt, count), _segments[_groupAt + count].BaseOffset, _transactions, _filter!, _limits.BufferBytes);
     }

@@ -116,8 +116,21 @@ internal sealed partial class ProducerState
         if (!Volatile.Read(ref _sawTransactions)) return highWatermark;
         lock (_transactions)
         {
-            _completed.RemoveAll(done => done.MarkerOffset < highWatermark.Value);
+            ForgetReplicated(highWatermark);
             return Offset.Min(highWatermark, new Offset(FirstUnstableLocked()));
+        }
+    }
+
+    /// <summary>Transactions whose markers lie below the high watermark hold nothing back any more. Any thread.</summary>
+    public void ForgetReplicated(Offset highWatermark)
+    {
+        if (!Volatile.Read(ref _sawTransactions)) return;
+        lock (_transactions)
+        {
+            // they stand in the order of their markers
+            var count = 0;
+            while (count < _completed.Count && _completed[count].MarkerOffset < highWatermark.Value) count++;
+            _completed.RemoveRange(0, count);
         }
     }
 

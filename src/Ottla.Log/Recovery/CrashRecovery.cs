@@ -57,6 +57,7 @@ internal static class CrashRecovery
     private static void Join(LogState log, Segment[] segments, int i)
     {
         segments[i].Seal();
+        segments[i].FlushIfNoted();
         segments[i].Publish(segments[i].End with { NextOffset = segments[i + 1].BaseOffset });
         log.Producers.Snapshot(log, segments[i + 1].BaseOffset);
         log.FindEnd(segments[..(i + 2)], segments[i + 1].BaseOffset);
@@ -82,11 +83,11 @@ internal static class CrashRecovery
     /// <summary>
     /// A machine that lost power may have kept the next segment's name and lost this one's last bytes. Who reads on behind the hole never
     /// learns that records are missing, so the log ends here. Holes that compaction made are no loss, and it may have made them before the topic's policy was
-    /// changed.
+    /// changed: there only the segment's <see cref="EndNote"/> tells.
     /// </summary>
     private static bool IsHole(LogState log, Segment[] segments, int i, long safeUpTo) =>
-        !log.Settings.Compact && segments[i + 1].BaseOffset > safeUpTo && segments[i].End.NextOffset < segments[i + 1].BaseOffset
-        && !HasBeenCompacted(segments);
+        segments[i + 1].BaseOffset > safeUpTo && segments[i].End.NextOffset < segments[i + 1].BaseOffset
+        && (segments[i].Bytes < segments[i].NotedBytes || (!log.Settings.Compact && !HasBeenCompacted(segments)));
 
     /// <summary>Offsets are missing within a segment, or within a batch: a write that was lost leaves no such trace. Only whole batches say so: one that lost a
     /// part of its header may seem to have fewer records than it had.</summary>

@@ -34,6 +34,7 @@ internal sealed class DirectoryContents
                 if ((file.Parts & part) != 0) context.Files.DeleteFile(Path.Combine(directory, SegmentFiles.Name(offset, suffix)));
             }
 
+            if (file.NotedBytes > 0) context.Files.DeleteFile(Path.Combine(directory, EndNote.Name(offset, file.NotedBytes)));
             contents._segments.Remove(offset);
         }
 
@@ -47,6 +48,7 @@ internal sealed class DirectoryContents
         if (entry.IsDirectory) return;
         if (entry.Name == LeaderEpochCheckpoint.FileName) HasEpochs = true;
         else if (entry.Name == PartitionMetadataFile.FileName) HasPartitionMetadata = true;
+        else if (EndNote.TryParse(entry.Name, out var noted, out var bytes)) _segments[noted] = _segments.GetValueOrDefault(noted) with { NotedBytes = bytes };
         else if (entry.Name.EndsWith(SegmentFiles.Deleted, StringComparison.Ordinal) || entry.Name.EndsWith(".tmp", StringComparison.Ordinal))
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
         else if (SegmentFiles.TryParse(entry.Name, out var offset, out var suffix)) TakeSegmentFile(directory, entry, offset, suffix);
@@ -77,4 +79,4 @@ internal sealed class DirectoryContents
 }
 
 /// <summary>A segment as the listing shows it.</summary>
-internal readonly record struct SegmentFile(long BaseOffset, SegmentParts Parts, long LogBytes);
+internal readonly record struct SegmentFile(long BaseOffset, SegmentParts Parts, long LogBytes, int NotedBytes = 0);

@@ -89,7 +89,10 @@ internal static class LogOpening
         {
             var file = found.Segments[i];
             var next = i + 1 < segments.Length ? found.Segments[i + 1].BaseOffset : file.BaseOffset;
-            segments[i] = new Segment(log.Context, log.Folder, file.BaseOffset, new(next, (int)file.LogBytes), file.Parts) { HasDurableIndexes = true };
+            segments[i] = new Segment(log.Context, log.Folder, file.BaseOffset, new(next, (int)file.LogBytes), file.Parts)
+            {
+                HasDurableIndexes = true, NotedBytes = file.NotedBytes,
+            };
         }
 
         if (!known.IsClean) segments = WithoutDeleted(log, segments, known.LogStart);

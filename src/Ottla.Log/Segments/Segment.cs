@@ -41,6 +41,7 @@ internal sealed class Segment
     private int _bytesSinceIndexEntry;
     private int _toldPosition = -1;
     private int _toldIndex;
+    private int _notedBytes;
     private volatile bool _hasDurableIndexes;
 
     /// <param name="context">What all logs share.</param>
@@ -83,6 +84,13 @@ internal sealed class Segment
     {
         get => _hasDurableIndexes;
         set => _hasDurableIndexes = value;
+    }
+
+    /// <summary>What its <see cref="EndNote"/> says; 0 where it has none.</summary>
+    public int NotedBytes
+    {
+        get => Volatile.Read(ref _notedBytes);
+        init => _notedBytes = value;
     }
 
     public SegmentEnd End
@@ -349,7 +357,10 @@ internal sealed class Segment
         if ((Parts & SegmentParts.Log) == 0) return;
         try
         {
+            // a note that comes during the flush may speak of more bytes
+            var noted = NotedBytes;
             using (var lease = Acquire()) lease.File.Flush();
+            RemoveNote(noted);
             if (!isSealed || _hasDurableIndexes) return;
             Indexes().Flush();
             if ((Parts & SegmentParts.TransactionIndex) != 0) Transactions.Flush();
@@ -369,6 +380,28 @@ internal sealed class Segment
         if (_indexes is null && (Parts & SegmentParts.Indexes) == SegmentParts.Indexes) return;
         Indexes().Seal();
         Parts |= SegmentParts.Indexes;
+    }
+
+    /// <summary>Writer: leaves an <see cref="EndNote"/>, before the next segment is made.</summary>
+    public void NoteEnd()
+    {
+        RemoveNote(NotedBytes);
+        if (_end.Bytes == 0) return;
+        _context.Files.Open(_folder.File(EndNote.Name(BaseOffset, _end.Bytes)), OpenFor.WritingOrCreating).Dispose();
+        Volatile.Write(ref _notedBytes, _end.Bytes);
+    }
+
+    /// <summary>Flushes it where it has an <see cref="EndNote"/>, which must not stay to speak of the segment that compaction puts in its place. Any thread.</summary>
+    public void FlushIfNoted()
+    {
+        if (NotedBytes > 0) Flush(isSealed: false);
+    }
+
+    private void RemoveNote(int bytes)
+    {
+        if (bytes == 0) return;
+        lock (_folder) _context.Files.DeleteFile(_folder.File(EndNote.Name(BaseOffset, bytes)));
+        Interlocked.CompareExchange(ref _notedBytes, 0, bytes);
     }
 
     /// <summary>Indexes to be built by recovery, from nothing.</summary>
@@ -404,6 +437,8 @@ internal sealed class Segment
 
             _log.Suffix = SegmentFiles.Log + Stage + SegmentFiles.Deleted;
         }
+
+        RemoveNote(NotedBytes);
     }
 
     /// <summary>Writer: renames the files to the next stage of a compaction, the log first: what a crash leaves half done, the next start ends by it.</summary>

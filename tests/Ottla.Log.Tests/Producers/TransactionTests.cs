@@ -8,6 +8,19 @@ public sealed class TransactionTests
     private readonly LogFixture _fixture = new();
 
     [Fact]
+    public void A_replica_that_nobody_reads_forgets_transactions_once_they_are_replicated()
+    {
+        var node = new Directories.DirectoriesFixture(1);
+        var hosted = node.Log(node.Start(), 0, "/a");
+        hosted.Log.AppendOne(Batches.InTransaction(1, 0, 0, "one"));
+        hosted.Log.AppendMarker(Batches.Marker(true, 1, 0));
+        hosted.HighWatermark = new(1);
+        Assert.Equal(Offset.Zero, hosted.Log.FirstUnstableOffset);
+        hosted.HighWatermark = new(2);
+        Assert.Null(hosted.Log.FirstUnstableOffset);
+    }
+
+    [Fact]
     public void An_open_transaction_holds_the_last_stable_offset_back_until_its_marker_is_replicated()
     {
         var log = _fixture.Create();

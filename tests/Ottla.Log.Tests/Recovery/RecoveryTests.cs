@@ -274,6 +274,24 @@ public sealed class RecoveryTests
         }
     }
 
+    [Theory]
+    [InlineData(true, "0")]
+    [InlineData(false, "0 1 2")]
+    public void A_compacted_log_ends_where_a_segment_lost_whole_batches_with_the_power(bool isLost, string kept)
+    {
+        _fixture.Settings = _fixture.Settings with { Compact = true };
+        var log = _fixture.Create();
+        log.AppendOne(Batches.Of("0"));
+        var first = _fixture.Bytes(FirstLog);
+        log.AppendOne(Batches.Of("1"));
+        log.Roll();
+        log.AppendOne(Batches.Of("2"));
+        log.Close(clean: false);
+        if (isLost) _fixture.Overwrite(FirstLog, first);
+        Assert.Equal(kept.Split(' '), _fixture.Open(clean: false).Values());
+        Assert.DoesNotContain(_fixture.Files(), file => file.Contains("ends-at", StringComparison.Ordinal));
+    }
+
     /// <summary>What was written down before a truncation says nothing of what came after it.</summary>
     [Fact]
     public void A_recovery_point_behind_the_end_means_that_all_is_read()
