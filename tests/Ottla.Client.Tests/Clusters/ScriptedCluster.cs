@@ -8,7 +8,7 @@ namespace Ottla.Client.Tests.Clusters;
 
 /// <summary>Two brokers, 1 and 2, on ports of their number. Metadata say that 1 leads t-0 in epoch 5; in truth 2 does, in epoch
 /// 6.</summary>
-/// <param name="answer">What the broker of that number says to all but ApiVersions and Metadata.</param>
+/// <param name="answer">What the broker of that number says to all but ApiVersions, FindCoordinator and Metadata.</param>
 /// <param name="namesBoth">Metadata name broker 2 as well.</param>
 internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer, bool namesBoth = false) : ITransport
 {
@@ -24,17 +24,17 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
     /// <summary>What was asked of t-0, by all fetches.</summary>
     public List<FetchRequest.FetchPartition> Fetches { get; } = [];
 
+    /// <summary>The last one that came.</summary>
+    public ConsumerGroupHeartbeatRequest? Heartbeat { get; private set; }
+
     public IServerSocket Listen(string host, int port, int backlog) => throw new NotSupportedException();
 
     public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) =>
         new ScriptedPeer((header, body) =>
         {
-            if (header.ApiKey == ApiKey.Fetch)
-            {
-                var reader = new MessageReader(body);
-                Fetches.Add(FetchRequest.Read(ref reader, header.ApiVersion).Topics[0].Partitions[0]);
-            }
-
+            var reader = new MessageReader(body);
+            if (header.ApiKey == ApiKey.Fetch) Fetches.Add(FetchRequest.Read(ref reader, header.ApiVersion).Topics[0].Partitions[0]);
+            if (header.ApiKey == ApiKey.ConsumerGroupHeartbeat) Heartbeat = ConsumerGroupHeartbeatRequest.Read(ref reader, header.ApiVersion);
             return ScriptedPeer.Frame(header, Answer(port, header), header.ApiVersion);
         }).Connect(host, port, cancellation);
 
@@ -51,8 +51,12 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
                         new() { ApiKey = (short)ApiKey.Produce, MinVersion = 3, MaxVersion = 12 },
                         new() { ApiKey = (short)ApiKey.Fetch, MinVersion = 4, MaxVersion = 16 },
                         new() { ApiKey = (short)ApiKey.InitProducerId, MinVersion = 0, MaxVersion = 5 },
+                        new() { ApiKey = (short)ApiKey.FindCoordinator, MinVersion = 0, MaxVersion = 3 },
+                        new() { ApiKey = (short)ApiKey.ConsumerGroupHeartbeat, MinVersion = 0, MaxVersion = 1 },
                     ],
                 };
+            case ApiKey.FindCoordinator:
+                return new FindCoordinatorResponse { NodeId = 1, Host = "scripted", Port = 1 };
             case ApiKey.Metadata:
                 Interlocked.Increment(ref _metadataRequests);
                 return new MetadataResponse

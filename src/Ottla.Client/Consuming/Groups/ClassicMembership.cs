@@ -32,8 +32,9 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private IReadOnlyDictionary<string, int> _topics = new Dictionary<string, int>();
     private List<TopicPartition> _dealt = [];
     private int _dealtIn = -1;
+    private string _dealtTo = "";
 
-    public MemberIdentity Identity => new(_memberId, _generation, options.GroupInstanceId);
+    public MemberIdentity Identity => new(_dealtTo, _dealtIn, options.GroupInstanceId);
 
     public bool NeedsAssignment => _needsJoin;
 
@@ -84,6 +85,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
                 cancellation,
                 options.MaxPollIntervalMs + JoinSlackMs).ConfigureAwait(false);
             Check(synced.ErrorCode);
+            _dealtTo = joined.MemberId;
             _generation = _dealtIn = joined.GenerationId;
             if (_heartbeats.IsCompleted) _heartbeats = SendHeartbeats(_closed.Token);
             return _dealt = EmbeddedProtocol.Partitions(synced.Assignment);

@@ -33,7 +33,8 @@ internal sealed class ConsumerMembership : IMembership
     private int _epoch = Joining;
     private long _polledAt;
     private bool _hasNews = true;
-    private bool _hasLostAll;
+    private int? _lostEpoch;
+    private bool _isAllToTell;
     private bool _isTopicsTold;
     private bool _isOwnedTold;
     private HashSet<string> _topics = [];
@@ -56,7 +57,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         get
         {
-            lock (_lock) return new MemberIdentity(_memberId, _epoch, _options.GroupInstanceId);
+            lock (_lock) return new MemberIdentity(_memberId, _lostEpoch ?? _epoch, _options.GroupInstanceId);
         }
     }
 
@@ -64,7 +65,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         get
         {
-            lock (_lock) return _hasNews;
+            lock (_lock) return _hasNews || _lostEpoch is not null;
         }
     }
 
@@ -74,7 +75,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         get
         {
-            lock (_lock) return _hasLostAll;
+            lock (_lock) return _lostEpoch is not null;
         }
     }
 
@@ -102,7 +103,7 @@ internal sealed class ConsumerMembership : IMembership
         {
             if (!_topics.SetEquals(topics.Keys)) (_topics, _isTopicsTold) = ([.. topics.Keys], false);
             if (!_isTopicsTold) _heartbeats.Stir();
-            _hasLostAll = false;
+            if (owned.Count == 0) _lostEpoch = null;
             joined = _joined.Task;
         }
 
@@ -137,7 +138,7 @@ internal sealed class ConsumerMembership : IMembership
     public async Task Leave(CancellationToken cancellation)
     {
         await _heartbeats.Stop().ConfigureAwait(false);
-        if (Identity.Generation != Joining) await SendLeave(cancellation).ConfigureAwait(false);
+        await SendLeave(cancellation).ConfigureAwait(false);
     }
 
     public void Dispose() => _heartbeats.Dispose();
@@ -177,7 +178,7 @@ internal sealed class ConsumerMembership : IMembership
     private async Task<int> Beat(CancellationToken closed)
     {
         if (_time.GetElapsedTime(Volatile.Read(ref _polledAt)).TotalMilliseconds <= _options.MaxPollIntervalMs) return await SendHeartbeat(closed).ConfigureAwait(false);
-        if (Identity.Generation != Joining) await SendLeave(closed).ConfigureAwait(false);
+        await SendLeave(closed).ConfigureAwait(false);
         Lose();
         return PauseMs;
     }
@@ -191,6 +192,8 @@ internal sealed class ConsumerMembership : IMembership
         {
             (told, owned) = (_topics, _owned);
             request = Request();
+            // until the answer is here: one that is lost may have had an assignment, which is told again only to who says all
+            _isAllToTell = true;
         }
 
         var connection = await _coordinator.Connect(closed).ConfigureAwait(false);
@@ -198,7 +201,7 @@ internal sealed class ConsumerMembership : IMembership
         BrokerException.ThrowIf(answer.ErrorCode, $"Group {_groupId}: {answer.ErrorMessage ?? answer.ErrorCode.ProtocolName()}");
         lock (_lock)
         {
-            _epoch = answer.MemberEpoch;
+            (_epoch, _isAllToTell) = (answer.MemberEpoch, false);
             if (ReferenceEquals(told, _topics)) _isTopicsTold = true;
             if (ReferenceEquals(owned, _owned)) _isOwnedTold = true;
             if (answer.Assignment is { } assignment)
@@ -216,19 +219,20 @@ internal sealed class ConsumerMembership : IMembership
     private ConsumerGroupHeartbeatRequest Request()
     {
         var joins = _epoch == Joining;
+        var isFull = joins || _isAllToTell;
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = _groupId,
             MemberId = _memberId,
             MemberEpoch = _epoch,
             InstanceId = _options.GroupInstanceId,
-            RackId = joins && _options.RackId.Length > 0 ? _options.RackId : null,
-            RebalanceTimeoutMs = joins ? _options.MaxPollIntervalMs : -1,
-            ServerAssignor = joins ? _options.RemoteAssignor : null,
+            RackId = isFull && _options.RackId.Length > 0 ? _options.RackId : null,
+            RebalanceTimeoutMs = isFull ? _options.MaxPollIntervalMs : -1,
+            ServerAssignor = isFull ? _options.RemoteAssignor : null,
         };
-        if (joins || !_isTopicsTold) (request.SubscribedTopicNames, request.SubscribedTopicRegex) = ([.. _topics], Pattern);
+        if (isFull || !_isTopicsTold) (request.SubscribedTopicNames, request.SubscribedTopicRegex) = ([.. _topics], Pattern);
         if (joins) request.TopicPartitions = [];
-        else if (!_isOwnedTold) request.TopicPartitions = Owned();
+        else if (isFull || !_isOwnedTold) request.TopicPartitions = Owned();
         return request;
     }
 
@@ -261,10 +265,11 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
+            _lostEpoch ??= _epoch;
             _epoch = Joining;
             _target = [];
             _owned = [];
-            _hasNews = _hasLostAll = true;
+            _hasNews = true;
             if (_joined.Task.IsCompleted) _joined = NewSignal();
             _changed.TrySetResult();
         }
@@ -272,6 +277,11 @@ internal sealed class ConsumerMembership : IMembership
 
     private async Task SendLeave(CancellationToken cancellation)
     {
+        lock (_lock)
+        {
+            if (_epoch == Joining) return;
+        }
+
         try
         {
             var connection = await _coordinator.Connect(cancellation).ConfigureAwait(false);

@@ -9,6 +9,8 @@ namespace Ottla.Client.Consuming.Groups;
 /// </remarks>
 internal interface IMembership : IDisposable
 {
+    /// <summary>Under which offsets are committed. After <see cref="HasLostAll"/> it stays the one that has ended until the consumer has let its partitions go: the
+    /// coordinator would take offsets for them from a member that has joined anew, or from nobody's, and undo what their next owner did.</summary>
     MemberIdentity Identity { get; }
 
     /// <summary>The consumer has to ask for its partitions, or to ask again.</summary>
