@@ -108,7 +108,7 @@ internal sealed class Accumulator
             var soonest = long.MaxValue;
             foreach (var queue in _queues.Values)
             {
-                if (queue.InFlight || queue.First is not { } first) continue;
+                if (queue.IsHeld(identity) || queue.First is not { } first) continue;
                 if (now - first.CreatedAt >= _deliveryTicks)
                 {
                     queue.Remove(first);
@@ -122,6 +122,8 @@ internal sealed class Accumulator
                 else if (mayTake(queue.Partition, first.SizeBytes))
                 {
                     taken.Add(queue.Take(identity));
+                    // a request has one batch of a partition
+                    if (!queue.IsHeld(identity)) _wake.TrySetResult();
                 }
                 else
                 {
@@ -155,8 +157,7 @@ internal sealed class Accumulator
         {
             foreach (var queue in _queues.Values)
             {
-                taken.AddRange(queue.Batches);
-                foreach (var batch in taken) queue.Remove(batch);
+                for (; queue.First is { } batch; queue.Remove(batch)) taken.Add(batch);
             }
         }
 
@@ -169,20 +170,18 @@ internal sealed class Accumulator
         lock (_lock)
         {
             var queue = _queues[batch.Partition];
-            queue.InFlight = false;
-            if (inHalves) queue.PutBackInHalves(batch);
-            else queue.PutBack(batch);
-            queue.NotBefore = _platform.Time.GetTimestamp() + (long)(backoff.TotalSeconds * _platform.Time.TimestampFrequency);
+            queue.PutBack(batch, inHalves);
+            queue.NotBefore = Math.Max(queue.NotBefore, _platform.Time.GetTimestamp() + (long)(backoff.TotalSeconds * _platform.Time.TimestampFrequency));
             _wake.TrySetResult();
         }
     }
 
     /// <summary>A batch is written or given up: its room is free, its partition may send the next one.</summary>
-    public void Finished(ProducerBatch batch)
+    public void Finished(ProducerBatch batch, bool isWritten)
     {
         lock (_lock)
         {
-            if (batch.Attempts > 0) _queues[batch.Partition].InFlight = false;
+            _queues[batch.Partition].Landed(batch, isWritten);
             _unfinished -= batch.Records.Count;
             if (_unfinished == 0) _flushed?.TrySetResult();
             if (_unfinished == 0) _flushed = null;

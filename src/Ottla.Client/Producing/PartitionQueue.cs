@@ -1,37 +1,36 @@
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Producing;
 
 /// <summary>The batches of one partition that wait, oldest first. Under the producer's lock.</summary>
 /// <remarks>
-/// One batch is under way at a time. So records keep their order through retries, and sequences need no renumbering when a batch fails;
-/// while one is under way the next one fills, which makes fewer and larger batches. What it costs: one partition alone cannot hide a long
-/// round trip behind several requests.
+/// A batch waits for the answer to the one before, and fills meanwhile. Only full batches of an idempotent producer follow one another without
+/// waiting, and only while all goes well: the leader has just taken one, so it knows which sequence is next and refuses any other. After a
+/// failure all come back, in the order in which they left, and go again one at a time. So records keep their order through retries.
 /// </remarks>
 internal sealed class PartitionQueue(TopicPartition partition)
 {
+    /// <summary>A broker knows so many of a producer's last batches when they come again.</summary>
+    private const int InFlightMax = 5;
+
     private readonly LinkedList<ProducerBatch> _batches = [];
+    private ProducerIdentity _identity = ProducerIdentity.None;
+    private int _nextSequence;
+    private int _inFlight;
+    private bool _isFlowing;
 
     public TopicPartition Partition => partition;
 
-    public bool InFlight { get; set; }
-
     /// <summary>Timestamp of the clock before which nothing is sent: the backoff after a failure.</summary>
     public long NotBefore { get; set; }
-
-    /// <summary>Whose sequences are counted here.</summary>
-    public ProducerIdentity Identity { get; private set; } = ProducerIdentity.None;
-
-    private int _nextSequence;
 
     public ProducerBatch? First => _batches.First?.Value;
 
     public bool IsEmpty => _batches.Count == 0;
 
     /// <summary>Batches that wait or are under way.</summary>
-    public int Count => _batches.Count + (InFlight ? 1 : 0);
-
-    public IEnumerable<ProducerBatch> Batches => _batches;
+    public int Count => _batches.Count + _inFlight;
 
     /// <summary>Adds a record to the last batch, or to a new one where it does not fit; returns whether a batch became ready by
     /// it.</summary>
@@ -46,9 +45,13 @@ internal sealed class PartitionQueue(TopicPartition partition)
         return full || last.Closed;
     }
 
+    /// <summary>Whether the oldest batch has to wait for those that are under way.</summary>
+    public bool IsHeld(ProducerIdentity identity) =>
+        _inFlight > 0 && !(_isFlowing && _inFlight < InFlightMax && identity == _identity && First is { Closed: true, Identity.IsNone: true });
+
     /// <summary>Whether the oldest batch is to go: full, or waited for long enough, or hurried.</summary>
     public bool IsReady(long now, long lingerTicks, bool hurry) =>
-        !InFlight && First is { } first && now >= NotBefore
+        First is { } first && now >= NotBefore
             && (hurry || first.Closed || first.Attempts > 0 || _batches.Count > 1 || now - first.CreatedAt >= lingerTicks);
 
     /// <summary>Takes the oldest batch out, to be sent; gives it its sequence the first time.</summary>
@@ -58,32 +61,41 @@ internal sealed class PartitionQueue(TopicPartition partition)
         _batches.RemoveFirst();
         batch.Closed = true;
         batch.Attempts++;
-        InFlight = true;
+        (batch.IsInFlight, batch.IsBehindOthers) = (true, _inFlight++ > 0);
+        _isFlowing &= batch.Identity.IsNone && identity == _identity;
 
-        // what was sent before keeps its producer and sequence, so that the broker knows it again
-        if (identity.IsNone || !batch.Identity.IsNone) return batch;
-        if (Identity != identity)
-        {
-            Identity = identity;
-            _nextSequence = 0;
-        }
-
-        batch.Identity = identity;
-        batch.BaseSequence = _nextSequence;
-        _nextSequence = Ottla.Protocol.Batches.BatchHeader.AddToSequence(_nextSequence, batch.Records.Count);
+        // what may be written keeps its producer and sequence, so that the broker knows it again
+        var needsSequence = batch.Identity.IsNone || (batch.IsRefused && batch.Identity != identity);
+        batch.IsRefused = false;
+        if (identity.IsNone || !needsSequence) return batch;
+        if (_identity != identity) (_identity, _nextSequence) = (identity, 0);
+        (batch.Identity, batch.BaseSequence) = (identity, _nextSequence);
+        _nextSequence = BatchHeader.AddToSequence(_nextSequence, batch.Records.Count);
         return batch;
     }
 
-    /// <summary>Puts a batch back to where it was, to be sent again with the same sequence.</summary>
-    public void PutBack(ProducerBatch batch) => _batches.AddFirst(batch);
-
-    /// <summary>Puts a batch back as two; the broker took nothing of it, so its sequences are given anew.</summary>
-    public void PutBackInHalves(ProducerBatch batch)
+    /// <summary>A batch is not under way any more, if it was.</summary>
+    public void Landed(ProducerBatch batch, bool isWritten)
     {
-        var (first, second) = batch.Split();
-        if (!batch.Identity.IsNone && batch.Identity == Identity) _nextSequence = batch.BaseSequence;
-        _batches.AddFirst(second);
-        _batches.AddFirst(first);
+        if (batch.IsInFlight) _inFlight--;
+        batch.IsInFlight = false;
+        // after a pause the leader may have forgotten the producer, and would take any sequence for its first
+        _isFlowing = isWritten && !_identity.IsNone && batch.Identity == _identity && Count > 0;
+    }
+
+    /// <summary>Puts a batch back to where it was, to be sent again with the same sequences.</summary>
+    /// <param name="batch">Those that left before it have landed.</param>
+    /// <param name="inHalves">As two, for a broker that took nothing of it.</param>
+    public void PutBack(ProducerBatch batch, bool inHalves)
+    {
+        Landed(batch, isWritten: false);
+        var next = _batches.First;
+        while (batch.IsBehindOthers && next is { Value.Identity.IsNone: false }) next = next.Next;
+        foreach (var part in inHalves ? batch.Halves() : [batch])
+        {
+            if (next is null) _batches.AddLast(part);
+            else _batches.AddBefore(next, part);
+        }
     }
 
     /// <summary>Forgets a batch that is not sent any more.</summary>

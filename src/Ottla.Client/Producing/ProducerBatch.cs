@@ -1,3 +1,4 @@
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Producing;
@@ -32,6 +33,14 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
     /// <summary>Times that it was sent.</summary>
     public int Attempts { get; set; }
 
+    public bool IsInFlight { get; set; }
+
+    /// <summary>It left last while others of its partition were under way.</summary>
+    public bool IsBehindOthers { get; set; }
+
+    /// <summary>It is not written, for sure: so it may take another sequence where one before it is given up.</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>Whose sequence it has; none before it is first sent.</summary>
     public ProducerIdentity Identity { get; set; } = ProducerIdentity.None;
 
@@ -47,16 +56,17 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
     public void Encoded(int bytes, int plainBytes) => (EncodedBytes, CompressionRate) = (bytes, bytes / (double)plainBytes);
 
     /// <summary>Two halves, for a broker that found the whole too large.</summary>
-    public (ProducerBatch First, ProducerBatch Second) Split()
+    public ProducerBatch[] Halves()
     {
         Invariant.That(Records.Count > 1);
         var half = Records.Count / 2;
-        return (Part(0, half), Part(half, Records.Count - half));
+        return [Part(0, half), Part(half, Records.Count - half)];
     }
 
     private ProducerBatch Part(int start, int count)
     {
-        var part = new ProducerBatch(partition, createdAt) { Closed = true };
+        var part = new ProducerBatch(partition, createdAt) { Closed = true, IsRefused = true, Identity = Identity };
+        if (!Identity.IsNone) part.BaseSequence = BatchHeader.AddToSequence(BaseSequence, start);
         foreach (var record in Records.GetRange(start, count)) part.Add(record);
         return part;
     }

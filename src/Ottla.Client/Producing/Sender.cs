@@ -21,6 +21,7 @@ namespace Ottla.Client.Producing;
 internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulator accumulator, ProducerFigures figures, ProducerTransactions? transactions = null)
 {
     private readonly Dictionary<int, int> _inFlight = [];
+    private readonly Dictionary<TopicPartition, Task> _lastDeliveries = [];
     private readonly NetworkPlatform _platform = cluster.Platform;
     private ProducerIdentity _identity = ProducerIdentity.None;
     private BrokerException? _noIdentity;
@@ -128,15 +129,20 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     private void Start(int leader, List<ProducerBatch> batches, CancellationToken closed)
     {
         lock (_inFlight) _inFlight[leader] = _inFlight.GetValueOrDefault(leader) + 1;
-        _ = Deliver(leader, batches, closed);
+        var ahead = Task.WhenAll(batches.Where(static batch => batch.IsBehindOthers).Select(batch => _lastDeliveries[batch.Partition]));
+        var delivery = Deliver(leader, batches, ahead, closed);
+        foreach (var batch in batches) _lastDeliveries[batch.Partition] = delivery;
     }
 
-    private async Task Deliver(int leader, List<ProducerBatch> batches, CancellationToken closed)
+    /// <param name="ahead">Earlier batches of these partitions: outcomes count in the order in which batches left, whichever answer comes first.</param>
+    private async Task Deliver(int leader, List<ProducerBatch> batches, Task ahead, CancellationToken closed)
     {
         var before = cluster.Metadata;
+        var exchange = Exchange(leader, batches, closed);
+        await ahead.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
-            var outcomes = await Exchange(leader, batches, closed).ConfigureAwait(false);
+            var outcomes = await exchange.ConfigureAwait(false);
             if (outcomes is not null) Settle(batches, outcomes, before);
             else foreach (var batch in batches) Succeed(batch, Offset.None, -1);
         }
@@ -197,8 +203,11 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     {
         foreach (var batch in batches)
         {
-            if (!outcomes.TryGetValue(batch.Partition, out var outcome))
-                Failed(batch, new BrokerException(ErrorCode.UnknownServerError, "The broker's answer leaves the partition out"));
+            var isAnswered = outcomes.TryGetValue(batch.Partition, out var outcome);
+            // one before it has failed; only a first attempt leaves behind others
+            batch.IsRefused = isAnswered && batch.IsBehindOthers && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
+            if (batch.IsRefused) SendAgain(batch, TimeSpan.Zero);
+            else if (!isAnswered) Failed(batch, new BrokerException(ErrorCode.UnknownServerError, "The broker's answer leaves the partition out"));
             else if (outcome.Error == ErrorCode.None) Succeed(batch, outcome.BaseOffset, outcome.LogAppendTimeMs);
             else if (outcome.Error == ErrorCode.DuplicateSequenceNumber) Succeed(batch, Offset.None, -1);
             else if ((outcome.Error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge) && batch.Records.Count > 1)
@@ -219,7 +228,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             record.Observer.Delivered(record.Record, new Delivery(batch.Partition.Topic, batch.Partition.Partition, offset, timestamp));
         }
 
-        accumulator.Finished(batch);
+        accumulator.Finished(batch, isWritten: true);
     }
 
     /// <summary>Whether a newer leader is known than the one that was asked. Each such retry takes a newer epoch, so they come to an
@@ -262,7 +271,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         else if (options.Idempotent) _identityNeeded = true;
         figures.Failed(batch);
         foreach (var record in batch.Records) record.Observer.Failed(record.Record, why);
-        accumulator.Finished(batch);
+        accumulator.Finished(batch, isWritten: false);
     }
 
     private void Expire(ProducerBatch batch)
