@@ -6,9 +6,12 @@ namespace Ottla.Chaos;
 internal sealed record ChaosOptions
 {
     public const string Usage = """
-        Usage: ottla-chaos [--minutes N | --seconds N] [--seed N] [--nodes N] [--ottla PATH] [--round SECONDS] [--keep]
+        Usage: ottla-chaos [--minutes N | --seconds N] [--seed N] [--nodes N] [options]
         Starts a cluster of real processes, lets clients write and read, and does it harm; each round is judged at its end.
           --ottla PATH     the program to start; else the one that was built with this
+          --kafka DIR      where Apache Kafka lies: its Java clients write and read beside ours and librdkafka
+          --kafka-nodes N  so many of the nodes are Apache Kafka's (0)
+          --small-disks    each node of Ottla has a file system of its own, which is full now and then; needs the right to mount
           --round SECONDS  of faults between two judgements (60)
           --keep           leaves logs and data where they are, also where nothing was found
         """;
@@ -25,6 +28,12 @@ internal sealed record ChaosOptions
 
     public string? Program { get; private init; }
 
+    public string? KafkaHome { get; private init; }
+
+    public int KafkaNodes { get; private init; }
+
+    public bool HasSmallDisks { get; private init; }
+
     public int RoundSeconds { get; private init; } = 60;
 
     public bool IsToKeep { get; private init; }
@@ -35,16 +44,16 @@ internal sealed record ChaosOptions
         var options = new ChaosOptions();
         for (var at = 0; at < args.Length; at++)
         {
-            if (args[at] == "--keep")
+            if (args[at] is "--keep" or "--small-disks")
             {
-                options = options with { IsToKeep = true };
+                options = args[at] == "--keep" ? options with { IsToKeep = true } : options with { HasSmallDisks = true };
                 continue;
             }
 
             if (at + 1 == args.Length) return null;
             var (name, value) = (args[at], args[++at]);
             var isNumber = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
-            if (!isNumber && name != "--ottla") return null;
+            if (!isNumber && name is not ("--ottla" or "--kafka")) return null;
             switch (name)
             {
                 case "--minutes": options = options with { Length = TimeSpan.FromMinutes(number) }; break;
@@ -53,10 +62,12 @@ internal sealed record ChaosOptions
                 case "--nodes" when number is >= 3 and <= NodesMax: options = options with { Nodes = number }; break;
                 case "--round" when number > 0: options = options with { RoundSeconds = number }; break;
                 case "--ottla": options = options with { Program = value }; break;
+                case "--kafka": options = options with { KafkaHome = Path.GetFullPath(value) }; break;
+                case "--kafka-nodes": options = options with { KafkaNodes = number }; break;
                 default: return null;
             }
         }
 
-        return options;
+        return options.KafkaNodes > (options.KafkaHome is null ? 0 : options.Nodes) ? null : options;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Ottla.Chaos;
 using Ottla.Chaos.Nodes;
 using Ottla.Chaos.Runs;
@@ -12,9 +13,10 @@ if (ChaosOptions.Read(args) is not { } options)
 }
 
 var program = Path.GetFullPath(options.Program ?? Path.Combine(AppContext.BaseDirectory, "ottla.dll"));
-if (!File.Exists(program))
+string[] needed = options.KafkaHome is null ? [program] : [program, new KafkaProcesses(options.KafkaHome).ScriptOf("start")];
+if (needed.FirstOrDefault(file => !File.Exists(file)) is { } missing)
 {
-    Console.Error.WriteLine($"There is no {program}.");
+    Console.Error.WriteLine($"There is no {missing}.");
     return 2;
 }
 
@@ -22,14 +24,10 @@ var directory = Directory.CreateTempSubdirectory("ottla-chaos-").FullName;
 // without a poller of its own: it would go on inline, on threads that are not the pool's
 using var transport = new OsTransport(polls: false);
 var world = new RealWorld(transport, options.Seed);
-using var cluster = new ChaosCluster(world, directory, options.Nodes, program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program]);
+using var cluster = new ChaosCluster(world, directory, options, program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program]);
 var run = new Run(world, cluster, options);
-Console.CancelKeyPress += (_, pressed) =>
-{
-    // the round that is under way is left, and the others are summed up; a second time ends the program
-    pressed.Cancel = !world.Over.IsCompleted;
-    world.Stop();
-};
+using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 await run.Play().ConfigureAwait(false);
 
 var isFound = world.Finding is not null;
@@ -38,3 +36,10 @@ Console.Out.WriteLine($"{run.Summaries.Count} rounds and {run.Faults} faults in 
 if (isFound || options.IsToKeep) Console.Out.WriteLine($"Logs and data of the nodes are in {directory}");
 else Directory.Delete(directory, recursive: true);
 return isFound ? 1 : 0;
+
+// the round that is under way is left, and the others are summed up; a second time ends the program
+void Stop(PosixSignalContext signal)
+{
+    signal.Cancel = !world.Over.IsCompleted;
+    world.Stop();
+}

@@ -38,6 +38,17 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsVisible")]
     [InlineData("AbortsForgotten")]
     [InlineData("AnsweredByLeaderAlone")]
+    [InlineData("MarkerLost")]
+    [InlineData("CoordinatorEpochUnchecked")]
+    [InlineData("MarkersBeforeCommit")]
+    [InlineData("EndsNotResumed")]
+    [InlineData("TransactionsNeverTimeOut")]
+    [InlineData("SuccessorInheritsTransaction")]
+    [InlineData("AbortedOffsetsCount")]
+    [InlineData("UnstableOffsetsTold")]
+    [InlineData("OpenTransactionsForgotten")]
+    [InlineData("CleanerPassesOpenTransaction")]
+    [InlineData("CleanerKeepsAborted")]
     public async Task A_planted_fault_is_found(string plant, int first = 1)
     {
         var run = await SimulatorProgram.Run("--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found");

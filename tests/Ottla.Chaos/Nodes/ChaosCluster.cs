@@ -17,58 +17,57 @@ internal sealed class ChaosCluster : IDisposable
     private const int LastPort = 32_000;
     private const int PortsOfNode = 5;
 
-    private readonly OsProcesses _processes;
     private readonly LabPlan _plan;
-    private readonly string _id;
 
     /// <param name="world">Where the nodes are.</param>
     /// <param name="directory">Where their files go.</param>
-    /// <param name="count">Of nodes.</param>
-    /// <param name="program">What is started.</param>
-    public ChaosCluster(RealWorld world, string directory, int count, IReadOnlyList<string> program)
+    /// <param name="options">How many there are, and of which kind.</param>
+    /// <param name="program">Ottla.</param>
+    public ChaosCluster(RealWorld world, string directory, ChaosOptions options, IReadOnlyList<string> program)
     {
-        _processes = new OsProcesses(program);
-        _id = Uuid.Random(world.Random).ToString();
-        var ports = FreePorts(world.Transport, count * PortsOfNode).Chunk(PortsOfNode).ToList();
+        Id = Uuid.Random(world.Random).ToString();
+        var ports = FreePorts(world.Transport, options.Nodes * PortsOfNode).Chunk(PortsOfNode).ToList();
         _plan = LabPlan.Of(directory, [.. ports.Select(five => new NodePorts(five[0], five[1], five[2]))]);
         Nodes =
         [
             .. _plan.Nodes.Zip(ports, (node, five) => new ChaosNode(
-                node, _processes, new Gate(world.Transport, Wires, node.Id, five[3], node.ClientPort),
-                new Gate(world.Transport, Wires, node.Id, five[4], node.ControllerPort))),
+                node, IsKafka(node) ? new KafkaProcesses(options.KafkaHome!) : new OsProcesses(program), new Gate(world.Transport, Wires, node.Id, five[3], node.ClientPort),
+                new Gate(world.Transport, Wires, node.Id, five[4], node.ControllerPort))
+            {
+                // Kafka maps its indexes into memory, and does not outlive a disk that has no room for their pages
+                Disk = options.HasSmallDisks && !IsKafka(node) ? new SmallDisk(node.DataDirectory, node.OutputFile) : null,
+            }),
         ];
         world.Addresses = [.. Nodes.Select(node => new NodeAddress(LabPlan.Host, node.ClientPort))];
+
+        bool IsKafka(NodePlan node) => node.Id <= options.KafkaNodes;
     }
+
+    public string Id { get; }
+
+    /// <summary>Has the folders of the nodes, and what clients of other processes print.</summary>
+    public string Folder => _plan.Directory;
 
     public Wires Wires { get; } = new();
 
     public IReadOnlyList<ChaosNode> Nodes { get; }
 
-    /// <summary>Writes the properties and formats the directories; null, or why that failed.</summary>
-    public async Task<string?> Format()
+    /// <summary>Writes the properties and formats the directories.</summary>
+    /// <exception cref="IOException">That failed.</exception>
+    public async Task Format()
     {
         foreach (var node in Nodes)
         {
             Directory.CreateDirectory(node.Plan.Directory);
             await File.WriteAllTextAsync(node.Plan.PropertiesFile, PropertiesOf(node)).ConfigureAwait(false);
-            if (await Format(node).ConfigureAwait(false) is { } refused) return refused;
+            await node.Format(Id).ConfigureAwait(false);
         }
-
-        return null;
-    }
-
-    /// <summary>Gives a node an empty directory of this cluster; null, or why that failed.</summary>
-    public async Task<string?> Format(ChaosNode node)
-    {
-        if (Directory.Exists(node.Plan.DataDirectory)) Directory.Delete(node.Plan.DataDirectory, recursive: true);
-        using var formatting = _processes.StartSelf(["storage", "format", "-t", _id, "-c", node.Plan.PropertiesFile], node.Plan.OutputFile);
-        return await formatting.Ended.ConfigureAwait(false) == 0 ? null : $"node {node.Id} can't be formatted; {node.Plan.OutputFile} says why";
     }
 
     /// <summary>A node that ended though nobody ended it, in a sentence; null where there is none.</summary>
     public string? Ended()
     {
-        var ended = Nodes.FirstOrDefault(node => node.ExitStatus is not null);
+        var ended = Nodes.FirstOrDefault(node => node is { ExitStatus: not null, MayEnd: false });
         return ended is null ? null : $"node {ended.Id} ended by itself with status {ended.ExitStatus}; {ended.Plan.OutputFile} says why";
     }
 

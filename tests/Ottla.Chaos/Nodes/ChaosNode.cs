@@ -21,10 +21,26 @@ internal sealed class ChaosNode(NodePlan plan, IProcesses processes, Gate client
     /// <summary>Somebody does something to it; two at once would only make it unclear what happened.</summary>
     public bool IsTaken { get; set; }
 
+    /// <summary>Null where its data lie on the machine's own disk.</summary>
+    public SmallDisk? Disk { get; init; }
+
+    /// <summary>Its disk is full: a controller ends of that, so that another one takes over.</summary>
+    public bool MayEnd { get; set; }
+
     public bool IsRunning => _node.State == NodeState.Running;
 
     /// <summary>With which status it ended though nobody ended it; null where it did not.</summary>
     public int? ExitStatus => _node.ExitStatus;
+
+    /// <summary>Gives it an empty directory of a cluster.</summary>
+    /// <exception cref="IOException">That failed.</exception>
+    public async Task Format(string clusterId)
+    {
+        if (Disk is not null) await Disk.Insert().ConfigureAwait(false);
+        else if (Directory.Exists(plan.DataDirectory)) Directory.Delete(plan.DataDirectory, recursive: true);
+        using var formatting = processes.StartSelf(["storage", "format", $"--cluster-id={clusterId}", "-c", plan.PropertiesFile], plan.OutputFile);
+        if (await formatting.Ended.ConfigureAwait(false) != 0) throw new IOException($"node {Id} can't be formatted; {plan.OutputFile} says why");
+    }
 
     public string Start()
     {
@@ -42,10 +58,11 @@ internal sealed class ChaosNode(NodePlan plan, IProcesses processes, Gate client
     }
 
     /// <summary>Kills it for good: faults that are under way start it no more.</summary>
-    public Task End()
+    public async Task End()
     {
         _isOver = true;
-        return Kill();
+        await Kill().ConfigureAwait(false);
+        if (Disk is not null) await Disk.Eject().ConfigureAwait(false);
     }
 
     public async Task<string> Stop()

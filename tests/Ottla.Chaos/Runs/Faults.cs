@@ -6,7 +6,7 @@ namespace Ottla.Chaos.Runs;
 internal sealed class Faults(RealWorld world, ChaosCluster cluster)
 {
     private const int Rows = 2;
-    private const int Kinds = 12;
+    private const int Kinds = 14;
     private const int PauseMsMax = 3_000;
     private const int ShortestMs = 100;
 
@@ -38,7 +38,7 @@ internal sealed class Faults(RealWorld world, ChaosCluster cluster)
         var node = cluster.Nodes[world.Random.Next(cluster.Nodes.Count)];
         Count++;
         await Told(node.Kill()).ConfigureAwait(false);
-        if (await cluster.Format(node).ConfigureAwait(false) is { } refused) world.Find(refused);
+        await node.Format(cluster.Id).ConfigureAwait(false);
         world.Tell($"Node {node.Id} has a new disk.");
         world.Tell(node.Start());
     }
@@ -68,6 +68,7 @@ internal sealed class Faults(RealWorld world, ChaosCluster cluster)
         8 => Cut(node, other, ms),
         9 => RollAll(node),
         10 => Reset(),
+        11 or 12 when node.Disk is { } disk => Fill(node, disk, ms),
         _ => Flicker(node),
     };
 
@@ -83,6 +84,19 @@ internal sealed class Faults(RealWorld world, ChaosCluster cluster)
         world.Tell(node.Freeze());
         await world.Pass(ms).ConfigureAwait(false);
         world.Tell(node.Start());
+    }
+
+    private async Task Fill(ChaosNode node, SmallDisk disk, int ms)
+    {
+        node.MayEnd = true;
+        if (await disk.Fill().ConfigureAwait(false)) world.Tell($"The disk of node {node.Id} is full.");
+        await world.Pass(ms).ConfigureAwait(false);
+        await disk.MakeRoom().ConfigureAwait(false);
+        world.Tell($"The disk of node {node.Id} has room.");
+        // one that met the full disk at the last moment is on its way out
+        await world.Pass(PauseMsMax).ConfigureAwait(false);
+        if (!node.IsRunning) world.Tell(node.Start());
+        node.MayEnd = false;
     }
 
     /// <summary>No node reaches it, and it reaches none; clients may.</summary>

@@ -1,3 +1,4 @@
+using Ottla.Chaos.Guests;
 using Ottla.Chaos.Nodes;
 using Ottla.Client;
 using Ottla.Client.Admin;
@@ -26,18 +27,24 @@ internal sealed class Round
     private readonly Workload _workload;
     private readonly LastLook _lastLook;
     private readonly string[] _topics;
+    private readonly List<Guest> _guests;
 
-    public Round(RealWorld world, ChaosCluster cluster, Faults faults, int number)
+    public Round(RealWorld world, ChaosCluster cluster, Faults faults, int number, string? kafkaHome)
     {
         (_world, _faults) = (world, faults);
         _topics = [$"orders-{number}", $"copies-{number}"];
         _workload = new Workload(world, _history, _topics[0], Partitions, _topics[1], number % 2 == 1 ? TransactionKind.OfProducer : TransactionKind.Newest);
         _lastLook = new LastLook(world, cluster, _topics[0], _topics[1]);
+        _guests = [new LibrdkafkaGuest(world, _history, _topics[0], Partitions)];
+        if (kafkaHome is not null) _guests.Add(new JavaGuest(world, _history, _topics[0], new KafkaProcesses(kafkaHome), cluster.Folder));
     }
+
+    /// <summary>Other people's clients have left no thread and no process behind.</summary>
+    public Task GuestsGone => Task.WhenAll(_guests.SelectMany(guest => new[] { guest.Writing, guest.Reading }));
 
     public string Summary =>
         $"{_history.Acknowledged} records acknowledged, {_history.Unknown} unknown, "
-        + $"{_workload.Group.Read} read by the group in {_workload.Group.Commits} commits, {_workload.Transactions} transactions";
+        + $"{_workload.Group.Read} read by the group in {_workload.Group.Commits} commits, {_workload.Transactions} transactions; {string.Join("; ", _guests)}";
 
     /// <summary>Goes through it; what is wrong is told to the world.</summary>
     public async Task Run(TimeSpan faultsFor)
@@ -47,6 +54,7 @@ internal sealed class Round
         await Create(_topics[1], Workload.Copied).ConfigureAwait(false);
         if (!await Within(HealMsMax, Ailment).ConfigureAwait(false)) return;
         _workload.Begin();
+        _guests.ForEach(guest => guest.Begin());
         await _faults.Run(_world.Now + faultsFor).ConfigureAwait(false);
         _faults.End();
         if (!await Within(HealMsMax, Ailment).ConfigureAwait(false)) return;
@@ -59,11 +67,15 @@ internal sealed class Round
         var before = _history.Acknowledged;
         if (!await Within(HealMsMax, () => _history.Acknowledged > before ? null : "nothing more is acknowledged").ConfigureAwait(false)) return;
         _workload.StopWriting();
+        _guests.ForEach(guest => guest.StopWriting());
+        if (!await EachGuest(guest => guest.Writing.IsCompleted ? null : $"{guest.Name}'s producer does not come to an end").ConfigureAwait(false)) return;
         if (!await Within(DrainMsMax, () => _workload.HasWritten ? null : "producers do not come to an end").ConfigureAwait(false)) return;
         var ends = await _lastLook.Ends(Partitions).ConfigureAwait(false);
         if (!await Within(DrainMsMax, () => _workload.Behind(ends)).ConfigureAwait(false)) return;
+        if (!await EachGuest(guest => guest.Behind(ends)).ConfigureAwait(false)) return;
         _workload.StopReading();
-        if (!await Within(DrainMsMax, () => _workload.HasRead ? null : "consumers do not come to an end").ConfigureAwait(false)) return;
+        _guests.ForEach(guest => guest.StopReading());
+        if (!await Within(DrainMsMax, () => _workload.HasRead && GuestsGone.IsCompleted ? null : "consumers do not come to an end").ConfigureAwait(false)) return;
         if (_world.Random.Next(2) == 0)
         {
             await _faults.RestartAll().ConfigureAwait(false);
@@ -75,6 +87,8 @@ internal sealed class Round
     }
 
     private Task<string?> Ailment() => _lastLook.Ailment(hasTopics: true);
+
+    private Task<bool> EachGuest(Func<Guest, string?> isOtherwise) => Within(DrainMsMax, () => _guests.Select(isOtherwise).FirstOrDefault(wrong => wrong is not null));
 
     private async Task Create(string name, int partitions)
     {

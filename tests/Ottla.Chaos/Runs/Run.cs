@@ -10,6 +10,7 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
 
     private readonly Faults _faults = new(world, cluster);
     private readonly List<string> _summaries = [];
+    private Round? _round;
 
     /// <summary>What came of each round.</summary>
     public IReadOnlyList<string> Summaries => _summaries;
@@ -19,8 +20,10 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
     /// <summary>Ends with the last round, the first finding, or when somebody stops it; stops all nodes.</summary>
     public async Task Play()
     {
-        await Task.WhenAny(world.Over, Story(), Watch()).ConfigureAwait(false);
+        var first = await Task.WhenAny(world.Over, Story(), Watch()).ConfigureAwait(false);
+        if (first.Exception?.InnerException is { } fault) world.Find($"the run broke off: {(fault is IOException ? fault.Message : fault)}");
         world.Stop();
+        if (_round is not null) await _round.GuestsGone.ConfigureAwait(false);
         await Task.WhenAll(cluster.Nodes.Select(node => node.End())).ConfigureAwait(false);
     }
 
@@ -28,17 +31,12 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
     {
         try
         {
-            if (await cluster.Format().ConfigureAwait(false) is { } refused)
-            {
-                world.Find(refused);
-                return;
-            }
-
+            await cluster.Format().ConfigureAwait(false);
             foreach (var node in cluster.Nodes) world.Tell(node.Start());
             var end = world.Now + options.Length;
             while (world.Now < end && !world.Over.IsCompleted)
             {
-                var round = new Round(world, cluster, _faults, _summaries.Count + 1);
+                var round = _round = new Round(world, cluster, _faults, _summaries.Count + 1, options.KafkaHome);
                 var left = end - world.Now;
                 var length = TimeSpan.FromSeconds(options.RoundSeconds);
                 await round.Run(left < length ? left : length).ConfigureAwait(false);

@@ -12,7 +12,12 @@ namespace Ottla.Histories.Clients;
 /// <remarks>Values are numbers that only rise, so that whoever reads the topic from its beginning can tell what is missing, whatever compaction took away.</remarks>
 internal sealed class Table(IWorld world, string topic)
 {
+    /// <summary>That are changed at a time. They move on, so that what was lost of an older one is not made good by the next change.</summary>
     private const int Keys = 8;
+
+    private const int ChangesOfKey = 4;
+    private const int LingerOneOf = 8;
+    private const int LingerMsMax = 4_000;
     private const int ChangesMax = 5;
     private const int DeleteOneOf = 8;
     private const int AbortOneOf = 4;
@@ -58,15 +63,18 @@ internal sealed class Table(IWorld world, string topic)
     private async Task Change(Producer producer)
     {
         producer.BeginTransaction();
+        // some stay open while segments end and are compacted
+        var lingers = world.Random.Next(LingerOneOf) == 0;
         var changes = new List<(string Key, int Number, Task Written)>();
         for (var left = world.Random.Next(ChangesMax); left >= 0; left--)
         {
-            var (key, number) = ($"k{world.Random.Next(Keys)}", _next++);
+            var (key, number) = ($"k{(_next / ChangesOfKey) + world.Random.Next(Keys)}", _next++);
             ReadOnlyMemory<byte>? value = null;
             if (world.Random.Next(DeleteOneOf) > 0) value = Encoding.UTF8.GetBytes($"{number}");
             else _deletions.Add(number);
             var record = new ProducerRecord(topic) { Partition = 0, Key = Encoding.UTF8.GetBytes(key), Value = value };
             changes.Add((key, number, await producer.Enqueue(record).ConfigureAwait(false)));
+            if (lingers) await world.Pass(world.Random.Next(LingerMsMax)).ConfigureAwait(false);
         }
 
         await Task.WhenAll(changes.Select(change => change.Written)).ConfigureAwait(false);

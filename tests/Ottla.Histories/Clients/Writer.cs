@@ -16,6 +16,11 @@ internal sealed class Writer(IWorld world, History history, string topic, int pa
 
     private const int BurstMax = 8;
 
+    /// <summary>A few records fill such a batch, so several are under way at once.</summary>
+    private const int SmallBatchBytes = 150;
+
+    private const int SmallOneOf = 3;
+
     private readonly List<Task> _deliveries = [];
     private string _name = "";
     private int _life;
@@ -33,7 +38,7 @@ internal sealed class Writer(IWorld world, History history, string topic, int pa
             _name = $"w{number}.{_life++}";
             _next = 0;
             var (options, platform) = world.Client($"w{number}");
-            var producer = new Producer(options, new ProducerOptions(), platform);
+            var producer = new Producer(options, world.Random.Next(SmallOneOf) == 0 ? new() { BatchSizeBytes = SmallBatchBytes } : new(), platform);
             var isBroken = false;
             while (!IsToStop && !isBroken)
             {
@@ -53,7 +58,7 @@ internal sealed class Writer(IWorld world, History history, string topic, int pa
         try
         {
             var record = new ProducerRecord(topic) { Partition = partition, Value = Encoding.UTF8.GetBytes(value) };
-            _deliveries.Add(Note(value, await producer.Enqueue(record).ConfigureAwait(false)));
+            _deliveries.Add(Note(value, history.End(topic, partition), await producer.Enqueue(record).ConfigureAwait(false)));
             return true;
         }
         catch (BrokerException refused)
@@ -63,11 +68,12 @@ internal sealed class Writer(IWorld world, History history, string topic, int pa
         }
     }
 
-    private async Task Note(string value, Task<Delivery> delivery)
+    private async Task Note(string value, long endBefore, Task<Delivery> delivery)
     {
         try
         {
             var done = await delivery.ConfigureAwait(false);
+            if (done.Offset.Value < endBefore) world.Find($"{value} is at offset {done.Offset} of {topic}-{partition}, and {endBefore - 1} was told before it was sent");
             history.Ack(topic, partition, done.Offset.Value, value);
             world.Note("is told that there is", _name, value, done.Offset.Value);
         }

@@ -55,17 +55,17 @@ internal static class RecordJudge
         return OnceAndInOrder(replica);
     }
 
-    /// <summary>Values are `WRITER/NUMBER`; an idempotent writer's numbers only rise.</summary>
+    /// <summary>Values are `WRITER/NUMBER`, or `WRITER.NUMBER` from Kafka's verifiable producer; an idempotent writer's numbers only rise.</summary>
     private static string? OnceAndInOrder(StoredLog replica)
     {
         var last = new Dictionary<string, int>();
         foreach (var record in replica.Records)
         {
-            var parts = record.Value.Split('/');
-            var number = int.Parse(parts[1]);
-            if (last.TryGetValue(parts[0], out var before) && number <= before)
-                return $"{replica.Where} has {record.Value} at offset {record.Offset} behind {parts[0]}/{before}";
-            last[parts[0]] = number;
+            var cut = record.Value.AsSpan().LastIndexOfAny('/', '.');
+            var (writer, number) = (record.Value[..cut], int.Parse(record.Value.AsSpan(cut + 1)));
+            if (last.TryGetValue(writer, out var before) && number <= before)
+                return $"{replica.Where} has {record.Value} at offset {record.Offset} behind {writer}/{before}";
+            last[writer] = number;
         }
 
         return null;

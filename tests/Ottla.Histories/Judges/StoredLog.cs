@@ -12,6 +12,7 @@ internal sealed class StoredLog
 {
     private const int SegmentBytesMax = 1 << 30;
 
+    private readonly Dictionary<long, int> _coordinatorEpochs = [];
     private int _lastEpoch;
 
     private StoredLog(string where) => Where = where;
@@ -53,6 +54,7 @@ internal sealed class StoredLog
             if (epoch < _lastEpoch) return $"{Where} has epoch {epoch} at offset {first} behind epoch {_lastEpoch}";
             Batches.Add(first, (last, epoch, header.Crc));
             (End, _lastEpoch) = (last + 1, epoch);
+            if (header.IsControl && AddMarker(header, batch) is { } late) return late;
             if (hasText && !header.IsControl)
             {
                 using var opened = BatchRecords.Open(batch);
@@ -63,5 +65,20 @@ internal sealed class StoredLog
         }
 
         return bytes.Length == 0 ? null : $"{Where} ends with {bytes.Length} bytes that are no batch";
+    }
+
+    /// <summary>A coordinator that was deposed ends no transaction any more: it may be the producer's next one by now.</summary>
+    private string? AddMarker(in BatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        using var opened = BatchRecords.Open(batch);
+        foreach (var record in opened)
+        {
+            if (ControlRecord.CoordinatorEpochOf(record.Value) is not { } epoch) continue;
+            var latest = _coordinatorEpochs.GetValueOrDefault(header.ProducerId.Value);
+            if (epoch < latest) return $"{Where} has a marker of coordinator epoch {epoch} at offset {record.Offset}, behind one of epoch {latest}";
+            _coordinatorEpochs[header.ProducerId.Value] = epoch;
+        }
+
+        return null;
     }
 }

@@ -1,14 +1,15 @@
 using System.Globalization;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs;
+using Ottla.Simulator.Runs.Faults;
 
 namespace Ottla.Simulator.CommandLine;
 
 /// <summary>What `ottla-sim` is asked to do.</summary>
 internal sealed record SimulatorOptions
 {
-    public const string Usage =
-        """
+    public static string Usage =>
+        $"""
         Usage: ottla-sim --seeds A..B [options]
 
           --seconds N       things go wrong for so long in each run (60)
@@ -16,11 +17,14 @@ internal sealed record SimulatorOptions
           --minutes N       begins no new run after that
           --jobs N          processes that share the seeds; each uses one core (1)
           --times N         plays each seed so often: its hash has to be the same (1)
+          --faults A,B      only these kinds of things go wrong; else each seed chooses some
           --plant FAULT     plants a fault in production code, to see whether it is found
           --until-found     each process ends with its first finding
           --shrink          leaves out what a finding does not need
           --without N,N     plays without these things that go wrong or are changed
           --loud            prints all that happens
+
+        Kinds of faults: {string.Join(", ", Enum.GetNames<FaultKind>())}.
 
         A finding is told with the command that plays it again. Exit code: 0 nothing was found, 1 something was, 2 wrong usage.
         """;
@@ -71,6 +75,7 @@ internal sealed record SimulatorOptions
     public static IEnumerable<string> ArgumentsOf(RunOptions run) =>
     [
         "--seconds", $"{run.FaultSeconds}", "--nodes", $"{run.Nodes}", .. run.Plant == Plant.None ? Array.Empty<string>() : ["--plant", $"{run.Plant}"],
+        .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
         .. run.Without.Count == 0 ? Array.Empty<string>() : ["--without", string.Join(',', run.Without)], .. run.IsLoud ? ["--loud"] : Array.Empty<string>(),
     ];
 
@@ -92,6 +97,8 @@ internal sealed record SimulatorOptions
         ("--seconds", >= 0 and var seconds) => this with { Run = Run with { FaultSeconds = seconds } },
         ("--nodes", > 2 and var nodes) => this with { Run = Run with { Nodes = nodes } },
         ("--plant", _) when Enum.TryParse<Plant>(value, out var plant) => this with { Run = Run with { Plant = plant } },
+        ("--faults", _) when value.Split(',').All(Enum.GetNames<FaultKind>().Contains) =>
+            this with { Run = Run with { Faults = [.. value.Split(',').Select(Enum.Parse<FaultKind>)] } },
         ("--without", _) when value.Split(',').All(number => Number(number) is not null) =>
             this with { Run = Run with { Without = [.. value.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))] } },
         _ => null,

@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Histories;
 using Ottla.Network;
+using Ottla.Runtime.Files;
 using Ottla.Simulator.Judges;
 using Ottla.Simulator.Network;
 using Ottla.Simulator.World;
@@ -59,10 +60,10 @@ internal sealed class Cluster : IWorld
     /// <summary>Something is wrong between the nodes until what is returned is disposed of.</summary>
     public IDisposable TroubleAll() => new Troubles([.. Nodes.Select(node => node.Trouble())]);
 
-    /// <summary>An empty disk takes the place of a node's; whoever had voted with the old one votes anew.</summary>
-    public void ReplaceDisk(ClusterNode node)
+    /// <summary>An empty disk, or a backup, takes the place of a node's; whoever had voted with the old one votes anew.</summary>
+    public void ReplaceDisk(ClusterNode node, MemoryFileSystem? backup)
     {
-        node.ReplaceDisk();
+        node.ReplaceDisk(backup);
         _quorum.Forget(node.Id);
     }
 

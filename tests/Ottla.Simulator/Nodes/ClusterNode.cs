@@ -72,6 +72,11 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
     /// <summary>How far the machine's clock is wrong.</summary>
     public TimeSpan Skew { get; set; }
 
+    public bool IsDiskSlow { get; set; }
+
+    /// <summary>`log.dirs` names the directories in the other order, from the next start on.</summary>
+    public bool AreDirectoriesTurned { get; set; }
+
     /// <summary>What is wrong with the machine's disk.</summary>
     public DiskState DiskState
     {
@@ -115,7 +120,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
         }
     }
 
-    /// <summary>Comes very soon after the process begins to do such a thing with a file whose path ends so.</summary>
+    /// <summary>Comes very soon after the process begins to do such a thing with a file whose path has this in it.</summary>
     public Task Next(FileOperation operation, string path = "")
     {
         var comes = new TaskCompletionSource();
@@ -123,13 +128,27 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
         return comes.Task;
     }
 
-    /// <summary>The machine gets an empty disk, formatted for the same node.</summary>
-    public void ReplaceDisk()
+    /// <summary>All its files as they are at this moment, on another disk.</summary>
+    public MemoryFileSystem Backup()
+    {
+        var copy = new MemoryFileSystem(canCrash: true);
+        foreach (var path in layout.LogDirs.SelectMany(FilesOf))
+        {
+            copy.CreateDirectory(Path.GetDirectoryName(path)!);
+            copy.Overwrite(path, Disk.ReadAll(path, int.MaxValue));
+        }
+
+        copy.TryFlushVolume("/");
+        return copy;
+    }
+
+    /// <summary>The machine gets a disk with a backup, or else an empty one, formatted for the same node.</summary>
+    public void ReplaceDisk(MemoryFileSystem? backup)
     {
         Invariant.That(!IsUp);
-        universe.Trace.Add(universe.Now, "has an empty disk", Host);
-        Disk = new MemoryFileSystem(canCrash: true);
-        Format(layout.IsDynamic ? InitialVoters.None : InitialVoters.FromProperties);
+        universe.Trace.Add(universe.Now, backup is null ? "has an empty disk" : "has the disk of a backup", Host);
+        Disk = backup ?? new MemoryFileSystem(canCrash: true);
+        if (backup is null) Format(layout.IsDynamic ? InitialVoters.None : InitialVoters.FromProperties);
     }
 
     public void Format() => Format(layout.IsDynamic ? InitialVoters.Named : InitialVoters.FromProperties);
@@ -164,7 +183,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             files, new WorldTransport(network, process), new WorldClock(universe, process, () => Skew), new Random(universe.Random.Next()), new WorldLogs(universe, process),
             fault => Ended(process, fault))
         {
-            Loops = new WorldLoops(universe, process),
+            Loops = new WorldLoops(universe, process, () => IsDiskSlow),
         };
         universe.After(0, process, () => _ = Run(process, host));
     }
@@ -260,7 +279,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
     {
         if (process.IsDead) throw new IOException($"{process.Name} is dead");
         if (call.Operation is FileOperation.Read or FileOperation.Length) return;
-        if (_awaited is { } awaited && awaited.Operation == call.Operation && call.Path.EndsWith(awaited.Path, StringComparison.Ordinal))
+        if (_awaited is { } awaited && awaited.Operation == call.Operation && call.Path.Contains(awaited.Path, StringComparison.Ordinal))
         {
             _awaited = null;
             universe.After(universe.Between(0, SoonTicksMax), null, awaited.Comes.SetResult);
@@ -288,7 +307,8 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             ("controller.listener.names", "CONTROLLER"),
             layout.Quorum,
             ("controller.quorum.auto.join.enable", layout.HasAutoJoin ? "true" : "false"),
-            ("log.dirs", string.Join(',', layout.LogDirs)),
+            ("log.dirs", string.Join(',', AreDirectoriesTurned ? layout.LogDirs.Reverse() : layout.LogDirs)),
+            ("metadata.log.dir", layout.LogDirs[0]),
             ("broker.heartbeat.interval.ms", "1000"),
             ("broker.session.timeout.ms", $"{SessionMs}"),
             ("min.insync.replicas", "2"),

@@ -94,4 +94,37 @@ internal enum Plant
 
     /// <summary>A broker is given some images of the metadata behind the next ones.</summary>
     ImagesOutOfOrder,
+
+    /// <summary>Now and then a marker is called written, and is not.</summary>
+    MarkerLost,
+
+    /// <summary>A partition takes markers of a coordinator that was deposed.</summary>
+    CoordinatorEpochUnchecked,
+
+    /// <summary>Markers leave before the decision is on the replicas of `__transaction_state`.</summary>
+    MarkersBeforeCommit,
+
+    /// <summary>A coordinator that takes over sends no markers for what the last one had decided.</summary>
+    EndsNotResumed,
+
+    /// <summary>A transaction that nobody ends stays open.</summary>
+    TransactionsNeverTimeOut,
+
+    /// <summary>A producer that takes a transactional id over gets a new epoch, and what was open is not aborted.</summary>
+    SuccessorInheritsTransaction,
+
+    /// <summary>Offsets of a transaction that was aborted count as committed.</summary>
+    AbortedOffsetsCount,
+
+    /// <summary>Who asks for stable offsets is given the old ones while a marker is under way (KIP-447).</summary>
+    UnstableOffsetsTold,
+
+    /// <summary>A broker forgets over a restart which transactions are open, so its last stable offset passes them.</summary>
+    OpenTransactionsForgotten,
+
+    /// <summary>The cleaner goes on behind the last stable offset.</summary>
+    CleanerPassesOpenTransaction,
+
+    /// <summary>The cleaner lets records that were aborted replace older ones.</summary>
+    CleanerKeepsAborted,
 }

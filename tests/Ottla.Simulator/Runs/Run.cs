@@ -20,6 +20,9 @@ internal sealed record RunOptions(int Seed)
 
     public Plant Plant { get; init; } = Plant.None;
 
+    /// <summary>The kinds of what goes wrong; none where the seed chooses them.</summary>
+    public IReadOnlyList<FaultKind> Faults { get; init; } = [];
+
     /// <summary>Faults that are left out, by their number in the run.</summary>
     public IReadOnlyList<int> Without { get; init; } = [];
 
@@ -75,7 +78,7 @@ internal sealed class Run : IDisposable
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
         _lastLook = new LastLook(_universe, _cluster, _history, _workload, Topic);
         _timetable = new Timetable(_universe, options.Without, _lastLook.HasAllCopies, () => _operator!.Spread());
-        _nemesis = new Nemesis(_universe, _cluster, _timetable, options.Seed, _workload);
+        _nemesis = new Nemesis(_universe, _cluster, _timetable, options.Seed, options.Faults, _workload);
         _operator = new Operator(_universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0)]);
     }
 

@@ -54,7 +54,8 @@ internal sealed class Timetable(Universe universe, IReadOnlyCollection<int> with
         _isOneAlone = false;
     }
 
-    private async Task<bool> BecomesWell()
+    /// <summary>Waits until nothing is wrong; not for ever.</summary>
+    public async Task<bool> BecomesWell()
     {
         for (var looks = 0; looks < LooksMax; looks++)
         {

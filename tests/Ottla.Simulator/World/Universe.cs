@@ -3,8 +3,8 @@ namespace Ottla.Simulator.World;
 /// <summary>All that happens in one run: what is due at which moment, and the order that the seed gives it.</summary>
 /// <remarks>
 /// Production code leaves continuations to the thread pool, and this program's pool has one thread (`ThreadPoolMaxThreads` in the project file): whatever is queued runs
-/// one after the other, the newest of that thread's own first, then the rest in the order in which it came. The universe is a work item of that pool that does one thing
-/// and goes back to the end of the queue, and time moves only when nothing else waits. So nothing has to be taken out of production code: what escapes is only what has a
+/// one after the other, the newest of that thread's own first, then the rest in the order in which it came. The universe is a work item of that pool that goes back to
+/// the end of the queue as soon as something else is there, and time moves only when nothing else waits. So nothing has to be taken out of production code: what escapes is only what has a
 /// thread of its own, and the analyzer bans that outside of `Runtime/Platform`.
 /// Everything here belongs to that thread. Moments are ticks of 100 ns since the beginning.
 /// </remarks>
@@ -85,13 +85,14 @@ internal sealed class Universe : IThreadPoolWorkItem
     {
         try
         {
-            var isBusy = ThreadPool.PendingWorkItemCount > 0;
-            if (isBusy && ++_turns == TurnsMax) throw new InvalidOperationException("work goes on and on without waiting for anything");
-            if (!isBusy && !GoOn())
+            while (ThreadPool.PendingWorkItemCount == 0)
             {
+                if (GoOn()) continue;
                 _over.SetResult();
                 return;
             }
+
+            if (++_turns == TurnsMax) throw new InvalidOperationException("work goes on and on without waiting for anything");
         }
 #pragma warning disable CA1031 // what is thrown into the world is a finding, whatever it is
         catch (Exception fault)

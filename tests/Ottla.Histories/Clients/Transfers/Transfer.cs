@@ -10,11 +10,13 @@ namespace Ottla.Histories.Clients.Transfers;
 
 /// <summary>Copies a partition to another topic, each record exactly once: the copies and the offset up to which they go are one transaction.</summary>
 /// <remarks>Whatever is refused or not answered ends a life; the next one fences the last, and goes on at the offset that is committed then. Some transactions are aborted on
-/// purpose.</remarks>
+/// purpose, and some lives end in the middle of one.</remarks>
 internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartition target, TransactionKind kind)
 {
     private const int PollMs = 500;
     private const int AbortOneOf = 5;
+    private const int DieOneOf = 40;
+    private const int AskOneOf = 4;
     private const int PauseMs = 200;
 
     private string Name => $"copy-{source.Partition}";
@@ -51,13 +53,19 @@ internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartiti
         }
     }
 
+    private async Task<Offset> StableOffset(Cluster cluster, GroupOffsets group)
+    {
+        var committed = await cluster.Retry("offsets", cluster.Options.ApiTimeoutMs, token => group.Committed([source], stable: true, token), default).ConfigureAwait(false);
+        return committed.TryGetValue(source, out var found) ? found.Offset : Offset.Zero;
+    }
+
     private async Task Live(ITransactions transactions, Cluster cluster, ClientOptions options, NetworkPlatform platform)
     {
         await transactions.Begin().ConfigureAwait(false);
         var group = new GroupOffsets(new Coordinator(cluster, Name), Name);
-        var committed = await cluster.Retry("offsets", options.ApiTimeoutMs, token => group.Committed([source], stable: true, token), default).ConfigureAwait(false);
-        var next = committed.TryGetValue(source, out var found) ? found.Offset : Offset.Zero;
+        var next = await StableOffset(cluster, group).ConfigureAwait(false);
         if (next.Value < Next) world.Find($"{Name} committed offset {Next} of {source} in a transaction, and finds {next}");
+        Next = next.Value;
         var consumer = new Consumer(options, new ConsumerOptions { AutoOffsetReset = AutoOffsetReset.None }, platform);
         try
         {
@@ -69,17 +77,14 @@ internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartiti
                 var isAborted = world.Random.Next(AbortOneOf) == 0;
                 await transactions.Write([.. records.Select(record => record.Value!.Value)]).ConfigureAwait(false);
                 await transactions.Commit(source, records[^1].Offset + 1).ConfigureAwait(false);
+                if (world.Random.Next(DieOneOf) == 0) return;
                 await transactions.End(!isAborted).ConfigureAwait(false);
                 world.Note(isAborted ? "aborted" : "copied", Name, $"{source} from {next} to", records[^1].Offset.Value);
-                if (isAborted)
-                {
-                    consumer.Seek(source, StartAt.At(next));
-                    continue;
-                }
-
-                next = records[^1].Offset + 1;
+                if (isAborted) consumer.Seek(source, StartAt.At(next));
+                else (next, Committed) = (records[^1].Offset + 1, Committed + 1);
                 Next = next.Value;
-                Committed++;
+                if (world.Random.Next(AskOneOf) == 0 && await StableOffset(cluster, group).ConfigureAwait(false) is var found && found != next)
+                    world.Find($"{Name} {(isAborted ? "aborted" : "committed")} a transaction, and finds offset {found} of {source} instead of {next}");
             }
         }
         finally

@@ -1,9 +1,14 @@
 using HarmonyLib;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Coordination.Offsets;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.Coordination.Transactions.Markers;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
 using Ottla.Log;
+using Ottla.Log.Compaction;
 using Ottla.Log.Producers;
 using Ottla.Log.Reading;
 using Ottla.Metadata.Control;
@@ -49,6 +54,18 @@ internal static class CodeFaults
         [Plant.FalseFencing] = Patch.Before<Coroner>("LineEnded", typeof(MemberFaults), nameof(MemberFaults.TakeForDead)),
         [Plant.ImagesOutOfOrder] = Patch.Before<MetadataApplier>("Publish", typeof(MemberFaults), nameof(MemberFaults.PutOff)),
         [Plant.AbortsForgotten] = Patch.Behind(typeof(LogReader), "ReadCommitted", typeof(LogFaults), nameof(LogFaults.NoneAborted)),
+        [Plant.MarkerLost] = Patch.Before<MarkerWriter>("Append", typeof(TransactionFaults), nameof(TransactionFaults.LoseSome)),
+        [Plant.CoordinatorEpochUnchecked] = Patch.Behind<ProducerState>("ApplyMarker", typeof(TransactionFaults), nameof(TransactionFaults.ForgetCoordinator)),
+        [Plant.MarkersBeforeCommit] = Patch.Before<Decision>("WhenCommitted", typeof(TransactionFaults), nameof(TransactionFaults.Now)),
+        [Plant.EndsNotResumed] = Patch.Before<TransactionEnds>("Resume", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip)),
+        [Plant.TransactionsNeverTimeOut] = Patch.Before<TransactionEnds>("Expire", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip)),
+        [Plant.SuccessorInheritsTransaction] = Patch.Behind(typeof(TransactionStatuses), "IsIdle", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
+        [Plant.AbortedOffsetsCount] = Patch.Before<OffsetStore>("EndTransaction", typeof(TransactionFaults), nameof(TransactionFaults.Commit)),
+        [Plant.UnstableOffsetsTold] = Patch.Before<OffsetStore>("Hold", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip))
+            with { And = Patch.Before<OffsetStore>("Release", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip)) },
+        [Plant.OpenTransactionsForgotten] = Patch.Before<ProducerState>("Load", typeof(TransactionFaults), nameof(TransactionFaults.NoneOpen)),
+        [Plant.CleanerPassesOpenTransaction] = Patch.Before(typeof(CompactionRules), "Examine", typeof(TransactionFaults), nameof(TransactionFaults.AllStable)),
+        [Plant.CleanerKeepsAborted] = Patch.Behind<CleanedTransactions>("TakeBatch", typeof(ReplicationFaults), nameof(ReplicationFaults.No)),
     };
 
     public static void Add(Plant plant)
@@ -59,6 +76,8 @@ internal static class CodeFaults
     private sealed record Patch(Type Room, string Method, Type By, string Fault, bool IsBehind)
     {
         public static Patch Before<T>(string method, Type by, string fault) => new(typeof(T), method, by, fault, false);
+
+        public static Patch Before(Type room, string method, Type by, string fault) => new(room, method, by, fault, false);
 
         public static Patch Behind<T>(string method, Type by, string fault) => new(typeof(T), method, by, fault, true);
 

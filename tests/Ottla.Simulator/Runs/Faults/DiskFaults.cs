@@ -1,10 +1,11 @@
+using Ottla.Protocol.Batches;
 using Ottla.Runtime.Files;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.Runs.Faults;
 
-/// <summary>Disks that are full, that fail in part or whole, and that are replaced by empty ones.</summary>
+/// <summary>Disks that are full or slow, that change bytes or fail, and that are replaced by empty or older ones.</summary>
 internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaults machines)
 {
     private const int RottenMax = 5;
@@ -83,7 +84,75 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
         using var trouble = node.Trouble();
         node.Kill(isPower: true);
         await universe.Pass(ms).ConfigureAwait(false);
-        cluster.ReplaceDisk(node);
+        cluster.ReplaceDisk(node, backup: null);
         node.Start();
+    }
+
+    /// <summary>A disk is lost, and somebody puts back a copy of some seconds ago: of the running node, or of one that had stopped cleanly.</summary>
+    public async Task Restore(Random chance, Func<Task<bool>> becomesWell)
+    {
+        var node = cluster.Pick(chance);
+        if (node.Server?.Controller.Quorum.Voters.Count != cluster.Nodes.Count) return;
+        using var trouble = node.Trouble();
+        if (chance.Next(2) == 0) await machines.Stop(node).ConfigureAwait(false);
+        var backup = node.Backup();
+        if (!node.IsUp) node.Start();
+        await universe.Pass(chance.Span()).ConfigureAwait(false);
+        if (!await becomesWell().ConfigureAwait(false)) return;
+        node.Kill(isPower: true);
+        await universe.Pass(chance.Span()).ConfigureAwait(false);
+        cluster.ReplaceDisk(node, backup);
+        node.Start();
+    }
+
+    /// <summary>A node comes back with its log directories in the other order.</summary>
+    public async Task Turn(Random chance)
+    {
+        var node = cluster.Pick(chance);
+        using var trouble = node.Trouble();
+        node.AreDirectoriesTurned = !node.AreDirectoriesTurned;
+        await machines.Stop(node).ConfigureAwait(false);
+        if (!node.IsUp) node.Start();
+    }
+
+    /// <summary>Flushes take up to half a second. A controller that waits for them answers late, which all others feel.</summary>
+    public async Task Slow(Random chance)
+    {
+        var (node, ms) = (cluster.Pick(chance), chance.Span());
+        using var trouble = cluster.TroubleAll();
+        universe.Trace.Add(universe.Now, "flushes slowly", node.Host);
+        node.IsDiskSlow = true;
+        await universe.Pass(ms).ConfigureAwait(false);
+        node.IsDiskSlow = false;
+    }
+
+    /// <summary>A node dies, and a bit of a record turns in the last segment of a log: recovery cuts there, and the rest comes from the leader again.</summary>
+    public async Task RotRecords(Random chance)
+    {
+        var (node, ms) = (cluster.Pick(chance), chance.Span());
+        using var trouble = node.Trouble();
+        var partitions = node.Server!.Partitions.All.Where(replica => replica.Registration?.Isr.Length == cluster.Nodes.Count).Select(replica => replica.Name)
+            .OrderBy(name => $"{name}", StringComparer.Ordinal).ToList();
+        node.Kill(isPower: false);
+        await universe.Pass(ms).ConfigureAwait(false);
+        var partition = partitions[chance.Next(partitions.Count)];
+        var path = node.FilesOf($"{node.DirectoryOf(partition)}/{partition}").LastOrDefault(file => file.EndsWith(".log", StringComparison.Ordinal));
+        if (path is not null) SpoilBatch(node, path, chance);
+        node.Start();
+    }
+
+    private void SpoilBatch(ClusterNode node, string path, Random chance)
+    {
+        var bytes = node.Disk.ReadAll(path, int.MaxValue);
+        var batches = new BatchReader(bytes);
+        for (var from = chance.Next(bytes.Length); batches.Position <= from;)
+        {
+            if (!batches.Next()) return;
+        }
+
+        // its last byte: offset and epoch, at its beginning, are under no checksum
+        bytes[batches.Position - 1] ^= 1;
+        universe.Trace.Add(universe.Now, "has a rotten record in", node.Host, path, batches.Position - 1);
+        node.Disk.Replace(path, bytes);
     }
 }

@@ -15,6 +15,9 @@ internal sealed class Nemesis
 {
     private const int PauseMsMax = 2_500;
 
+    /// <summary>A seed has each second to each fifth kind.</summary>
+    private const int OneOfMax = 5;
+
     /// <summary>Two things at a time.</summary>
     private const int Rows = 2;
 
@@ -28,23 +31,30 @@ internal sealed class Nemesis
 
     private readonly Func<Random, Task>[] _kinds;
 
-    public Nemesis(Universe universe, Cluster cluster, Timetable timetable, int seed, Workload workload)
+    public Nemesis(Universe universe, Cluster cluster, Timetable timetable, int seed, IReadOnlyList<FaultKind> named, Workload workload)
     {
         (_universe, _cluster, _timetable) = (universe, cluster, timetable);
         _chance = new Random(seed);
         _machines = new MachineFaults(universe, cluster);
         var disks = new DiskFaults(universe, cluster, _machines);
         var network = new NetworkFaults(universe, cluster, workload);
-        Func<Random, Task>[] kinds =
+        // what stands here twice comes more often
+        (FaultKind Kind, Func<Random, Task> Happen)[] kinds =
         [
-            _machines.Kill, _machines.Kill, _machines.Stop, _machines.Freeze, _machines.StepClock, _machines.BreakElection, Alone(_machines.LosePower),
-            Alone(cluster.Layout.FlushesRecords ? _machines.Blackout : _machines.LosePower),
-            Alone(_machines.Roll),
-            disks.Fill, disks.FailDirectory, disks.Rot, Alone(disks.Break), Alone(disks.Replace),
-            network.Isolate, network.CutOneWay, network.Slow, network.Wither, network.Wither, network.Silence, network.Reset, Alone(network.Estrange),
+            (FaultKind.Kill, _machines.Kill), (FaultKind.Kill, _machines.Kill), (FaultKind.Stop, _machines.Stop), (FaultKind.Freeze, _machines.Freeze),
+            (FaultKind.Clock, _machines.StepClock), (FaultKind.Election, _machines.BreakElection), (FaultKind.Power, Alone(_machines.LosePower)),
+            (FaultKind.Blackout, Alone(cluster.Layout.FlushesRecords ? _machines.Blackout : _machines.LosePower)), (FaultKind.Roll, Alone(_machines.Roll)),
+            (FaultKind.FullDisk, disks.Fill), (FaultKind.SlowDisk, disks.Slow), (FaultKind.FailedDirectory, disks.FailDirectory), (FaultKind.TurnedDirectories, disks.Turn),
+            (FaultKind.RottenFiles, disks.Rot), (FaultKind.RottenRecords, Alone(disks.RotRecords)), (FaultKind.BrokenDisk, Alone(disks.Break)),
+            (FaultKind.EmptyDisk, Alone(disks.Replace)), (FaultKind.OlderDisk, Alone(chance => disks.Restore(chance, timetable.BecomesWell))),
+            (FaultKind.Isolation, network.Isolate), (FaultKind.OneWay, network.CutOneWay), (FaultKind.Ring, network.CutRing), (FaultKind.SlowWay, network.Slow),
+            (FaultKind.Withering, network.Wither), (FaultKind.Withering, network.Wither), (FaultKind.Deposition, network.Depose), (FaultKind.Silence, network.Silence),
+            (FaultKind.Reset, network.Reset), (FaultKind.Estrangement, Alone(network.Estrange)),
         ];
-        var some = kinds.Where(_ => _chance.Next(2) == 0).ToArray();
-        _kinds = some.Length == 0 ? kinds : some;
+        // few kinds meet one another again and again, many in ways that nobody thought of
+        var oneOf = _chance.Next(2, OneOfMax + 1);
+        var some = kinds.Where(kind => named.Count > 0 ? named.Contains(kind.Kind) : _chance.Next(oneOf) == 0).ToArray();
+        _kinds = [.. (some.Length == 0 ? kinds : some).Select(kind => kind.Happen)];
     }
 
     public Task Run(long untilTicks) =>

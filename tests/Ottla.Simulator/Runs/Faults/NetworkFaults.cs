@@ -1,4 +1,5 @@
 using Ottla.Histories.Clients;
+using Ottla.Runtime.Files;
 using Ottla.Simulator.Network;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.World;
@@ -22,6 +23,9 @@ internal sealed class NetworkFaults(Universe universe, Cluster cluster, Workload
 
     private const int HurryMs = 1_000;
 
+    /// <summary>What a transaction takes from its first record to its markers.</summary>
+    private const int StepMsMax = 20;
+
     private WorldNetwork Network => cluster.Network;
 
     public async Task Isolate(Random chance)
@@ -44,6 +48,30 @@ internal sealed class NetworkFaults(Universe universe, Cluster cluster, Workload
         Network.Cut(node.Host, other.Host);
         await universe.Pass(ms).ConfigureAwait(false);
         Network.Heal(node.Host, other.Host);
+    }
+
+    /// <summary>No node reaches the next one: each has its own opinion of who is there.</summary>
+    public async Task CutRing(Random chance)
+    {
+        var ways = cluster.Nodes.Select(node => (From: node.Host, To: cluster.Nodes[node.Id % cluster.Nodes.Count].Host)).ToList();
+        using var trouble = cluster.TroubleAll();
+        universe.Trace.Add(universe.Now, "is cut in a ring", "network");
+        foreach (var (from, to) in ways) Network.Cut(from, to);
+        await universe.Pass(chance.Span()).ConfigureAwait(false);
+        foreach (var (from, to) in ways) Network.Heal(from, to);
+    }
+
+    /// <summary>What a coordinator sends in the middle of a transaction arrives when another one has long taken over.</summary>
+    public async Task Depose(Random chance)
+    {
+        var node = cluster.Pick(chance);
+        using var trouble = cluster.TroubleAll();
+        await Task.WhenAny(node.Next(FileOperation.Write, "/__transaction_state-"), universe.Pass(HurryMs)).ConfigureAwait(false);
+        await universe.Pass(chance.Next(StepMsMax)).ConfigureAwait(false);
+        universe.Trace.Add(universe.Now, "is heard by no other node", node.Host);
+        foreach (var other in cluster.Others(node)) Network.Cut(node.Host, other.Host);
+        await universe.Pass((2 * ClusterNode.SessionMs) + chance.Span()).ConfigureAwait(false);
+        foreach (var other in cluster.Others(node)) Network.Heal(node.Host, other.Host);
     }
 
     /// <summary>What two nodes send to one another takes long, in both directions or one: their logs and what they know of one another differ for as long.</summary>

@@ -1,0 +1,76 @@
+using Ottla.Histories.Judges;
+
+namespace Ottla.Chaos.Guests;
+
+/// <summary>Somebody else's client beside ours, on the same topic: an idempotent producer, and a consumer in a group of its own.</summary>
+/// <remarks>What either is told goes into the history, so the same judges look at it.</remarks>
+internal abstract class Guest(string name, RealWorld world, History history, string topic)
+{
+    private readonly Dictionary<int, long> _next = [];
+    private long _acknowledged;
+    private long _read;
+    private bool _hasWritten;
+    private bool _hasRead;
+
+    public string Name => name;
+
+    public Task Writing { get; private set; } = Task.CompletedTask;
+
+    public Task Reading { get; private set; } = Task.CompletedTask;
+
+    protected RealWorld World => world;
+
+    protected string Topic => topic;
+
+    protected string Group => $"{name}-{topic}";
+
+    protected string BootstrapServers => string.Join(',', world.Addresses.Select(address => $"{address.Host}:{address.Port}"));
+
+    protected bool IsToWrite => !_hasWritten && !world.Over.IsCompleted;
+
+    protected bool IsToRead => !_hasRead && !world.Over.IsCompleted;
+
+    public void Begin() => (Writing, Reading) = (Watched(Write()), Watched(Read()));
+
+    public void StopWriting() => _hasWritten = true;
+
+    public void StopReading() => _hasRead = true;
+
+    /// <summary>Where it has not read all that there is, or null.</summary>
+    public string? Behind(IReadOnlyList<long> ends) => Enumerable.Range(0, ends.Count).Where(partition => _next.GetValueOrDefault(partition) != ends[partition])
+        .Select(partition => $"{name} has read {_next.GetValueOrDefault(partition)} of {ends[partition]} in {topic}-{partition}").FirstOrDefault();
+
+    public override string ToString() => $"{name} wrote {_acknowledged} and read {_read}";
+
+    protected abstract Task Write();
+
+    protected abstract Task Read();
+
+    protected void Acknowledged(int partition, long offset, string value)
+    {
+        _acknowledged++;
+        history.Ack(topic, partition, offset, value);
+    }
+
+    protected void Unknown(string value, string why)
+    {
+        history.Unknown++;
+        world.Note("does not know of", name, $"{value}: {why}");
+    }
+
+    /// <summary>A record may come again after a rebalance; none may be left out.</summary>
+    protected void Received(int partition, long offset, string value)
+    {
+        _read++;
+        var next = _next.GetValueOrDefault(partition);
+        if (offset > next) world.Find($"{name} is given offset {offset} of {topic}-{partition}, and has not read {next}");
+        _next[partition] = Math.Max(next, offset + 1);
+        history.Show(topic, partition, offset, value);
+    }
+
+    private async Task Watched(Task work)
+    {
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (work.Exception?.InnerException is { } fault) world.Find($"{name} gives up: {fault}");
+    }
+}

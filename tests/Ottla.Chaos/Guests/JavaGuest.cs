@@ -1,0 +1,55 @@
+using System.Text.Json;
+using Ottla.Histories.Judges;
+using Ottla.Runtime.Processes;
+
+namespace Ottla.Chaos.Guests;
+
+/// <summary>Apache Kafka's own clients, as its verifiable producer and consumer: processes that print a line of JSON for all that they are told.</summary>
+internal sealed class JavaGuest(RealWorld world, History history, string topic, IProcesses kafka, string folder) : Guest("Java", world, history, topic)
+{
+    private const int LookEachMs = 250;
+
+    protected override async Task Write()
+    {
+        // the tool turns retries off, and idempotence with them
+        var properties = Path.Combine(folder, "producer.properties");
+        await File.WriteAllTextAsync(properties, $"retries={int.MaxValue}\nenable.idempotence=true\n").ConfigureAwait(false);
+        await Follow("verifiable-producer", ["--throughput", "20", "--value-prefix", "1", "--repeating-keys", "16", "--command-config", properties], () => IsToWrite)
+            .ConfigureAwait(false);
+    }
+
+    protected override Task Read() => Follow(
+        "verifiable-consumer", ["--group-id", Group, "--verbose", "--group-protocol", World.Random.Next(2) == 0 ? "classic" : "consumer", "--enable-autocommit"], () => IsToRead);
+
+    /// <summary>Runs a tool as long as it is wanted, and reads what it prints as it comes.</summary>
+    private async Task Follow(string tool, string[] arguments, Func<bool> isWanted)
+    {
+        var file = Path.Combine(folder, $"{tool}.log");
+        using var output = new StreamReader(new FileStream(file, FileMode.Create, FileAccess.ReadWrite, FileShare.ReadWrite));
+        using var process = kafka.StartSelf([tool, "--bootstrap-server", BootstrapServers, "--topic", Topic, .. arguments], file);
+        var unfinished = "";
+        for (var hasEnded = false; !hasEnded;)
+        {
+            if (!isWanted()) process.Signal(World.Over.IsCompleted ? ProcessSignal.Kill : ProcessSignal.Terminate);
+            await World.Pass(LookEachMs).ConfigureAwait(false);
+            hasEnded = process.Ended.IsCompleted;
+            var lines = (unfinished + await output.ReadToEndAsync().ConfigureAwait(false)).Split('\n');
+            unfinished = lines[^1];
+            foreach (var line in lines[..^1].Where(line => line.StartsWith('{') && line.EndsWith('}'))) Take(JsonElement.Parse(line));
+        }
+
+        if (isWanted()) World.Find($"Java's {tool} ended by itself; {file} says why");
+    }
+
+    private void Take(JsonElement told)
+    {
+        switch (told.GetProperty("name").GetString())
+        {
+            case "producer_send_success": Acknowledged(told.GetProperty("partition").GetInt32(), told.GetProperty("offset").GetInt64(), Text("value")); break;
+            case "producer_send_error": Unknown(Text("value"), Text("message")); break;
+            case "record_data": Received(told.GetProperty("partition").GetInt32(), told.GetProperty("offset").GetInt64(), Text("value")); break;
+        }
+
+        string Text(string name) => told.GetProperty(name).GetString() ?? "";
+    }
+}

@@ -1,0 +1,78 @@
+using Confluent.Kafka;
+using Ottla.Histories.Judges;
+
+namespace Ottla.Chaos.Guests;
+
+/// <summary>librdkafka in this process, through Confluent.Kafka. Both clients are polled without waiting, so what they tell comes on the pool's thread.</summary>
+internal sealed class LibrdkafkaGuest(RealWorld world, History history, string topic, int partitions) : Guest("librdkafka", world, history, topic)
+{
+    private const int PauseMsMax = 200;
+
+    /// <summary>As Java's producer and ours.</summary>
+    private const int DeliveryTimeoutMs = 120_000;
+
+    private int _underWay;
+
+    protected override async Task Write()
+    {
+        var config = new ProducerConfig { BootstrapServers = BootstrapServers, EnableIdempotence = true, EnableBackgroundPoll = false, MessageTimeoutMs = DeliveryTimeoutMs };
+        var producer = new ProducerBuilder<Null, string>(config).SetLogHandler(static (_, _) => { }).SetErrorHandler((_, error) => Heard(error)).Build();
+        for (var number = 0; IsToWrite || (_underWay > 0 && !World.Over.IsCompleted); number++)
+        {
+            if (IsToWrite)
+            {
+                _underWay++;
+                producer.Produce(new TopicPartition(Topic, number % partitions), new Message<Null, string> { Value = $"{Name}/{number}" }, Delivered);
+            }
+
+            await World.Pass(World.Random.Next(PauseMsMax)).ConfigureAwait(false);
+            producer.Poll(TimeSpan.Zero);
+        }
+
+        await Close(producer).ConfigureAwait(false);
+    }
+
+    protected override async Task Read()
+    {
+        var config = new ConsumerConfig
+        {
+            BootstrapServers = BootstrapServers, GroupId = Group, AutoOffsetReset = AutoOffsetReset.Earliest, CheckCrcs = true,
+            GroupProtocol = World.Random.Next(2) == 0 ? GroupProtocol.Classic : GroupProtocol.Consumer,
+        };
+        var consumer = new ConsumerBuilder<Ignore, string>(config).SetLogHandler(static (_, _) => { }).SetErrorHandler((_, error) => Heard(error)).Build();
+        consumer.Subscribe(Topic);
+        while (IsToRead)
+        {
+            try
+            {
+                while (consumer.Consume(TimeSpan.Zero) is { } record) Received(record.Partition, record.Offset, record.Message.Value);
+            }
+            catch (ConsumeException refused)
+            {
+                Heard(refused.Error);
+            }
+
+            await World.Pass(PauseMsMax).ConfigureAwait(false);
+        }
+
+        await Close(consumer).ConfigureAwait(false);
+    }
+
+    /// <summary>On a thread of its own: it waits for connections that lead through gates, which need the pool's.</summary>
+    private static Task Close(IDisposable client) => Task.Factory.StartNew(
+        client.Dispose, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
+
+    private void Delivered(DeliveryReport<Null, string> report)
+    {
+        _underWay--;
+        // a batch whose answer was lost counts as written once a later one is, and nobody tells where
+        if (report.Error.IsError || report.Offset.Value < 0) Unknown(report.Message.Value, report.Error.Reason);
+        else Acknowledged(report.Partition, report.Offset, report.Message.Value);
+    }
+
+    private void Heard(Error error)
+    {
+        if (error.IsFatal) World.Find($"{Name} can't go on: {error.Reason}");
+        else World.Note("says", Name, error.Reason);
+    }
+}

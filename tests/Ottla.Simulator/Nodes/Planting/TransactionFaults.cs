@@ -1,0 +1,30 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Replication;
+using Ottla.Log.Producers;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Simulator.Nodes.Planting;
+
+/// <summary>What planted faults in transactions do, at their coordinator, in partitions and in the cleaner. The names of the parameters are Harmony's rules.</summary>
+[SuppressMessage("Naming", "SA1313", Justification = "Harmony finds the result by this name.")]
+internal static class TransactionFaults
+{
+    private const int LoseOneOf = 50;
+
+    public static bool LoseSome(Partition partition, ref Task<ErrorCode> __result) =>
+        partition.Log?.LogEndOffset.Value % LoseOneOf != 0 || ReplicationFaults.AtOnce(ref __result);
+
+    public static void ForgetCoordinator(ProducerEntry entry) => entry.CoordinatorEpoch = -1;
+
+    public static bool Now(Action step)
+    {
+        step();
+        return false;
+    }
+
+    public static void Commit(ref bool commit) => commit = true;
+
+    public static void NoneOpen(ProducerEntry entry) => entry.TransactionFirstOffset = -1;
+
+    public static void AllStable(ref long stable, long logEnd) => stable = logEnd;
+}
