@@ -24,14 +24,10 @@ internal static class RetentionRules
             var end = isLast ? logEndOffset : segments[count + 1].BaseOffset;
             var bytes = segment.Bytes;
             if (end > highWatermark || isLast && bytes == 0) break;
-            var goes = !isLast && end <= logStartOffset;
-            if (surplus >= bytes)
-            {
-                surplus -= bytes;
-                goes = true;
-            }
-
+            var goes = !isLast && end <= logStartOffset || surplus >= bytes;
             if (!goes && !(settings is { Delete: true, RetentionMs: >= 0 } && IsOlderThan(segment, settings.RetentionMs, nowMs))) break;
+            // whatever it goes for, the log is that much smaller
+            surplus -= bytes;
         }
 
         return count;

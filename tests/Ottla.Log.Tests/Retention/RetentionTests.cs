@@ -20,6 +20,19 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    public void What_goes_for_another_reason_counts_so_a_small_segment_behind_it_stays()
+    {
+        var fixture = new LogFixture { Settings = LogSettings.Default with { RetentionMs = -1, RetentionBytes = 500 } };
+        var log = fixture.Create();
+        log.AppendOne(Batches.Of(new string('x', 1000)));
+        log.Roll();
+        log.AppendOne(Batches.Of("newest"));
+        log.DeleteRecords(new(1));
+        log.ApplyRetention(log.LogEndOffset);
+        Assert.Equal(["newest"], log.Values());
+    }
+
+    [Fact]
     public void Nothing_goes_that_is_not_below_the_high_watermark()
     {
         var log = FourSegments(LogSettings.Default with { RetentionMs = -1, RetentionBytes = 0 });
