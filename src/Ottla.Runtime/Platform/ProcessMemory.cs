@@ -15,7 +15,7 @@ public static partial class ProcessMemory
     /// <summary>Gives back the pages of the program's files: for after the start, which runs through most of the program once.</summary>
     /// <remarks>
     /// Linux maps sixteen pages around each one that is touched, so this is half of what a node at rest would hold. They stay in the system's cache, and the
-    /// few that are needed again are mapped at the next touch. Only code and shared files are let go, where they can't be written to and have no pages of
+    /// few that are needed again are mapped at the next touch. Only mappings of files are let go, where they can't be written to and have no pages of
     /// their own: there is nothing in them that is not in the file.
     /// </remarks>
     /// <returns>Their bytes; 0 where the system does not tell of its mappings.</returns>
@@ -37,7 +37,7 @@ public static partial class ProcessMemory
         var (start, end, resident) = (0L, 0L, 0L);
         foreach (var line in mappings)
         {
-            if (line.Length > 0 && char.IsAsciiHexDigitLower(line[0])) (start, end) = CodeOrSharedFile(line);
+            if (line.Length > 0 && char.IsAsciiHexDigitLower(line[0])) (start, end) = ReadOnlyFile(line);
             else if (line.StartsWith("Rss:", StringComparison.Ordinal)) resident = Kilobytes(line);
             else if (end > start && resident > 0 && line.StartsWith("Anonymous:", StringComparison.Ordinal) && Kilobytes(line) == 0
                 && MAdvise((nint)start, (nint)(end - start), DontNeed) == 0) given += resident << 10;
@@ -47,11 +47,11 @@ public static partial class ProcessMemory
     }
 
     /// <summary>Of a line like `7f00a000-7f00b000 r-xp 0030e000 fe:00 1165 /usr/bin/ottla`; nothing where it is another kind of mapping.</summary>
-    private static (long Start, long End) CodeOrSharedFile(string line)
+    private static (long Start, long End) ReadOnlyFile(string line)
     {
         var dash = line.IndexOf('-');
         var space = line.IndexOf(' ');
-        if (line.AsSpan(space + 1, 4) is not ("r-xp" or "r--s") || !line.Contains('/')) return default;
+        if (line.AsSpan(space + 1, 4) is not ("r-xp" or "r--p" or "r--s") || !line.Contains('/')) return default;
         return (Address(line.AsSpan(0, dash)), Address(line.AsSpan(dash + 1, space - dash - 1)));
     }
 
