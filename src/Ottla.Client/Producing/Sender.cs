@@ -4,6 +4,7 @@ using Ottla.Client.Metrics;
 using Ottla.Client.Producing.Transactions;
 using Ottla.Network;
 using Ottla.Network.Links;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -22,6 +23,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
 {
     private readonly Dictionary<int, int> _inFlight = [];
     private readonly Dictionary<TopicPartition, Task> _lastDeliveries = [];
+    private readonly Dictionary<int, Task> _lastSends = [];
     private readonly NetworkPlatform _platform = cluster.Platform;
     private ProducerIdentity _identity = ProducerIdentity.None;
     private BrokerException? _noIdentity;
@@ -168,12 +170,17 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     private async Task<Dictionary<TopicPartition,
         ProduceOutcome>?> Exchange(int leader, List<ProducerBatch> batches, CancellationToken closed)
     {
+        var (turn, sent) = (_lastSends.GetValueOrDefault(leader, Task.CompletedTask), new TaskCompletionSource());
+        _lastSends[leader] = sent.Task;
         try
         {
+            // requests are compressed side by side, off the loop, and leave in their order
+            if (options.Compression != CompressionType.None) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var connection = await cluster.Node(leader, Purpose.Data, closed).ConfigureAwait(false);
             var api = transactions is { JoinsByWriting: false } ? Apis.ProduceAnnounced : Apis.Produce;
             var version = connection.VersionOf(api);
             using var call = ProduceCall.Encode(batches, cluster.Metadata, options, cluster.Options.RequestTimeoutMs);
+            await turn.ConfigureAwait(false);
             figures.Sent(batches);
             if (options.Acks == Acks.None)
             {
@@ -182,13 +189,16 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             }
 
             var begun = _platform.Time.GetTimestamp();
-            var answer = await connection.Ask(api, call.Request, closed).ConfigureAwait(false);
+            var asking = connection.Ask(api, call.Request, closed);
+            sent.SetResult();
+            var answer = await asking.ConfigureAwait(false);
             cluster.Traffic?.Node(leader).Answered(_platform.Time.GetElapsedTime(begun));
             figures.Throttled(answer.ThrottleTimeMs);
             return ProduceCall.Outcomes(answer, cluster.Metadata, version);
         }
         finally
         {
+            sent.TrySetResult();
             Ended(leader);
         }
     }
