@@ -59,6 +59,10 @@ public sealed record ClientOptions
     /// <summary>Told once, after a second, what a call still waits for. Null: nobody wants to know.</summary>
     public Action<string>? Waiting { get; init; }
 
+    /// <summary>For clients that share a bound on memory: asked with the bytes of each answer before it is received. One that is refused counts as a broken
+    /// connection, and is asked for again. Called on any thread; must not block. Null takes all.</summary>
+    public Func<int, bool>? AdmitsAnswer { get; init; }
+
     /// <summary>Reads the settings that all clients share by their Kafka names (`bootstrap.servers`, `client.id`, ...).</summary>
     /// <exception cref="SettingException">A value is not allowed, or asks for what this client cannot do.</exception>
     public static ClientOptions From(ClientSettings settings)

@@ -17,7 +17,11 @@ internal static class MetadataAnswer
         foreach (var topic in answer.Topics)
         {
             if (topic.Name is not { } name) continue;
-            topics[name] = new TopicMetadata(name, topic.TopicId, topic.ErrorCode, topic.IsInternal, Partitions(topic, known.Topic(name), lists));
+            var before = known.Topic(name);
+            var now = new TopicMetadata(name, topic.TopicId, topic.ErrorCode, topic.IsInternal, Partitions(topic, before, lists));
+            // most topics are as they were: the new copy dies young, where the old one would wait for a collection of the whole heap
+            if (before is not null && AreAlike(before, now)) now = before;
+            topics[now.Name] = now;
         }
 
         return new ClusterMetadata(answer.ClusterId ?? known.ClusterId, answer.ControllerId, brokers, topics.ToImmutable());
@@ -38,6 +42,14 @@ internal static class MetadataAnswer
         foreach (var node in nodes) brokers[node.Id] = node;
         return brokers;
     }
+
+    private static bool AreAlike(TopicMetadata one, TopicMetadata other) =>
+        (one.Id, one.Error, one.IsInternal, one.Partitions.Count) == (other.Id, other.Error, other.IsInternal, other.Partitions.Count)
+        && one.Partitions.All(partition => AreAlike(partition, other.Partitions[partition.Index]));
+
+    private static bool AreAlike(PartitionMetadata one, PartitionMetadata other) =>
+        (one.Error, one.Leader, one.LeaderEpoch) == (other.Error, other.Leader, other.LeaderEpoch) && one.Replicas.SequenceEqual(other.Replicas)
+        && one.InSyncReplicas.SequenceEqual(other.InSyncReplicas) && one.OfflineReplicas.SequenceEqual(other.OfflineReplicas);
 
     private static PartitionMetadata[] Partitions(MetadataResponse.MetadataResponseTopic topic, TopicMetadata? known, BrokerLists lists)
     {

@@ -23,6 +23,7 @@ internal static class BrokerCalls
         ReconnectBackoffMs = options.ReconnectBackoffMs,
         ReconnectBackoffMaxMs = options.ReconnectBackoffMaxMs,
         AnswerBytesMax = AnswerBytesMax,
+        AdmitsAnswer = options.AdmitsAnswer,
     };
 
     /// <summary>The link's connection, open.</summary>

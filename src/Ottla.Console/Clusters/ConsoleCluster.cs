@@ -17,7 +17,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     private const int PatienceMs = 8_000;
 
     /// <summary>Of an answer to a search. Many may run, and each has two of every leader in memory.</summary>
-    private const int ReadMaxBytes = 8 << 20;
+    public const int ReadMaxBytes = 8 << 20;
 
     private static readonly TimeSpan _soon = TimeSpan.FromSeconds(1);
 
@@ -36,8 +36,8 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public AdminClient Admin => _admin.Value;
 
     /// <summary>A consumer of no group: it commits nothing and creates nothing.</summary>
-    public Consumer NewReader(IsolationLevel isolation, bool showsAborted) => new(
-        Client(options),
+    public Consumer NewReader(IsolationLevel isolation, bool showsAborted, Func<int, bool>? admitsAnswer = null) => new(
+        Client(options) with { AdmitsAnswer = admitsAnswer },
         new ConsumerOptions
         {
             AutoCommit = false, AllowAutoCreateTopics = false, IsolationLevel = isolation, AutoOffsetReset = AutoOffsetReset.Earliest, ShowsAborted = showsAborted,

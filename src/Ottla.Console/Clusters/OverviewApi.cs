@@ -43,11 +43,12 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
         var nodes = Nodes(cancellation);
         var metadata = await cluster.Metadata(cancellation).ConfigureAwait(false);
         var topics = metadata.Topics.Values.Where(topic => !topic.IsInternal).ToList();
-        var partitions = metadata.Topics.Values.SelectMany(topic => topic.Partitions.Select(partition => (Topic: topic.Name, Partition: partition))).ToList();
+        var ailing = metadata.Topics.Values.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic.Name, Partition: partition))
+            .Where(entry => !entry.Partition.HasLeader || entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count).ToList();
         var flows = traffic.Now(metadata);
         var brokers = Brokers(metadata, await nodes.ConfigureAwait(false));
-        var offline = partitions.FindAll(entry => !entry.Partition.HasLeader);
-        var behind = partitions.FindAll(entry => entry.Partition.HasLeader && entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count);
+        var offline = ailing.FindAll(entry => !entry.Partition.HasLeader);
+        var behind = ailing.FindAll(entry => entry.Partition.HasLeader);
         var needed = await NeededReplicas(behind.Select(entry => entry.Topic), cancellation).ConfigureAwait(false);
         var lacking = needed is null ? null : behind.FindAll(entry => entry.Partition.InSyncReplicas.Count < needed.GetValueOrDefault(entry.Topic));
         var (quorum, why) = await asking.ConfigureAwait(false);

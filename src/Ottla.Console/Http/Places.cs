@@ -10,11 +10,14 @@ internal sealed class Places(int countMax, string full)
 
     /// <summary>A place, until it is disposed.</summary>
     /// <exception cref="RefusedException">All are taken.</exception>
-    public Place Take()
+    public Place Take() => TryTake() ?? throw new RefusedException(full, StatusCodes.Status503ServiceUnavailable);
+
+    /// <summary>Null where all are taken.</summary>
+    public Place? TryTake()
     {
         if (Interlocked.Increment(ref _taken) <= countMax) return new Place(this);
         Interlocked.Decrement(ref _taken);
-        throw new RefusedException(full, StatusCodes.Status503ServiceUnavailable);
+        return null;
     }
 
     public readonly struct Place(Places of) : IDisposable

@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Console.Records;
 
 /// <summary>One search: reads partitions from some offset to another, writes what fits, and tells how far it is.</summary>
-internal sealed class RecordSearch(Consumer reader, RecordWriter answer, RecordFilter filter, ValueSchema? schema, SearchRange range, TimeProvider time)
+internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWriter answer, RecordFilter filter, ValueSchema? schema, SearchRange range, TimeProvider time)
 {
     private const int PollMs = 500;
 
@@ -107,6 +107,8 @@ internal sealed class RecordSearch(Consumer reader, RecordWriter answer, RecordF
                 _read++;
                 if (!await take(record).ConfigureAwait(false)) return;
             }
+
+            room.ThrowIfRefused();
 
             // behind the last record there may be markers and holes: the position tells
             var places = left.Keys.ToDictionary(partition => partition, partition => reader.Position(partition)?.Value ?? 0);

@@ -24,6 +24,9 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
 
     private readonly Places _searches = new(64, "64 others read records here now, as many as this console serves at a time. Stop one of them, or try again in a moment.");
 
+    /// <summary>Each may hold several records of 100 MB.</summary>
+    private readonly Places _largeSearches = new(2, "The next records are very large, and 2 others read such here now. Stop one of them, or try again in a moment.");
+
     /// <summary>Each may have 100 MB in memory while somebody takes it slowly.</summary>
     private readonly Places _wholes = new(8, "8 whole records are being loaded from this console already. Try again in a moment.");
 
@@ -40,9 +43,10 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
         var committed = request.Query["committed"].ToString();
         var isolation = committed.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Find(cluster, request, isolation, cancellation).ConfigureAwait(false);
-        await using var reader = cluster.NewReader(isolation, showsAborted: committed == "marked");
+        using var room = new ReaderRoom(_largeSearches);
+        await using var reader = cluster.NewReader(isolation, showsAborted: committed == "marked", room.Admits);
         var answer = RecordWriter.For(context, request.Text("topic"));
-        var search = new RecordSearch(reader, answer, filter, schema, range, cluster.Time);
+        var search = new RecordSearch(reader, room, answer, filter, schema, range, cluster.Time);
         try
         {
             await (request.Query["from"].ToString() switch

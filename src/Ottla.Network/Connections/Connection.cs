@@ -46,7 +46,7 @@ public sealed class Connection : IDisposable
     private Connection(IByteStream stream, NodeAddress address, LinkOptions options, NetworkPlatform platform, IConnectionOwner? owner)
     {
         _stream = stream;
-        _input = new FrameInput(stream, options.AnswerBytesMax, new AnswerMemory(options.PoolsAnswers));
+        _input = new FrameInput(stream, options.AnswerBytesMax, options.AdmitsAnswer, new AnswerMemory(options.PoolsAnswers));
         _options = options;
         _platform = platform;
         _owner = owner;

@@ -9,7 +9,7 @@ namespace Ottla.Network.Connections;
 /// Owned by the receiving loop; the frames are their receiver's. Small frames come out of one read, several together; of a larger one only
 /// its start is copied, the rest is received in place.
 /// </remarks>
-internal sealed class FrameInput(IByteStream stream, int frameBytesMax, AnswerMemory memory)
+internal sealed class FrameInput(IByteStream stream, int frameBytesMax, Func<int, bool>? admits, AnswerMemory memory)
 {
     /// <summary>Holds the answers of which there are many: heartbeats, votes, fetches that bring nothing. An idle connection keeps
     /// it.</summary>
@@ -29,7 +29,7 @@ internal sealed class FrameInput(IByteStream stream, int frameBytesMax, AnswerMe
     /// <exception cref="MalformedMessageException">A length that no frame has.</exception>
     /// <exception cref="OtherProtocolException">The peer's first bytes are none of Kafka's protocol.</exception>
     /// <exception cref="EndOfStreamException">The peer closed inside of a frame.</exception>
-    /// <exception cref="IOException">The connection broke.</exception>
+    /// <exception cref="IOException">The connection broke, or the frame is not admitted.</exception>
     public async ValueTask<AnswerFrame?> Next()
     {
         while (_end - _start < LengthBytes)
@@ -46,6 +46,7 @@ internal sealed class FrameInput(IByteStream stream, int frameBytesMax, AnswerMe
         _isFirst = false;
         if (length < FrameBytesMin || length > frameBytesMax)
             throw new MalformedMessageException($"an answer of {length:N0} bytes; {FrameBytesMin} to {frameBytesMax:N0} are taken");
+        if (admits?.Invoke(length) == false) throw new IOException($"no room for an answer of {length:N0} bytes now");
         _start += LengthBytes;
         var frame = new AnswerFrame(length, memory);
         try

@@ -33,6 +33,9 @@ public sealed record LinkOptions
     /// </summary>
     public int AnswerBytesMax { get; init; } = 128 << 20;
 
+    /// <summary>Asked with the bytes that an answer announces, before it takes memory; where it says no the connection ends. Must not block. Null takes all.</summary>
+    public Func<int, bool>? AdmitsAnswer { get; init; }
+
     /// <summary>False: each answer owns its memory and lives as long as somebody holds a piece of it.</summary>
     public bool PoolsAnswers { get; init; } = true;
 

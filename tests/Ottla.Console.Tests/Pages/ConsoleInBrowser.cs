@@ -66,10 +66,12 @@ public sealed class ConsoleInBrowser : IAsyncLifetime
 
     /// <summary>A new visitor; the last one leaves. What the page complains of, and what it asks of others than its console, is added to the
     /// list.</summary>
-    public async Task<(IPage Page, List<string> Complaints)> Visit(string path, int width = 1280, WebServer? of = null)
+    public Task<(IPage Page, List<string> Complaints)> Visit(string path, int width = 1280, WebServer? of = null) => Visit((of ?? _web)?.Port ?? 0, path, width);
+
+    /// <summary>Likewise, of a console in another process.</summary>
+    public async Task<(IPage Page, List<string> Complaints)> Visit(int port, string path, int width = 1280)
     {
         Assert.SkipWhen(_browser is null, WithoutBrowser);
-        var port = (of ?? _web!).Port;
         if (_visitor is not null) await _visitor.DisposeAsync();
         _visitor = await _browser.NewContextAsync(new BrowserNewContextOptions
         {

@@ -1,8 +1,8 @@
-const whole = new Intl.NumberFormat('en');
-// years first, in the reader's own time zone
-const time = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
+// made when they are first needed: each loads tables of the browser, which takes longer than to draw a page
+let whole: Intl.NumberFormat | undefined;
+let time: Intl.DateTimeFormat | undefined;
 
-export const number = (value?: number) => value === undefined ? '–' : whole.format(value);
+export const number = (value?: number) => value === undefined ? '–' : Number.isInteger(value) && Math.abs(value) < 1000 ? `${value}` : (whole ??= new Intl.NumberFormat('en')).format(value);
 
 export const count = (value: number, one: string, many = `${one}s`) => `${number(value)} ${value === 1 ? one : many}`;
 
@@ -24,7 +24,8 @@ export function bytes(value?: number) {
 
 export const perSecond = (value?: number) => value === undefined ? '–' : `${bytes(value)}/s`;
 
-export const when = (ms?: number) => ms === undefined || ms < 0 ? '–' : time.format(ms);
+/** Years first, in the reader's own time zone. */
+export const when = (ms?: number) => ms === undefined || ms < 0 ? '–' : (time ??= new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' })).format(ms);
 
 /** Text of anybody, with what can't be seen, or turns the order of letters, written as JSON does. */
 export const printable = (text: string, hasLines = false) => text.replace(/[\0-\x1f\x7f\u202a-\u202e\u2066-\u2069]/g, letter => {

@@ -15,7 +15,9 @@ export interface Column<T> {
 const RowHeight = 44;
 const Beyond = 12;
 // made once: localeCompare makes one for each of the 130,000 comparisons of 10,000 names
-const names = new Intl.Collator('en', { numeric: true });
+let names: Intl.Collator | undefined;
+const compare = (left: string, right: string) => (names ??= new Intl.Collator('en', { numeric: true })).compare(left, right);
+const rangeFrom = (first: number): [number, number] => [first, first + Math.ceil(innerHeight / RowHeight) + 2 * Beyond];
 
 /** A table of any length: only the rows near the window exist. */
 export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy }: {
@@ -23,22 +25,22 @@ export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy }: {
 }) {
   const [sort, setSort] = useState<{ title?: string; down: boolean }>({ title: sortedBy, down: false });
   const body = useRef<HTMLTableSectionElement>(null);
-  const [range, setRange] = useState<[number, number]>([0, 60]);
+  const [range, setRange] = useState(rangeFrom(0));
   const sorted = useMemo(() => {
     const by = columns.find(column => column.title === sort.title)?.by;
     if (!by) return rows;
     const sign = sort.down ? -1 : 1;
     return rows.toSorted((a, b) => {
       const left = by(a) ?? -1, right = by(b) ?? -1;
-      return sign * (typeof left === 'string' && typeof right === 'string' ? names.compare(left, right) : Number(left) - Number(right));
+      return sign * (typeof left === 'string' && typeof right === 'string' ? compare(left, right) : Number(left) - Number(right));
     });
   }, [rows, columns, sort]);
 
   useEffect(() => {
     const look = () => {
       const top = body.current?.getBoundingClientRect().top ?? 0;
-      const first = Math.max(0, Math.floor(-top / RowHeight) - Beyond);
-      setRange(known => known[0] === first ? known : [first, first + Math.ceil(innerHeight / RowHeight) + 2 * Beyond]);
+      const now = rangeFrom(Math.max(0, Math.floor(-top / RowHeight) - Beyond));
+      setRange(known => known[0] === now[0] && known[1] === now[1] ? known : now);
     };
     look();
     addEventListener('scroll', look, { passive: true });
