@@ -21,6 +21,9 @@ internal static class ConsoleFigures
     private const int Records = 1 << 20;
     private const int RecordBytes = 1024;
 
+    /// <summary>Before a visit, for the tab to have opened; and after its beginning, before Playwright puts its own script into the page, which is larger than ours.</summary>
+    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(2);
+
     private static readonly BrowserNewContextOptions Window = new() { ViewportSize = new() { Width = 1280, Height = 800 } };
 
     public static readonly Dictionary<string, Func<string, Task>> All = new() { ["start"] = Start, ["pages"] = Pages, ["filter"] = Filter, ["live"] = Live };
@@ -188,7 +191,9 @@ internal static class ConsoleFigures
     /// <summary>Ms from navigation until what is wanted has been painted.</summary>
     private static async Task<double> Visit(IPage page, string address)
     {
+        await Task.Delay(Calm);
         await page.GotoAsync(address, new() { WaitUntil = WaitUntilState.Commit });
+        await Task.Delay(Calm);
         return await (await page.WaitForFunctionAsync("() => window.painted")).JsonValueAsync<double>();
     }
 

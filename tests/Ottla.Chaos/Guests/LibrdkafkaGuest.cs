@@ -4,7 +4,7 @@ using Ottla.Histories.Judges;
 namespace Ottla.Chaos.Guests;
 
 /// <summary>librdkafka in this process, through Confluent.Kafka. Both clients are polled without waiting, so what they tell comes on the pool's thread.</summary>
-internal sealed class LibrdkafkaGuest(RealWorld world, History history, string topic, int partitions) : Guest("librdkafka", world, history, topic)
+internal sealed class LibrdkafkaGuest(RealWorld world, History history, string topic, int partitions, string folder) : Guest("librdkafka", world, history, topic)
 {
     private const int PauseMsMax = 200;
 
@@ -36,10 +36,13 @@ internal sealed class LibrdkafkaGuest(RealWorld world, History history, string t
     {
         var config = new ConsumerConfig
         {
-            BootstrapServers = BootstrapServers, GroupId = Group, AutoOffsetReset = AutoOffsetReset.Earliest, CheckCrcs = true,
+            BootstrapServers = BootstrapServers, GroupId = Group, AutoOffsetReset = AutoOffsetReset.Earliest, CheckCrcs = true, Debug = "consumer,cgrp",
             GroupProtocol = World.Random.Next(2) == 0 ? GroupProtocol.Classic : GroupProtocol.Consumer,
         };
-        var consumer = new ConsumerBuilder<Ignore, string>(config).SetLogHandler(static (_, _) => { }).SetErrorHandler((_, error) => Heard(error)).Build();
+        // for whoever looks into a finding; its own threads write there
+        using var log = TextWriter.Synchronized(File.CreateText(Path.Combine(folder, "librdkafka-consumer.log")));
+        var consumer = new ConsumerBuilder<Ignore, string>(config).SetLogHandler((_, line) => log.WriteLine($"{World.Now.TotalSeconds,9:0.000} {line.Message}"))
+            .SetErrorHandler((_, error) => Heard(error)).Build();
         consumer.Subscribe(Topic);
         while (IsToRead)
         {

@@ -35,7 +35,7 @@ internal sealed class Round
         _topics = [$"orders-{number}", $"copies-{number}"];
         _workload = new Workload(world, _history, _topics[0], Partitions, _topics[1], number % 2 == 1 ? TransactionKind.OfProducer : TransactionKind.Newest);
         _lastLook = new LastLook(world, cluster, _topics[0], _topics[1]);
-        _guests = [new LibrdkafkaGuest(world, _history, _topics[0], Partitions)];
+        _guests = [new LibrdkafkaGuest(world, _history, _topics[0], Partitions, cluster.Folder)];
         if (kafkaHome is not null) _guests.Add(new JavaGuest(world, _history, _topics[0], new KafkaProcesses(kafkaHome), cluster.Folder));
     }
 

@@ -71,6 +71,8 @@ internal sealed class QuorumJudge(IReadOnlyList<ClusterNode> nodes)
             return $"{node.Host} calls metadata committed up to {quorum.HighWatermark} in epoch {held.Item1}, which begins at {quorum.EpochStart}";
         if (quorum.HighWatermark.Value <= _committed.End) return null;
         (_committed, _by) = ((quorum.HighWatermark.Value, held.Item1), node.Host);
+        // what it heard of as a follower was committed by the voters of that time
+        if (quorum.HighWatermark <= quorum.EpochStart) return null;
         var (copies, voters) = (quorum.Voters.Voters.Count(voter => _flushed[voter.Id.Value - 1] >= _committed.End), quorum.Voters.Count);
         return copies > voters / 2 ? null : $"{node.Host} calls metadata committed up to {_committed.End}, which {copies} of {voters} voters have on their disks";
     }
