@@ -33,9 +33,9 @@ public sealed class BrokerControl
     public MetadataDecision<BrokerRegistrationResponse> RegisterSelf(BrokerRegistrationRequest request)
     {
         var records = new List<VersionedRecord>();
-        var refusal = Register(request, same: null, records);
+        var refusal = Judge(request);
         if (!refusal.IsOk) return MetadataDecision.Nothing(new BrokerRegistrationResponse { ErrorCode = refusal.Code });
-        var epoch = _state.NextOffset.Value;
+        var epoch = Register(request, same: null, records);
         var former = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         var isClean = former is not null && request.PreviousBrokerEpoch == former.Epoch.Value;
         records.Add(new(new BrokerRegistrationChangeRecord { BrokerId = request.BrokerId, BrokerEpoch = epoch, Fenced = -1 }));
@@ -56,23 +56,19 @@ public sealed class BrokerControl
         var former = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         var isSameRun = former is not null && former.IncarnationId == request.IncarnationId;
         var records = new List<VersionedRecord>();
-        // an earlier run of this very node held the lock of its directories, which this process has now
-        var mayLive = former is not null && former.Id != _state.Settings.NodeId && _state.Sessions.IsAlive(former);
-        var verdict = mayLive && !isSameRun
-            ? new Verdict(ErrorCode.DuplicateBrokerRegistration)
-            : Register(request, isSameRun ? former : null, records);
+        // an earlier run of this very node held the lock of its directories, which this process has now: one that is heard is no such run
+        var mayLive = former is not null && (former.Id == _state.Settings.NodeId ? _state.Sessions.IsHeard(former) : _state.Sessions.IsAlive(former));
+        var verdict = mayLive && !isSameRun ? new Verdict(ErrorCode.DuplicateBrokerRegistration) : Judge(request);
         if (!verdict.IsOk) return MetadataDecision.Nothing(new BrokerRegistrationResponse { ErrorCode = verdict.Code });
-        if (isSameRun) return MetadataDecision.Of(records, new BrokerRegistrationResponse { BrokerEpoch = former!.Epoch.Value });
         var isUnclean = _state.KeepsElr && request.PreviousBrokerEpoch != former?.Epoch.Value;
         // one that was unregistered may be another machine by now, with nothing on its disk
-        if (former is not null || isUnclean) _elections.AddDepartures(request.BrokerId, null, records, isUnclean);
-        return MetadataDecision.InParts(records, new BrokerRegistrationResponse { BrokerEpoch = _state.NextOffset.Value });
+        if (!isSameRun && (former is not null || isUnclean)) _elections.AddDepartures(request.BrokerId, null, records, isUnclean);
+        // last: where only some parts are committed, the next controller must not take this run for a known one
+        var epoch = Register(request, isSameRun ? former : null, records);
+        return MetadataDecision.InParts(records, new BrokerRegistrationResponse { BrokerEpoch = epoch });
     }
 
-    /// <param name="request">What the broker says of itself.</param>
-    /// <param name="same">The registration of this very run, which is amended; null for a new run.</param>
-    /// <param name="records">Get the registration, first of all, so that its epoch is its offset.</param>
-    private Verdict Register(BrokerRegistrationRequest request, BrokerRegistration? same, List<VersionedRecord> records)
+    private Verdict Judge(BrokerRegistrationRequest request)
     {
         if (request.ClusterId != _state.Settings.ClusterId) return new(ErrorCode.InconsistentClusterId);
         if (request.IsMigratingZkBroker) return new(ErrorCode.BrokerIdNotRegistered);
@@ -80,7 +76,16 @@ public sealed class BrokerControl
         if (!AreDirectories(request.LogDirs) || AreOthers(request)) return new(ErrorCode.InvalidRegistration);
         if (!request.Features.Exists(feature => feature.Name == FeatureCatalog.MetadataVersionName))
             return new(ErrorCode.InvalidRegistration);
-        if (!SupportsFinalized(request)) return new(ErrorCode.UnsupportedVersion);
+        return SupportsFinalized(request) ? Verdict.Ok : new(ErrorCode.UnsupportedVersion);
+    }
+
+    /// <param name="request">What the broker says of itself.</param>
+    /// <param name="same">The registration of this very run, which is amended; null for a new run.</param>
+    /// <param name="records">Get the registration.</param>
+    /// <returns>Its epoch: for a new run the offset of that record.</returns>
+    private long Register(BrokerRegistrationRequest request, BrokerRegistration? same, List<VersionedRecord> records)
+    {
+        var epoch = same?.Epoch.Value ?? _state.NextOffset.Value + records.Count;
         var former = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         var version = _state.Version.RegisterBrokerRecordVersion;
         records.Add(new(
@@ -88,7 +93,7 @@ public sealed class BrokerControl
             {
                 BrokerId = request.BrokerId,
                 IncarnationId = request.IncarnationId,
-                BrokerEpoch = same?.Epoch.Value ?? _state.NextOffset.Value,
+                BrokerEpoch = epoch,
                 EndPoints = [.. request.Listeners.Select(l => new RegisterBrokerRecord.BrokerEndpoint
                     { Name = l.Name, Host = l.Host, Port = l.Port, SecurityProtocol = l.SecurityProtocol })],
                 Features = [.. request.Features.Select(f => new RegisterBrokerRecord.BrokerFeature
@@ -102,7 +107,7 @@ public sealed class BrokerControl
                     : null,
             },
             version));
-        return Verdict.Ok;
+        return epoch;
     }
 
     /// <summary>Whether another broker has one of the directories: a copied `meta.properties`.</summary>
@@ -153,7 +158,7 @@ public sealed class BrokerControl
         var records = new List<VersionedRecord>();
         _elections.AddDepartures(broker.Id.Value, null, records);
         records.Add(new(new UnregisterBrokerRecord { BrokerId = broker.Id.Value, BrokerEpoch = broker.Epoch.Value }));
-        return MetadataDecision.Of(records, new UnregisterBrokerResponse());
+        return MetadataDecision.InParts(records, new UnregisterBrokerResponse());
     }
 
     private bool SupportsFinalized(BrokerRegistrationRequest request)

@@ -37,6 +37,10 @@ internal sealed class BrokerSessions(ControlState state)
     public bool IsAlive(BrokerRegistration broker) => broker.Id == state.Settings.NodeId
         || (!broker.Fenced || IsKnown(broker)) && state.NowMs - Of(broker).LastMs < state.Settings.SessionTimeoutMs;
 
+    /// <summary>Whether this very controller has had a heartbeat of the broker within its session.</summary>
+    public bool IsHeard(BrokerRegistration broker) =>
+        IsKnown(broker) && Of(broker) is var session && session.AnsweredAt != Offset.None && state.NowMs - session.LastMs < state.Settings.SessionTimeoutMs;
+
     /// <summary>Somebody has confirmed that the broker's process is dead, or it was let go: its session is over.</summary>
     public void End(BrokerRegistration broker)
     {

@@ -85,12 +85,15 @@ public sealed class FeatureControl
             return Invalid(name, level, $"Local controller {_state.Settings.NodeId} only supports versions {levels.Min}-{levels.Max}");
         if (level < now && upgradeType == 1)
             return Invalid(name, level, "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.");
-        foreach (var broker in _state.Image.Cluster.Brokers.Values)
+        var cluster = _state.Image.Cluster;
+        var nodes = cluster.Brokers.Values.Select(broker => (Name: $"Broker {broker.Id}", broker.Features)).Concat(
+            cluster.Controllers.Values.Where(other => other.Id != _state.Settings.NodeId).Select(other => (Name: $"Controller {other.Id}", other.Features)));
+        foreach (var node in nodes)
         {
-            var supported = broker.Features.FirstOrDefault(feature => feature.Name == name);
-            if (level != 0 && supported is null) return Invalid(name, level, $"Broker {broker.Id} does not support this feature.");
+            var supported = node.Features.FirstOrDefault(feature => feature.Name == name);
+            if (level != 0 && supported is null) return Invalid(name, level, $"{node.Name} does not support this feature.");
             if (supported is not null && level != 0 && (level < supported.Min || level > supported.Max))
-                return Invalid(name, level, $"Broker {broker.Id} only supports versions {supported.Min}-{supported.Max}");
+                return Invalid(name, level, $"{node.Name} only supports versions {supported.Min}-{supported.Max}");
         }
 
         if (name == FeatureCatalog.KRaftVersionName) return UpdateKRaftVersion(level, now);

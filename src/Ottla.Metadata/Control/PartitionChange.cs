@@ -139,7 +139,8 @@ internal sealed class PartitionChange
 
     private (int Leader, bool IsUnclean) Choose()
     {
-        bool IsValid(int id) => MayLead(id) && (Isr.Contains(id) || (_keepsElr && _eligible.Contains(id)));
+        // who is eligible has what was committed; who is in sync has what came since, too
+        bool IsValid(int id) => MayLead(id) && (Isr.Length > 0 ? Isr : _eligible).Contains(id);
         if (Election == ElectionKind.Preferred && Replicas is [var preferred, ..] && IsValid(preferred)) return (preferred, false);
         if (_partition.HasLeader && IsValid(_partition.Leader)) return (_partition.Leader, false);
         foreach (var id in Replicas)

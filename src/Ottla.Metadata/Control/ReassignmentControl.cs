@@ -98,13 +98,13 @@ public sealed class ReassignmentControl
         if (_partitions.WhyNotAssignable(target, null) is { } why) return new(ErrorCode.InvalidReplicaAssignment, why);
         if (!mayChangeFactor && target.Length != before.Length)
             return new(ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {before.Length} to {target.Length}");
-        int[] removing = [.. before.Except(target)];
+        // what an earlier move has added may be all that has the records by now: it goes as any other does, once the target has them
+        int[] needed = [.. before, .. partition.Isr, .. partition.EligibleLeaderReplicas, .. partition.LastKnownElr];
+        int[] removing = [.. partition.Replicas.Intersect(needed).Except(target)];
         int[] replicas = [.. target, .. removing];
-        int[] isr = [.. partition.Isr.Intersect(replicas)];
-        if (isr.Length == 0 && !_state.KeepsElr) return Stuck(topic, number);
         new PartitionChange(_state, topic, number, partition)
         {
-            Replicas = replicas, Adding = [.. target.Except(before)], Removing = removing, Isr = isr,
+            Replicas = replicas, Adding = [.. target.Except(before)], Removing = removing,
         }.AddTo(records, out _);
         return Verdict.Ok;
     }

@@ -339,9 +339,9 @@ public sealed class ClusterScenarios
           ok
           + broker 2 gone
         register 2
-          epoch 22
-          + broker 2 epoch 22 fenced v4
+          epoch 23
           + change a-0 eligible nobody
+          + broker 2 epoch 23 fenced v4
         """);
 
     [Fact]
@@ -371,6 +371,58 @@ public sealed class ClusterScenarios
         """);
 
     [Fact]
+    public void A_move_that_gets_another_target_keeps_the_new_replica_that_alone_has_the_records() => Scenario.Check(
+        Three +
+        """
+        create b=0:2
+          b 1x1
+          + topic b
+          + partition b-0 replicas 2 isr 2 leader 2
+        reassign b-0 1 3
+          ok
+          under way: 1,3,2, adding 1,3, removing 2
+          + change b-0 replicas 1,3,2 adding 1,3 removing 2 directories 7,9,8
+        isr b-0 by 2 2,1
+          leader 2 epoch 0, isr 2,1, partition epoch 2
+          + change b-0 isr 2,1
+        dead 2
+          ok
+          + change b-0 leader 1 isr 1
+          + change a-0 isr 1,3
+          + broker 2 fenced
+        reassign b-0 2 3
+          ok
+          under way: 2,3,1, adding 3, removing 1
+          + change b-0 replicas 2,3,1 adding 3 removing 1 directories 8,9,7
+        """);
+
+    [Fact]
+    public void Who_is_in_sync_leads_before_who_is_eligible() => Scenario.Check(
+        Three +
+        """
+        alter topic a min.insync.replicas=3
+          ok
+          + config topic a min.insync.replicas=3
+          + clear eligible of a
+        isr a-0 by 1 1,3
+          leader 1 epoch 0, isr 1,3, partition epoch 1
+          + change a-0 isr 1,3 eligible 2
+        dead 1
+          ok
+          + change a-0 leader 3 isr 3 eligible 1,2
+          + broker 1 fenced
+        """);
+
+    [Fact]
+    public void A_stranger_does_not_put_out_the_living_broker_of_the_controllers_own_node() => Scenario.Check(
+        """
+        beat 1
+          caught up, active
+        register 1 stranger
+          DUPLICATE_BROKER_REGISTRATION
+        """);
+
+    [Fact]
     public void Below_the_minimum_whoever_was_in_sync_stays_eligible() => Scenario.Check(
         Three +
         """
@@ -390,16 +442,16 @@ public sealed class ClusterScenarios
           + change a-0 leader -1 isr nobody eligible 1,2 last 1
           + broker 1 fenced
         register 1 stranger
-          epoch 24
-          + broker 1 epoch 24 fenced v4
+          epoch 25
           + change a-0 eligible 2
+          + broker 1 epoch 25 fenced v4
         beat 1
           caught up, active
           + broker 1 unfenced
         register 2
-          epoch 27
-          + broker 2 epoch 27 fenced v4
+          epoch 28
           + change a-0 leader 1 isr 1 eligible nobody last nobody recovery 1
+          + broker 2 epoch 28 fenced v4
         beat 2
           caught up, active
           + broker 2 unfenced
