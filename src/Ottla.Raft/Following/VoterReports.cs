@@ -7,7 +7,8 @@ namespace Ottla.Raft.Following;
 /// <summary>A follower that sees to its own place among the voters: tells where it is reached (KIP-853), or joins by itself (KIP-1186).</summary>
 internal sealed class VoterReports(QuorumCore core)
 {
-        private LeaderEpoch _reportedIn = LeaderEpoch.None;
+    private LeaderEpoch _reportedIn = LeaderEpoch.None;
+    private bool _hasVoted;
 
     public void Poll()
     {
@@ -22,15 +23,15 @@ internal sealed class VoterReports(QuorumCore core)
         var own = core.Local.ToVoter();
         if (core.IsVoter)
         {
+            _hasVoted = true;
             var isKnown = core.Voters.KRaftVersion == 0 ? _reportedIn == core.Epoch : core.Voters.Find(own.Id)!.Says(own);
             return isKnown || own.DirectoryId.IsZero || own.Endpoints.Count == 0 ? null : new QuorumRequest.UpdateVoter(core.Epoch, own);
         }
 
         if (!core.Settings.AutoJoin || core.Voters.KRaftVersion == 0 || own.Endpoints.Count == 0) return null;
-        // another directory of this node votes: it was lost, and must not be counted twice
-        return core.Voters.Find(own.Id) is { } former
-            ? new QuorumRequest.RemoveVoter(former.Key)
-            : new QuorumRequest.AddVoter(own, core.Settings.RequestTimeoutMs, AckWhenCommitted: false);
+        if (core.Voters.Find(own.Id) is not { } former) return new QuorumRequest.AddVoter(own, core.Settings.RequestTimeoutMs, AckWhenCommitted: false);
+        // another directory of this node votes: it was lost, and must not be counted twice. One that took this run's place is a twin, who would fight back
+        return _hasVoted ? null : new QuorumRequest.RemoveVoter(former.Key);
     }
 
     public void Answered(QuorumAnswer.Done answer)

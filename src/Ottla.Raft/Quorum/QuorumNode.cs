@@ -18,6 +18,9 @@ namespace Ottla.Raft.Quorum;
 /// </remarks>
 public sealed class QuorumNode
 {
+    /// <summary>Epochs never go back and have an end, so one request must not use them up. A node that really is so far behind learns it from the answers to its own.</summary>
+    private const int EpochLeapMax = 100_000;
+
     private readonly QuorumCore _core;
     private readonly Campaigns _campaigns;
     private readonly Epochs _epochs;
@@ -163,6 +166,12 @@ public sealed class QuorumNode
             return;
         }
 
+        if (EpochOf(request).Value > (long)_core.Epoch.Value + EpochLeapMax)
+        {
+            _core.Answer(id, Refusal(request, ErrorCode.InvalidRequest));
+            return;
+        }
+
         switch (request)
         {
             case QuorumRequest.Vote vote: _campaigns.Asked(id, vote); break;
@@ -174,6 +183,15 @@ public sealed class QuorumNode
             default: _changes.Asked(id, request); break;
         }
     }
+
+    /// <summary>That a request would take this node to.</summary>
+    private static LeaderEpoch EpochOf(QuorumRequest request) => request switch
+    {
+        QuorumRequest.Vote vote => vote.Epoch,
+        QuorumRequest.BeginEpoch begin => begin.Epoch,
+        QuorumRequest.EndEpoch end => end.Epoch,
+        _ => LeaderEpoch.None,
+    };
 
     private static QuorumAnswer Refusal(QuorumRequest request, ErrorCode error) => request switch
     {
