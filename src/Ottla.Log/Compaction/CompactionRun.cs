@@ -139,6 +139,8 @@ internal sealed class CompactionRun : IDisposable
         keys.Dispose();
         _keys = null;
         var count = Math.Min(LogState.FloorIndex(_segments, CleanUpTo - 1) + 1, LogState.FloorIndex(_segments, _range.FirstUncleanable));
+        // a record that is safe on the disk must not give way to one that a loss of power can still take
+        _log.Durability.Flush(_log, _segments[count].BaseOffset);
         _sizes = new SegmentSize[count];
         for (var i = 0; i < count; i++) _sizes[i] = SegmentGroups.SizeOf(_segments[i], _segments[i + 1].BaseOffset);
         var settings = _log.Settings;

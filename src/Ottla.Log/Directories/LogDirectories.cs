@@ -232,11 +232,12 @@ public sealed class LogDirectories
 
     /// <summary>Begins to move a log; the upkeep does the work. Touches the disk. Moving it to where it is ends a move that is under way.</summary>
     /// <returns>REPLICA_NOT_AVAILABLE: no such log yet; it will be made there if the partition comes to this node. LOG_DIR_NOT_FOUND: no such
-    /// directory. KAFKA_STORAGE_ERROR: it is offline or refuses.</returns>
+    /// directory. KAFKA_STORAGE_ERROR: it is offline or refuses. INVALID_REPLICA_ASSIGNMENT: it is cordoned.</returns>
     public ErrorCode BeginMove(TopicPartition partition, string path)
     {
         if (FindDirectory(path) is not { } to) return ErrorCode.LogDirNotFound;
         if (!to.IsOnline || IsOffline(partition)) return ErrorCode.KafkaStorageError;
+        if (to.IsCordoned && Find(partition)?.Directory != to) return ErrorCode.InvalidReplicaAssignment;
         var error = _moving.Begin(partition, to);
         if (error == ErrorCode.ReplicaNotAvailable && _preferred.Count < PreferredMax) _preferred[partition] = to;
         return error;
@@ -339,7 +340,7 @@ public sealed class LogDirectories
         var isPreferred = _preferred.TryRemove(partition, out var preferred);
         if (wanted is { } id && FindDirectory(id) is { } asked) return asked.IsOnline ? [asked] : [];
         if (!isNew && !_hosted.All.TrueForAll(d => d.IsOnline)) return [];
-        if (isPreferred && preferred!.IsOnline) return [preferred];
+        if (isPreferred && preferred is { IsOnline: true, IsCordoned: false }) return [preferred];
         return _hosted.All.Where(d => d is { IsOnline: true, IsCordoned: false }).OrderBy(d => d.PartitionCount);
     }
 }

@@ -196,8 +196,15 @@ internal sealed class LogMoving(HostedDirectories hosted, DirectoryCheckpoints c
     /// <summary>The log may have lost its end (a follower was truncated) or its start meanwhile; the copy loses the same.</summary>
     private static void Align(PartitionLog log, PartitionLog copy)
     {
-        var (_, end) = log.EndOffsetFor(copy.LatestEpoch);
-        if (end != Offset.None && end < copy.LogEndOffset) copy.TruncateTo(end);
+        // as a follower does, epoch by epoch: of one that the log has not, all goes
+        for (var before = Offset.None; before != copy.LogEndOffset && copy.LatestEpoch != LeaderEpoch.None;)
+        {
+            before = copy.LogEndOffset;
+            var (epoch, end) = log.EndOffsetFor(copy.LatestEpoch);
+            var common = epoch == copy.LatestEpoch ? end : Offset.Min(before, copy.EpochStarts[^1].StartOffset);
+            if (common < before) copy.TruncateTo(common);
+        }
+
         if (copy.LogEndOffset > log.LogEndOffset) copy.TruncateTo(log.LogEndOffset);
         if (copy.LogEndOffset < log.LogStartOffset) copy.TruncateFullyAndStartAt(log.LogStartOffset);
         else if (copy.LogStartOffset < log.LogStartOffset) copy.DeleteRecords(log.LogStartOffset);

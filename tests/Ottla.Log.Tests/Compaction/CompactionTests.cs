@@ -12,6 +12,17 @@ public sealed class CompactionTests
     private readonly CompactionFixture _fixture = new();
 
     [Fact]
+    public void Records_are_on_the_disk_before_older_ones_give_way_to_them()
+    {
+        _fixture.Append(("k", "old"));
+        _fixture.Roll();
+        _fixture.Append(("k", "new"));
+        _fixture.Roll();
+        _fixture.Clean();
+        Assert.Equal(0, _fixture.Log.UnflushedMessages);
+    }
+
+    [Fact]
     public void The_last_record_of_each_key_stays_at_its_offset()
     {
         for (var turn = 0; turn < 6; turn++)

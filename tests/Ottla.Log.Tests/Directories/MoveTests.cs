@@ -53,22 +53,34 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public void A_copy_loses_what_its_log_loses()
+    public void Nothing_is_moved_into_a_directory_that_is_cordoned()
+    {
+        var directories = _node.Start();
+        _node.Log(directories, 0, "/a");
+        directories.Cordon(["/b"]);
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, directories.BeginMove(P(0), "/b"));
+    }
+
+    /// <param name="lostEpoch">Of the records that are cut; the log goes on with epochs 1 and 3.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_copy_loses_what_its_log_loses(int lostEpoch)
     {
         var directories = _node.Start();
         directories.MoveBytesPerSecondMax = 1;
         var hosted = _node.Log(directories, 0, "/a");
-        for (var i = 0; i < 5; i++) hosted.Log.AppendOne(Batches.Of($"old {i}"));
+        for (var i = 0; i < 5; i++) hosted.Log.AppendOne(Batches.Of($"old {i}"), i < 2 ? 0 : lostEpoch);
         directories.BeginMove(P(0), "/b");
         hosted.Future!.Log.AppendAsFollower([.. Enumerable.Range(0, 5).Select(i =>
         {
             var batch = Batches.Of($"old {i}");
             Ottla.Protocol.Batches.BatchHeader.SetBaseOffset(batch, new(i));
-            Ottla.Protocol.Batches.BatchHeader.SetPartitionLeaderEpoch(batch, new(0));
+            Ottla.Protocol.Batches.BatchHeader.SetPartitionLeaderEpoch(batch, new(i < 2 ? 0 : lostEpoch));
             return Batches.Pending(batch);
-        })], new(0));
+        })], new(lostEpoch));
         hosted.Log.TruncateTo(new(2));
-        for (var i = 0; i < 5; i++) hosted.Log.AppendOne(Batches.Of($"new {i}"), epoch: 1);
+        for (var i = 0; i < 5; i++) hosted.Log.AppendOne(Batches.Of($"new {i}"), epoch: i < 2 ? 1 : 3);
         for (var i = 0; i < 100 && hosted.Directory.Path != "/b"; i++)
         {
             _node.Advance(1000);
