@@ -139,7 +139,8 @@ internal sealed class TransactionCoordinator(
                 shard.Ends.Complete(order, decision);
                 decision.Answer(reply, Completed.Done);
             }).ConfigureAwait(false);
-            if (completed.Error is ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress) return;
+            // NOT_COORDINATOR is no reason to stop: a coordinator whose disk is full says so, too, and stays
+            if (completed.Error is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress) return;
             Interlocked.Increment(ref _uncompleted);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time).ConfigureAwait(false);
             Interlocked.Decrement(ref _uncompleted);

@@ -70,7 +70,8 @@ internal sealed class TransactionEnds(TransactionTable table, int partition, Lea
     {
         // another end since then, or one that was completed
         if (table.Find(order.Id) is not { } known || !known.Status.IsPrepared()) return;
-        if (known.Producer != order.Producer || known.Epoch != order.Epoch) return;
+        // where epochs don't rise, the producer's next transaction differs in nothing but being another
+        if (known.Producer != order.Producer || known.Epoch != order.Epoch || !ReferenceEquals(known.Partitions, order.Partitions)) return;
         decision.Append(new CoordinatorRecord(known.Id, known.Complete(decision.NowMs)));
     }
 

@@ -61,16 +61,32 @@ public sealed class TransactionCoordinatorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task That_a_transaction_is_complete_is_said_until_the_log_takes_it()
+    public async Task What_is_said_late_of_one_transaction_does_not_complete_the_next()
+    {
+        await Begin();
+        await End();
+        await Patience.Until(() => Told() is not null);
+        var first = Told()!;
+        await _coordinator.Complete(first);
+        await _coordinator.Add(new("t", new(100), 0, [new("orders", 0)]), Client);
+        await End();
+        await _coordinator.Complete(first);
+        Assert.Equal("PrepareCommit", await State());
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.NotEnoughReplicas, ErrorCode.CoordinatorNotAvailable)]
+    [InlineData(ErrorCode.KafkaStorageError, ErrorCode.NotCoordinator)]
+    public async Task That_a_transaction_is_complete_is_said_until_the_log_takes_it(ErrorCode ofLog, ErrorCode forClients)
     {
         await Begin();
         Assert.Equal(ErrorCode.None, (await End()).Error);
         await Patience.Until(() => Told() is not null);
-        _log.AppendError = ErrorCode.NotEnoughReplicas;
+        _log.AppendError = ofLog;
         var completing = _coordinator.Complete(Told()!);
         await Patience.Until(() => _time.Armed > 1);
         Assert.False(completing.IsCompleted);
-        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await _coordinator.Init(new("u", 1_000, ProducerId.None, -1), Client)).Error);
+        Assert.Equal(forClients, (await _coordinator.Init(new("u", 1_000, ProducerId.None, -1), Client)).Error);
         _log.AppendError = ErrorCode.None;
         await Patience.Until(() =>
         {
