@@ -14,6 +14,8 @@ using Ottla.Log.Directories;
 using Ottla.Metadata.Quotas;
 using Ottla.Metadata.Service;
 using Ottla.Network.Connections;
+using Ottla.Network;
+using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -47,6 +49,7 @@ internal sealed partial class BrokerRole
     private readonly IsrMoves _isrMoves;
     private readonly PushedMetrics? _pushed;
     private readonly FetchSessions _sessions;
+    private readonly BrokerLinks _offsetLinks;
     private readonly int _transactionMsMax;
 
     /// <param name="settings">The node's.</param>
@@ -133,8 +136,11 @@ internal sealed partial class BrokerRole
         _upkeep = new Upkeep(_logs, _applier, host.Time, host.Fault, host.Loops);
         _creation = new TopicCreation(link, dynamic, _cluster, host.Time, host.Logs.CreateLogger(nameof(TopicCreation)), host.Fault);
         _sessions = new FetchSessions(settings.Requests.FetchSessionCacheSlots, host.Time, host.Random);
+        _offsetLinks = new BrokerLinks(
+            new LinkOptions { ClientId = $"broker-{settings.NodeId}-offsets", PoolsAnswers = false },
+            new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault), settings.Node.InterBrokerListenerName, () => _cluster.Image.Cluster);
         Served = new ServedApis(_cluster, controller, link, dynamic, _logs, finder, _groups, _transactions, _creation,
-            _sessions, loggers, host.Time, member.Forwarder, telemetry);
+            _sessions, loggers, host.Time, member.Forwarder, telemetry, new NewLeaders(_cluster, _offsetLinks, host.Time));
     }
 
     /// <summary>What clients and other brokers are served.</summary>
@@ -191,7 +197,7 @@ internal sealed partial class BrokerRole
     public async Task Close()
     {
         var epoch = OwnEpoch();
-        _lagLinks?.Dispose();
+        _offsetLinks.Dispose();
         await _applier.CaughtUp().ConfigureAwait(false);
         await _fetchers.Stop().ConfigureAwait(false);
         _logs.Close(epoch);

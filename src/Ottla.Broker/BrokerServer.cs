@@ -39,8 +39,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private readonly PublishedMetadata _cluster;
     private readonly DynamicSettings _dynamic;
     private readonly RequestMemory _requestMemory;
-    private readonly List<Net.Listener> _forClients = [];
-    private readonly List<Net.Listener> _forControllers = [];
+    private readonly Net.Listeners _forClients;
+    private readonly Net.Listeners _forControllers;
     private bool _isStopped;
 
     private BrokerServer(BrokerSettings settings, BrokerHost host, NodeDirectories directories)
@@ -70,26 +70,24 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var hosts = new HostLimits(host.Transport, host.Time, log, host.Fault);
         hosts.Learn(settings.Network.MaxConnectionsPerIpOverrides);
         var admission = new ConnectionAdmission(() => _dynamic.Current.Network, connectionsMax, ListenersOfNodes(node), hosts, _broker?.Quotas, host.Time);
+        _forClients = new(address => Bind(address, _broker!.Served.ForBrokers, _broker.Quotas), log);
+        _forControllers = new(address => Bind(address, controllers!, quotas: null), log);
+        _dynamic.Changed += _forClients.Obey;
         try
         {
-            foreach (var listener in node.Listeners)
-            {
-                var isController = node.IsControllerListener(listener.Name);
-                var endpoints = isController ? controllers! : _broker!.Served.ForBrokers;
-                var socket = host.Transport.Listen(listener.Host, listener.Port, settings.Network.ListenBacklog);
-                (isController ? _forControllers : _forClients).Add(
-                    new Net.Listener(
-                        socket, listener.Name, endpoints, limits, admission, isController ? null : _broker!.Quotas, host.Time, host.Logs, host.Fault, _stopping.Token)
-                    {
-                        Meter = _meter,
-                    });
-            }
+            foreach (var listener in node.Listeners) (node.IsControllerListener(listener.Name) ? _forControllers : _forClients).Add(listener);
         }
         catch (IOException refused)
         {
             // one that could not be had: the others are free again, for whoever mends the configuration and starts anew in this process
-            foreach (var listener in (List<Net.Listener>)[.. _forClients, .. _forControllers]) listener.Dispose();
+            foreach (var listener in _forClients.Concat(_forControllers)) listener.Dispose();
             throw new IOException($"{refused.Message} The node's addresses are set by `listeners`.", refused);
+        }
+
+        Net.Listener Bind(ListenerAddress address, Endpoints endpoints, ClientQuotas? quotas)
+        {
+            var socket = host.Transport.Listen(address.Host, address.Port, settings.Network.ListenBacklog);
+            return new(socket, address.Name, endpoints, limits, admission, quotas, host.Time, host.Logs, host.Fault, _stopping.Token) { Meter = _meter };
         }
     }
 
@@ -148,12 +146,12 @@ public sealed partial class BrokerServer : IAsyncDisposable
         if (_member.Broker is { } membership && !IsAlone) await membership.Stop().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_broker is not null) await _broker.StopCoordinators().ConfigureAwait(false);
-        await Task.WhenAll(_forClients.Select(listener => listener.Stop())).ConfigureAwait(false);
+        await _forClients.Stop().ConfigureAwait(false);
         if (_broker is not null) await _broker.StopWork().ConfigureAwait(false);
         _member.Dispose();
         // a leader hands its office over, for which the others have to reach it
         await _controller.Stop().ConfigureAwait(false);
-        await Task.WhenAll(_forControllers.Select(listener => listener.Stop())).ConfigureAwait(false);
+        await _forControllers.Stop().ConfigureAwait(false);
         if (_broker is not null) await _broker.Close().ConfigureAwait(false);
         _place.Peers.Dispose();
         _directories.Dispose();
@@ -169,7 +167,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _broker?.WarnAtStart();
         var told = _broker is null ? addresses.OfController : addresses.OfBroker;
         Listeners = [.. told.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
-        Accept(_forClients);
+        _forClients.Begin();
     }
 
     /// <summary>Controllers' listeners, and that of the brokers where clients have another.</summary>
@@ -208,7 +206,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await _broker.Ready.ConfigureAwait(false);
         membership.Start(new BrokerEpoch(registered.Response!.BrokerEpoch));
         _member.JoinAsController(addresses.OfController);
-        Accept(_forControllers);
+        _forControllers.Begin();
     }
 
     private BrokerMembership JoinAsBroker(BrokerRole broker, AdvertisedAddresses addresses) => _member.JoinAsBroker(
@@ -223,7 +221,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _controller.Subscribe(_member);
         // what others ask finds a quorum that has begun: their connections wait for it in the accept queue
         _controller.Start();
-        Accept(_forControllers);
+        _forControllers.Begin();
         if (_settings.Node.IsController) _member.JoinAsController(addresses.OfController);
         if (_broker is null) return;
         var membership = JoinAsBroker(_broker, addresses);
@@ -259,11 +257,6 @@ public sealed partial class BrokerServer : IAsyncDisposable
 
     private async Task Fence(BrokerId id, BrokerEpoch epoch) =>
         await _controller.Run(controller => controller.Heartbeats.FenceDead(id, epoch), Asker.Self("the death of a broker")).ConfigureAwait(false);
-
-    private static void Accept(List<Net.Listener> listeners)
-    {
-        foreach (var listener in listeners) listener.Begin();
-    }
 
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message =
         "Up to {Connections} connections: the system lets this process have {Files} files open (ulimit -n), and the log keeps its share of them")]

@@ -25,6 +25,7 @@ internal sealed class ControllerApis
         [
             .. ServedApis.OfController(link),
             .. ServedApis.OfSecurity(metadata),
+            ServedApis.Asked<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(link),
             ServedApis.Asked<AlterConfigsRequest, AlterConfigsResponse, AlterConfigs>(link),
             ServedApis.Of<UpdateFeaturesRequest, UpdateFeaturesResponse, UpdateFeaturesHere>(new(link, quorum)),
             ServedApis.Of<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsHere>(

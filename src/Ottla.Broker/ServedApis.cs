@@ -23,7 +23,7 @@ internal sealed class ServedApis
     public ServedApis(
         PublishedMetadata cluster, ControllerService controller, ControllerLink link, DynamicSettings settings, LogDirectories directories, PartitionFinder finder,
         GroupCoordinator groups, TransactionRole transactions, TopicCreation creation, FetchSessions sessions, BrokerLoggers loggers, TimeProvider time, Forwarder? forwarder,
-        ClientTelemetry? telemetry)
+        ClientTelemetry? telemetry, NewLeaders newLeaders)
     {
         var own = new OwnConfigs(cluster, settings);
         var versionsForBrokers = new ApiVersions(cluster, forwarder is null ? null : forwarder.VersionsOf);
@@ -31,6 +31,7 @@ internal sealed class ServedApis
         [
             .. OfController(link),
             .. OfSecurity(cluster),
+            Of<CreateTopicsRequest, CreateTopicsResponse, CreateTopicsHere>(new(link, newLeaders)),
             Of<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsHere>(new(link, own)),
             Of<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsHere>(new(link, loggers, cluster.Self, own)),
             Of<DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorum>(new(controller, forwarder)),
@@ -90,7 +91,6 @@ internal sealed class ServedApis
     /// listener.</summary>
     internal static IEnumerable<Endpoint> OfController(ControllerLink link) =>
     [
-        Asked<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(link),
         Asked<DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopics>(link),
         Asked<CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitions>(link),
         Asked<ElectLeadersRequest, ElectLeadersResponse, ElectLeaders>(link),

@@ -19,6 +19,9 @@ internal static class MetricsPush
     /// <summary>Series of a metric that has none for single partitions and groups: all APIs have less, with six quantiles each.</summary>
     private const int SeriesMaxDefault = 1_000;
 
+    /// <summary>All metrics of some 50 Java clients; the library sums the rest up as `otel.metric.overflow`.</summary>
+    private const int ClientSeriesMax = 20_000;
+
     public static bool IsWanted(IReadOnlyDictionary<string, string> variables)
     {
         string Value(string name) => variables.GetValueOrDefault(name) ?? "";
@@ -29,7 +32,7 @@ internal static class MetricsPush
     /// <summary>Pushes until it is disposed of, then once more.</summary>
     public static IDisposable Begin(BrokerServer node, BrokerSettings settings, ILogger log)
     {
-        var meter = new NodeMeter(node.Metrics, TimeProvider.System);
+        var meter = new NodeMeter(node.Metrics);
         var provider = Sdk.CreateMeterProviderBuilder()
             // what the variables say of the service goes before this
             .ConfigureResource(resource => resource.AddService("ottla", serviceInstanceId: $"{node.ClusterId}-{settings.NodeId}").AddEnvironmentVariableDetector())
@@ -46,7 +49,8 @@ internal static class MetricsPush
     {
         bool Begins(string prefix) => instrument.StartsWith(prefix, StringComparison.Ordinal);
         var others = Begins("kafka_consumergroup_") ? bounds.GroupOffsetsMax
-            : Begins("kafka_log_log_") || Begins("kafka_cluster_") || Begins("kafka_server_brokertopicmetrics_") ? bounds.PartitionsMax
+            : Begins("kafka_log_log_") || Begins("kafka_cluster_") || Begins("kafka_server_fetcherlag") || Begins("kafka_server_brokertopicmetrics_") ? bounds.PartitionsMax
+            : Begins("kafka_client_telemetry") ? ClientSeriesMax
             : 0;
         return Math.Max(SeriesMaxDefault, others + 1);
     }

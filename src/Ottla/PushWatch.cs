@@ -13,9 +13,9 @@ internal sealed partial class PushWatch(ILogger log) : DelegatingHandler(new Htt
         {
             return Note(request, base.Send(request, cancellationToken));
         }
-        catch (HttpRequestException fault)
+        catch (Exception fault) when (WhyOf(fault) is { } why)
         {
-            Failed(request, fault.Message);
+            Failed(request, why);
             throw;
         }
     }
@@ -26,18 +26,32 @@ internal sealed partial class PushWatch(ILogger log) : DelegatingHandler(new Htt
         {
             return Note(request, await base.SendAsync(request, cancellationToken));
         }
-        catch (HttpRequestException fault)
+        catch (Exception fault) when (WhyOf(fault) is { } why)
         {
-            Failed(request, fault.Message);
+            Failed(request, why);
             throw;
         }
     }
+
+    private static string? WhyOf(Exception fault) => fault switch
+    {
+        HttpRequestException => fault.Message,
+        OperationCanceledException => "no answer within OTEL_EXPORTER_OTLP_TIMEOUT",
+        _ => null,
+    };
 
     private HttpResponseMessage Note(HttpRequestMessage request, HttpResponseMessage response)
     {
         if (!response.IsSuccessStatusCode)
         {
             Failed(request, $"it answers {(int)response.StatusCode} {response.ReasonPhrase}");
+            return response;
+        }
+
+        // gRPC refuses with status 200
+        if (response.Headers.TryGetValues("grpc-status", out var statuses) && statuses.First() is not "0" and var status)
+        {
+            Failed(request, $"it answers with status {status} of gRPC");
             return response;
         }
 

@@ -11,6 +11,9 @@ internal sealed class DynamicSettings(BrokerSettings atStart)
 {
     private volatile BrokerSettings _current = atStart;
 
+    /// <summary>Raised by that loop, with the new ones.</summary>
+    public event Action<BrokerSettings>? Changed;
+
     public BrokerSettings Current => _current;
 
     /// <summary>What the cleaners obey of them.</summary>
@@ -24,6 +27,9 @@ internal sealed class DynamicSettings(BrokerSettings atStart)
         BytesPerSecondMax = settings.Log.CleanerIoMaxBytesPerSecond,
     };
 
-    public void Apply(MetadataImage image) =>
+    public void Apply(MetadataImage image)
+    {
         _current = _current.WithDynamic(image.Configs.Of(ConfigResource.DefaultBroker), image.Configs.Of(ConfigResource.Broker(_current.NodeId)));
+        Changed?.Invoke(_current);
+    }
 }

@@ -1,4 +1,5 @@
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Net;
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -6,8 +7,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>CreateTopics, key 19, versions 2 to 7: makes topics, each with its partitions or not at all.</summary>
-/// <remarks>v5: the answer tells partitions, replication factor and configs (KIP-525). v6: THROTTLING_QUOTA_EXCEEDED (KIP-599). v7: and the topic's id (KIP-516).
-/// The answer comes when the topics are in the metadata log and their partitions are led here, so a client may produce at once.</remarks>
+/// <remarks>v5: the answer tells partitions, replication factor and configs (KIP-525). v6: THROTTLING_QUOTA_EXCEEDED (KIP-599). v7: and the topic's id (KIP-516).</remarks>
 internal sealed class CreateTopics : IControllerApi<CreateTopicsRequest, CreateTopicsResponse>
 {
     public static VersionRange Versions => new(2, 7);
@@ -21,4 +21,22 @@ internal sealed class CreateTopics : IControllerApi<CreateTopicsRequest, CreateT
             Topics = [.. request.Topics.Select(topic => new CreateTopicsResponse.CreatableTopicResult
                 { Name = topic.Name, ErrorCode = error, ErrorMessage = message, Configs = [] })],
         };
+}
+
+/// <summary>CreateTopics at a broker: the answer comes when the leaders serve, so a client may produce at once.</summary>
+internal sealed class CreateTopicsHere(ControllerLink link, NewLeaders leaders) : IHandler<CreateTopicsRequest, CreateTopicsResponse>
+{
+    private readonly AskController<CreateTopicsRequest, CreateTopicsResponse, CreateTopics> _controller = new(link);
+
+    public static VersionRange Versions => CreateTopics.Versions;
+
+    public static CreateTopicsResponse? Refuse(CreateTopicsRequest request, short version, ErrorCode error) => CreateTopics.Refuse(request, version, error, null);
+
+    public async ValueTask<CreateTopicsResponse?> Handle(CreateTopicsRequest request, RequestContext context)
+    {
+        var response = await _controller.Handle(request, context).ConfigureAwait(false);
+        var made = response!.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name);
+        if (!request.ValidateOnly) await leaders.Serve([.. made], request.TimeoutMs).ConfigureAwait(false);
+        return response;
+    }
 }

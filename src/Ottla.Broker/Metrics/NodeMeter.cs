@@ -13,18 +13,14 @@ public sealed class NodeMeter : IDisposable
 {
     public const string Name = "Ottla";
 
-    /// <summary>Readings are seconds apart, and the instruments of one are read within this.</summary>
-    private static readonly TimeSpan _reading = TimeSpan.FromSeconds(1);
-
     private readonly Meter _meter = new(Name);
     private readonly NodeMetrics _metrics;
-    private readonly TimeProvider _time;
     private readonly Dictionary<string, List<Measurement<double>>> _figures = [];
-    private long _readAt;
+    private readonly HashSet<string> _taken = [];
 
-    public NodeMeter(NodeMetrics metrics, TimeProvider time)
+    public NodeMeter(NodeMetrics metrics)
     {
-        (_metrics, _time) = (metrics, time);
+        _metrics = metrics;
         foreach (var (name, kind, help, _) in metrics.All)
         {
             if (kind == MetricKind.Counter)
@@ -44,13 +40,15 @@ public sealed class NodeMeter : IDisposable
 
     private List<Measurement<double>> Take(string name)
     {
-        if (_readAt == 0 || _time.GetElapsedTime(_readAt) > _reading)
+        // an instrument that is read once more begins the next reading
+        if (_taken.Count == 0 || _taken.Contains(name))
         {
             _figures.Clear();
             _metrics.Read(ReadAll, CancellationToken.None).GetAwaiter().GetResult();
-            _readAt = _time.GetTimestamp();
+            _taken.Clear();
         }
 
+        _taken.Add(name);
         return _figures.Remove(name, out var figures) ? figures : [];
     }
 

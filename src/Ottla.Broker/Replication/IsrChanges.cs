@@ -46,7 +46,8 @@ internal sealed class IsrChanges(
         {
             if (_isStopped) return;
             if (_waiting.TryAdd(partition, proposal)) _order.Enqueue(partition);
-            else _waiting[partition] = proposal;
+            // one that is proposed again may come behind its successor
+            else if (proposal.PartitionEpoch >= _waiting[partition].PartitionEpoch) _waiting[partition] = proposal;
             if (_isSending) return;
             _isSending = true;
         }

@@ -56,6 +56,7 @@ internal sealed class PushedMetrics : IMetricSource
         lock (_gate)
         {
             if (_byClient.Remove(client.InstanceId, out var before)) _characters -= before.Characters;
+            if (samples.Count == 0) return;
             if (_characters + characters > CharactersMax) Forget();
             if (_characters + characters > CharactersMax)
             {
@@ -69,7 +70,8 @@ internal sealed class PushedMetrics : IMetricSource
     }
 
     private static long CharactersOf(ClientFacts client, in ClientSample sample) =>
-        SampleCharacters + client.ClientId.Length + client.SoftwareName.Length + sample.Metric.Length + sample.Labels.Sum(label => (long)label.Name.Length + label.Value.Length);
+        SampleCharacters + client.ClientId.Length + client.SoftwareName.Length + client.SoftwareVersion.Length
+        + sample.Metric.Length + sample.Labels.Sum(label => (long)label.Name.Length + label.Value.Length);
 
     private void Forget()
     {

@@ -110,9 +110,8 @@ public static class BrokerChanges
     {
         if (RefuseCordoned(after) is { } cordoned) return cordoned;
         if (RefuseRelations(after) is { } related) return related;
-        if (configs.ContainsKey("listeners") && !SameList(before, after, "listeners"))
-            return ConfigRefusal.InvalidRequest(
-                "listeners cannot be altered while the node runs; change the properties file and restart it.");
+        if (configs.ContainsKey("listeners") && !SameList(before, after, "listeners") && DynamicListeners.Of(after, out var reason) is null)
+            return ConfigRefusal.InvalidRequest($"listeners cannot be altered so: {reason}.");
         return RefuseThreads(before, after);
     }
 

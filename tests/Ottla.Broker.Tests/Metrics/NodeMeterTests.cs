@@ -12,7 +12,7 @@ public sealed class NodeMeterTests
         await using var node = await TestNode.Start();
         await BusyNode.Serve(node);
         var expected = await node.Metrics();
-        using var meter = new NodeMeter(node.Figures, TimeProvider.System);
+        using var meter = new NodeMeter(node.Figures);
         var seen = new Dictionary<string, double>();
         using var listener = new MeterListener
         {
@@ -27,6 +27,9 @@ public sealed class NodeMeterTests
             seen[labels.Length == 0 ? instrument.Name : $"{instrument.Name}{{{labels}}}"] = value;
         });
         listener.Start();
+        listener.RecordObservableInstruments();
+        // however soon the next reading comes
+        seen.Clear();
         listener.RecordObservableInstruments();
         Assert.Empty(expected.Keys.Except(seen.Keys));
         const string records = "kafka_server_brokertopicmetrics_messagesin_total{topic=\"events\"}";

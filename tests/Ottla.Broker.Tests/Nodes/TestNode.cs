@@ -32,6 +32,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>The port of the controllers' listener, the second of two.</summary>
     public int ControllerPort => _sockets.Ports[1];
 
+    /// <summary>Of the listener that was opened last.</summary>
+    public int LastPort => _sockets.Ports[^1];
+
     /// <summary>What would have ended the process; a test that brings one about takes it out.</summary>
     public ConcurrentQueue<Exception> Faults { get; }
 

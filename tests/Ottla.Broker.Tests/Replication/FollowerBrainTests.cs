@@ -13,6 +13,22 @@ public sealed class FollowerBrainTests
     private readonly FollowerBrain _brain = new(new BrokerId(1), () => new BrokerEpoch(101), new FollowerLimits());
 
     [Fact]
+    public void A_partition_knows_what_it_lacks_and_one_that_is_refused_again_and_again_is_told_of_once()
+    {
+        var told = new List<ErrorCode>();
+        var brain = new FollowerBrain(new BrokerId(1), () => new BrokerEpoch(101), new FollowerLimits()) { Refused = (_, error) => told.Add(error) };
+        brain.Follow(Key(0), Epoch, new(new(4), new(2), Offset.Zero, Offset.Zero));
+        for (var minute = 0; minute < 30; minute++)
+        {
+            brain.NextFetch(minute * 60_000);
+            brain.Read(Answer(7, minute == 0 ? Data(0, highWatermark: 10) : Failed(0, ErrorCode.CorruptMessage)), minute * 60_000);
+        }
+
+        Assert.Equal([ErrorCode.CorruptMessage], told);
+        Assert.Equal((6, true), (brain.Find(Key(0))!.Lag, brain.Find(Key(0))!.HasFailed));
+    }
+
+    [Fact]
     public void The_first_request_names_all_and_the_next_what_has_changed()
     {
         Follow(0, end: 4);

@@ -222,7 +222,7 @@ public sealed class LoopbackTests : IAsyncLifetime
             }
 
             if (leader == Id) return;
-            if (!_fetchers.TryGetValue(leader, out var found)) _fetchers.Add(leader, found = new ReplicaFetcher(leader, _test._nodes[leader].Address, _context));
+            if (!_fetchers.TryGetValue(leader, out var found)) _fetchers.Add(leader, found = new ReplicaFetcher(leader, 0, _test._nodes[leader].Address, _context));
             found.Follow(Partition, new LeaderEpoch(epoch));
         }
 

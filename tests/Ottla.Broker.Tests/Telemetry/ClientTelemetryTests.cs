@@ -32,6 +32,22 @@ public sealed class ClientTelemetryTests
     }
 
     [Fact]
+    public void Of_a_client_that_sends_no_values_nothing_is_kept()
+    {
+        var client = Sent();
+        GC.Collect();
+        Assert.False(client.IsAlive);
+
+        [System.Runtime.CompilerServices.MethodImpl(System.Runtime.CompilerServices.MethodImplOptions.NoInlining)]
+        WeakReference Sent()
+        {
+            var facts = _app with { InstanceId = "one of millions" };
+            _metrics.Take(facts, []);
+            return new WeakReference(facts);
+        }
+    }
+
+    [Fact]
     public void A_client_is_told_what_all_subscriptions_that_fit_it_want()
     {
         var told = Subscribe(_app);

@@ -166,10 +166,22 @@ public sealed class ChangesTests
         "Invalid value -5 for configuration leader.replication.throttled.rate: Value must be at least 0")]
     [InlineData("cordoned.log.dirs", Set, "/x", 42,
         "All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : /x")]
-    [InlineData("listeners", Set, "PLAINTEXT://:1", 42,
-        "listeners cannot be altered while the node runs; change the properties file and restart it.")]
     public void A_bad_change_of_a_broker_is_refused(string name, ConfigOperation operation, string? value, short code, string message) =>
         Refused(BrokerChanges.Apply(Config, false, EffectiveConfig.None, [new(name, operation, value)], isElrEnabled: true), code, message);
+
+    [Theory]
+    [InlineData("PLAINTEXT://:1,CONTROLLER://:9093", "others are told of PLAINTEXT, so it stays as it is while the node runs; change the properties file and restart it")]
+    [InlineData("PLAINTEXT://:9092,CONTROLLER://:9093,SSL://:9094", "SSL speaks SSL; only PLAINTEXT is served yet")]
+    public void Listeners_that_a_running_node_can_not_have_are_refused(string listeners, string reason)
+    {
+        var node = Configuration.Settings.BrokerSettings.Load(Configuration.Sources.StaticConfig.Of(
+        [
+            ("process.roles", "broker,controller"), ("node.id", "1"), ("controller.quorum.voters", "1@localhost:9093"), ("controller.listener.names", "CONTROLLER"),
+            ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
+        ])).Settings!;
+        var outcome = BrokerChanges.Apply(node.Config, false, EffectiveConfig.None, [new("listeners", Set, listeners)], isElrEnabled: true);
+        Refused(outcome, 42, $"listeners cannot be altered so: {reason}.");
+    }
 
     [Theory]
     [InlineData("log.dirs", Set, "x", 42, "Cannot update these configs dynamically: [log.dirs]")]

@@ -1,4 +1,5 @@
 using Ottla.Network;
+using Ottla.Network.Connections;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Cluster.Controllers;
@@ -15,9 +16,13 @@ internal sealed class ActiveController
     private readonly Lock _gate = new();
     private TaskCompletionSource _changed = NewSignal();
     private volatile ControllerSeat? _current;
+    private volatile PeerVersions? _versions;
 
     /// <summary>Null where nobody is known to lead.</summary>
     public ControllerSeat? Current => _current;
+
+    /// <summary>What it serves; null until it was reached.</summary>
+    public PeerVersions? Versions => _versions;
 
     /// <summary>Raised after each change, on the thread that brings it.</summary>
     public event Action? Changed;
@@ -28,13 +33,22 @@ internal sealed class ActiveController
         lock (_gate)
         {
             if (_current == seat) return;
-            _current = seat;
+            (_current, _versions) = (seat, null);
             changed = _changed;
             _changed = NewSignal();
         }
 
         changed.SetResult();
         Changed?.Invoke();
+    }
+
+    /// <summary>A controller was reached, which may lead no longer by now.</summary>
+    public void Serves(ControllerSeat seat, PeerVersions versions)
+    {
+        lock (_gate)
+        {
+            if (_current == seat) _versions = versions;
+        }
     }
 
     /// <summary>Completes once somebody else leads than <paramref name="known"/>.</summary>

@@ -35,7 +35,6 @@ internal sealed partial class ControllerChannel : IDisposable
     private readonly ControllerOutage _outage;
     private readonly Lock _gate = new();
     private NodeLink? _link;
-    private Peer? _peer;
     private bool _isDisposed;
 
     /// <param name="purpose">For messages, and the end of the client id that the controller sees.</param>
@@ -65,11 +64,11 @@ internal sealed partial class ControllerChannel : IDisposable
     /// is as long.</summary>
     public const int RequestMsMax = 30_000;
 
-    /// <summary>What the controller that was asked last serves; null where none was asked since it leads.</summary>
+    /// <summary>What the active controller serves; null where no channel of this node has reached it since it leads, which heartbeats do at once.</summary>
     public VersionRange? VersionsOf(ApiKey key)
     {
         if (_active.Current is { IsSelf: true } && _local is not null) return _local.VersionsOf(key);
-        return Volatile.Read(ref _peer) is { } peer && peer.Seat == _active.Current ? peer.Versions.Of(key) : null;
+        return _active.Versions is { } versions ? versions.Of(key) ?? VersionRange.None : null;
     }
 
     /// <summary>Asks until there is an answer.</summary>
@@ -152,7 +151,7 @@ internal sealed partial class ControllerChannel : IDisposable
     {
         var opened = await link.Open(Deadline.In(_platform.Time, leftMs), cancellation).ConfigureAwait(false);
         if (opened.Connection is not { } connection) return (null, opened.Error);
-        Volatile.Write(ref _peer, new Peer(seat, connection.Versions));
+        _active.Serves(seat, connection.Versions);
         using var answer = await link.Send(api, request, leftMs, cancellation).ConfigureAwait(false);
         return answer.HasMessage ? (answer.Message, null) : (null, answer.Error);
     }
@@ -198,8 +197,6 @@ internal sealed partial class ControllerChannel : IDisposable
     }
 
     private long NowMs() => (long)_platform.Time.GetElapsedTime(0).TotalMilliseconds;
-
-    private sealed record Peer(ControllerSeat Seat, PeerVersions Versions);
 
     [LoggerMessage(EventId = 1401, Level = LogLevel.Warning, Message = "{Text}")]
     private static partial void LogOutage(ILogger logger, string text);

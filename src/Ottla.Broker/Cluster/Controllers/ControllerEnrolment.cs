@@ -28,6 +28,8 @@ internal sealed partial class ControllerEnrolment : IDisposable
     private readonly Action<Exception> _fault;
     private readonly EventLoop _loop;
     private readonly CancellationTokenSource _stopping = new();
+    private bool _wasRegistered;
+    private bool _isReplaced;
     private bool _isMissing;
     private bool _isUnderWay;
 
@@ -49,6 +51,8 @@ internal sealed partial class ControllerEnrolment : IDisposable
     public void Published(MetadataImage image) => _loop.Post(() =>
     {
         var registered = image.Cluster.Controllers.TryGetValue(_self.ControllerId, out var known) && known.IncarnationId == _self.IncarnationId;
+        _wasRegistered |= registered;
+        _isReplaced = _wasRegistered && !registered && known is not null;
         _isMissing = !registered && _isSupported(image);
         Go();
     });
@@ -63,13 +67,20 @@ internal sealed partial class ControllerEnrolment : IDisposable
     {
         if (!_isMissing || _isUnderWay || _stopping.IsCancellationRequested) return;
         _isUnderWay = true;
-        _ = Enrol();
+        _ = Enrol(_isReplaced);
     }
 
-    private async Task Enrol()
+    private async Task Enrol(bool isReplaced)
     {
         try
         {
+            if (isReplaced)
+            {
+                // the other one does the same, and without a pause the two would fill the metadata log
+                LogRefused(_log, _self.ControllerId, "another process has registered with its node.id. Give each node its own");
+                await Task.Delay(TimeSpan.FromMilliseconds(RetryMsMax), _platform.Time, _stopping.Token).ConfigureAwait(false);
+            }
+
             for (var failures = 1; ; failures++)
             {
                 var reply = await _channel.Ask(NodeApis.ControllerRegistration, _ => _self, a => a.ErrorCode, AnswerMsMax, _stopping.Token).ConfigureAwait(false);

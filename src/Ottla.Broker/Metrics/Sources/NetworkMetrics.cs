@@ -4,7 +4,7 @@ using Ottla.Broker.Net;
 namespace Ottla.Broker.Metrics.Sources;
 
 /// <summary>Kafka's SocketServer and socket-server-metrics: connections that came in, and the memory of large requests.</summary>
-internal sealed class NetworkMetrics(IReadOnlyList<Listener> listeners, RequestMemory memory) : IMetricSource
+internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMemory memory) : IMetricSource
 {
     private const string OfSockets = "kafka_server_socket_server_metrics_";
 

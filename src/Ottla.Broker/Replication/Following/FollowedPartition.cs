@@ -17,6 +17,9 @@ internal enum FollowState
 /// <summary>One partition of a fetcher, as its brain knows it. Owned by <see cref="FollowerBrain"/>.</summary>
 internal sealed class FollowedPartition(FollowKey key)
 {
+    /// <summary>Seconds of them: what an election brings about has passed by then.</summary>
+    private const int LastingFailures = 12;
+
     private int _failures;
 
     public FollowKey Key => key;
@@ -44,6 +47,15 @@ internal sealed class FollowedPartition(FollowKey key)
 
     /// <summary>What was asked for last: an answer to anything else is not for us.</summary>
     public (LeaderEpoch Epoch, Offset From) Asked { get; set; } = (LeaderEpoch.None, Offset.None);
+
+    /// <summary>As the leader told it last.</summary>
+    public Offset LeaderHighWatermark { get; set; }
+
+    /// <summary>Committed records that it lacks.</summary>
+    public long Lag => Math.Max(0, LeaderHighWatermark - Position.LogEnd);
+
+    /// <summary>It is given up until the metadata change, or fails again and again.</summary>
+    public bool HasFailed => State == FollowState.Stopped || _failures >= LastingFailures;
 
     public bool MayFetch(long nowMs) => State == FollowState.Fetching && NotBeforeMs <= nowMs;
 

@@ -34,6 +34,9 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
     /// <summary>How long a throttle keeps a partition back; 0 where none does. It is left out meanwhile.</summary>
     public Func<FollowKey, long>? ThrottledForMs { get; init; }
 
+    /// <summary>Hears once of a partition that the leader refuses again and again, and with what.</summary>
+    public Action<FollowKey, ErrorCode>? Refused { get; init; }
+
     public FollowedPartition? Find(FollowKey key) => _followed.GetValueOrDefault(key);
 
     /// <summary>The partition follows this leader from now on, or in a new epoch.</summary>
@@ -203,6 +206,7 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
         switch (data.ErrorCode)
         {
             case ErrorCode.None:
+                partition.LeaderHighWatermark = new(data.HighWatermark);
                 break;
             case ErrorCode.OffsetOutOfRange:
                 partition.Lose();
@@ -214,7 +218,9 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
                 Change(partition);
                 return null;
             default:
+                var isKnown = partition.HasFailed;
                 Fail(partition, data.ErrorCode, nowMs);
+                if (partition.HasFailed && !isKnown) Refused?.Invoke(partition.Key, data.ErrorCode);
                 return null;
         }
 

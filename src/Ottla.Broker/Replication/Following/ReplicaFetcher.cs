@@ -33,17 +33,23 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     private readonly NodeAddress _address;
     private readonly FetcherContext _context;
     private readonly int _leader;
+    private readonly int _number;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
     private TaskCompletionSource _wake = New();
     private TaskCompletionSource _hurry = New();
     private NodeLink _link;
     private int _failures;
+    private long _requests;
+    private long _bytes;
 
-    public ReplicaFetcher(int leader, NodeAddress address, FetcherContext context)
+    public ReplicaFetcher(int leader, int number, NodeAddress address, FetcherContext context)
     {
-        (_leader, _address, _context) = (leader, address, context);
-        _brain = new FollowerBrain(context.Self, context.SelfEpoch, context.Limits) { ThrottledForMs = ThrottledForMs };
+        (_leader, _number, _address, _context) = (leader, number, address, context);
+        _brain = new FollowerBrain(context.Self, context.SelfEpoch, context.Limits)
+        {
+            ThrottledForMs = ThrottledForMs, Refused = (key, error) => LogNotGiven(context.Log, _partitions[key].Name, leader, error.ProtocolName()),
+        };
         _link = NewLink();
         _running = Run();
     }
@@ -60,6 +66,16 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
 
     /// <summary>The last request had no answer.</summary>
     public bool HasFailed => Volatile.Read(ref _failures) > 0;
+
+    /// <summary>Any thread.</summary>
+    public FetcherFigures Figures()
+    {
+        lock (_brain)
+        {
+            var partitions = _partitions.Select(known => (known.Value.Name, Followed: _brain.Find(known.Key)!));
+            return new($"ReplicaFetcherThread-{_number}-{_leader}", _address, _requests, _bytes, [.. partitions.Select(p => (p.Name, p.Followed.Lag, p.Followed.HasFailed))]);
+        }
+    }
 
     /// <summary>The partition follows this leader from now on, or in a new epoch.</summary>
     public void Follow(Partition partition, LeaderEpoch epoch)
@@ -166,9 +182,11 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
 
         List<FollowerOrder> orders;
         lock (_brain) orders = _brain.Read(answer.Message, _context.NowMs);
+        _requests++;
         List<Task>? flushing = null;
         foreach (var order in orders)
         {
+            _bytes += order.Records.Length;
             if (Obey(order)?.FlushIfDue() is { } flushed) (flushing ??= []).Add(flushed);
         }
 
@@ -329,4 +347,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     [LoggerMessage(EventId = 1305, Level = LogLevel.Information, Message =
         "{Partition} begins anew at offset {Start}: what it lacks is deleted at its leader, node {Leader}")]
     private static partial void LogStartedAnew(ILogger logger, TopicPartition partition, int leader, Offset start);
+
+    [LoggerMessage(EventId = 1306, Level = LogLevel.Warning, Message =
+        "{Partition} falls behind: its leader, node {Leader}, answers each fetch with {Error}. It is tried again; the log of node {Leader} may say why")]
+    private static partial void LogNotGiven(ILogger logger, TopicPartition partition, int leader, string error);
 }

@@ -12,7 +12,11 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     private readonly Dictionary<int, Leader> _leaders = [];
     private readonly Dictionary<Partition, (int Leader, ReplicaFetcher Fetcher)> _followed = [];
     private readonly List<Task> _ending = [];
+    private volatile ReplicaFetcher[] _atWork = [];
     private bool _isStopped;
+
+    /// <summary>Any thread.</summary>
+    public FetcherFigures[] Figures() => Array.ConvertAll(_atWork, static fetcher => fetcher.Figures());
 
     /// <summary>The partition's registration, or its log, is another: follows whom it says, or nobody.</summary>
     public void Update(Partition partition, ClusterImage cluster)
@@ -92,8 +96,9 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 
         // the same in every run and on every node
         var spread = (uint)(partition.Topic.Id.Low ^ partition.Topic.Id.High) * 31 + (uint)partition.Name.Partition;
-        ref var fetcher = ref leader.Fetchers[spread % (uint)leader.Fetchers.Length];
-        return fetcher ??= new ReplicaFetcher(id, leader.Address, context);
+        var number = (int)(spread % (uint)leader.Fetchers.Length);
+        if (leader.Fetchers[number] is null) _atWork = [.. _atWork, leader.Fetchers[number] = new ReplicaFetcher(id, number, leader.Address, context)];
+        return leader.Fetchers[number];
     }
 
     private NodeAddress? AddressOf(int broker, ClusterImage cluster) =>
@@ -101,6 +106,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 
     private void End(Leader leader)
     {
+        _atWork = Array.FindAll(_atWork, fetcher => !leader.Fetchers.Contains(fetcher));
         foreach (var fetcher in leader.Fetchers)
         {
             if (fetcher is not null) _ending.Add(fetcher.DisposeAsync().AsTask());

@@ -1,0 +1,98 @@
+using System.Collections;
+using Microsoft.Extensions.Logging;
+using Ottla.Configuration.Settings;
+
+namespace Ottla.Broker.Net;
+
+/// <summary>A node's listeners of one kind, for clients or for controllers, which begin and stop together. The first may change meanwhile.</summary>
+/// <remarks>Any thread. Failure: an address that can't be had while the node runs costs a line, and is tried again with the next change of its configs.</remarks>
+/// <param name="bind">Takes an address; throws an <see cref="IOException"/> where it can't.</param>
+/// <param name="log">Hears what comes and goes.</param>
+internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, ILogger log) : IEnumerable<Listener>
+{
+    private readonly Lock _lock = new();
+    private readonly List<(ListenerAddress Address, Listener Listener)> _open = [];
+    private readonly List<Task> _closing = [];
+    private bool _hasBegun;
+    private bool _isStopped;
+
+    /// <exception cref="IOException">The address can't be had.</exception>
+    public void Add(ListenerAddress address)
+    {
+        lock (_lock)
+        {
+            _open.Add((address, bind(address)));
+            if (_hasBegun) _open[^1].Listener.Begin();
+        }
+    }
+
+    /// <summary>Lets clients in from now on.</summary>
+    public void Begin()
+    {
+        lock (_lock)
+        {
+            _hasBegun = true;
+            foreach (var (_, listener) in _open) listener.Begin();
+        }
+    }
+
+    /// <summary>Listens for clients where the dynamic configs say, and nowhere else.</summary>
+    public void Obey(BrokerSettings settings)
+    {
+        string? reason = null;
+        if ((settings.Config.Broker.ContainsKey("listeners") ? DynamicListeners.Of(settings.Config, out reason) : settings.Node.Listeners) is not { } all)
+        {
+            LogNotObeyed(log, reason!);
+            return;
+        }
+
+        lock (_lock)
+        {
+            if (_isStopped) return;
+            foreach (var gone in _open.FindAll(open => !all.Contains(open.Address)))
+            {
+                _open.Remove(gone);
+                _closing.RemoveAll(static closing => closing.IsCompleted);
+                _closing.Add(gone.Listener.Stop());
+                LogChanged(log, "no longer", gone.Address);
+            }
+
+            foreach (var address in all.Where(one => !settings.Node.IsControllerListener(one.Name) && !_open.Exists(open => open.Address == one))) TryAdd(address);
+        }
+    }
+
+    public Task Stop()
+    {
+        lock (_lock)
+        {
+            _isStopped = true;
+            return Task.WhenAll([.. _closing, .. _open.Select(static open => open.Listener.Stop())]);
+        }
+    }
+
+    public IEnumerator<Listener> GetEnumerator()
+    {
+        lock (_lock) return _open.ConvertAll(static open => open.Listener).GetEnumerator();
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private void TryAdd(ListenerAddress address)
+    {
+        try
+        {
+            Add(address);
+            LogChanged(log, "now", address);
+        }
+        catch (IOException refused)
+        {
+            LogNotObeyed(log, refused.Message);
+        }
+    }
+
+    [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "The node {When} listens on {Address}: `listeners` was altered")]
+    private static partial void LogChanged(ILogger logger, string when, ListenerAddress address);
+
+    [LoggerMessage(EventId = 1002, Level = LogLevel.Error, Message = "This broker's dynamic `listeners` is not obeyed; alter or delete it with ottla configs: {Why}")]
+    private static partial void LogNotObeyed(ILogger logger, string why);
+}

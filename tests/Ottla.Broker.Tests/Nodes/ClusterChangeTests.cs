@@ -1,0 +1,79 @@
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>What is changed while nodes run acts when it is answered, and what would harm them is refused.</summary>
+public sealed class ClusterChangeTests
+{
+    [Fact]
+    public async Task A_topic_that_was_made_at_one_broker_takes_records_at_its_leader_at_once()
+    {
+        await using var cluster = await TestCluster.Start(["broker,controller", "broker"]);
+        using var asked = await cluster.Connect(1);
+        using var leader = await cluster.Connect(2);
+        for (var number = 0; number < 30; number++)
+        {
+            var wanted = new CreateTopicsRequest.CreatableTopic { Name = $"t{number}", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [2] }] };
+            var created = await asked.Ask<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [wanted], TimeoutMs = 20_000 }, 7);
+            Assert.Equal(ErrorCode.None, (await leader.Produce(new Topic(wanted.Name, created.Topics[0].TopicId), Batch.OfBytes(100))).ErrorCode);
+        }
+    }
+
+    [Fact]
+    public async Task A_listener_is_added_is_there_after_a_restart_and_is_taken_away()
+    {
+        const string own = "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
+        var disk = new MemoryFileSystem();
+        (string, string)[] configs = [("listeners", own), ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,MORE:PLAINTEXT")];
+        await using (var first = await TestNode.Start(disk, configs))
+        {
+            Assert.Equal(ErrorCode.InvalidRequest, await Alter(first, $"{own},UNKNOWN://127.0.0.1:0"));
+            Assert.Equal(ErrorCode.None, await Alter(first, $"{own},MORE://127.0.0.1:0"));
+            await IsServed(first.LastPort);
+        }
+
+        await using var node = await TestNode.Start(disk, configs);
+        await IsServed(node.LastPort);
+        Assert.Equal(ErrorCode.None, await Alter(node, own));
+        Assert.DoesNotContain((await node.Metrics()).Keys, series => series.Contains("MORE", StringComparison.Ordinal));
+
+        static async Task IsServed(int port)
+        {
+            using var client = await WireClient.Connect(port);
+            Assert.Contains((await client.Ask<ApiVersionsResponse>(new ApiVersionsRequest(), 2)).ApiKeys, api => api.ApiKey == (short)ApiKey.Produce);
+        }
+
+        static async Task<ErrorCode> Alter(TestNode node, string listeners)
+        {
+            using var client = await node.Connect();
+            var request = new IncrementalAlterConfigsRequest
+            {
+                Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = "listeners", Value = listeners }] }],
+            };
+            return (await client.Ask<IncrementalAlterConfigsResponse>(request, 1)).Responses[0].ErrorCode;
+        }
+    }
+
+    [Fact]
+    public async Task A_vote_that_would_use_up_the_epochs_is_refused()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await WireClient.Connect(node.ControllerPort);
+        var vote = new VoteRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { ReplicaId = 99, ReplicaEpoch = int.MaxValue }] }] };
+        var answer = (await client.Ask<VoteResponse>(vote, 0)).Topics[0].Partitions[0];
+        Assert.Equal((ErrorCode.InvalidRequest, 1), (answer.ErrorCode, answer.LeaderEpoch));
+    }
+
+    [Fact]
+    public async Task A_feature_is_not_raised_beyond_what_another_controller_knows()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await WireClient.Connect(node.ControllerPort);
+        var older = new ControllerRegistrationRequest { ControllerId = 7, Features = [new() { Name = "transaction.version", MaxSupportedVersion = 1 }] };
+        Assert.Equal(ErrorCode.None, (await client.Ask<ControllerRegistrationResponse>(older, 0)).ErrorCode);
+        var update = new UpdateFeaturesRequest { FeatureUpdates = [new() { Feature = "transaction.version", MaxVersionLevel = 2 }] };
+        Assert.Contains("Controller 7 only supports versions 0-1", (await client.Ask<UpdateFeaturesResponse>(update, 2)).ErrorMessage, StringComparison.Ordinal);
+    }
+}
