@@ -1,5 +1,6 @@
 using Ottla.Client.Settings;
 using Ottla.Network;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client;
 
@@ -58,6 +59,9 @@ public sealed record ClientOptions
 
     /// <summary>Told once, after a second, what a call still waits for. Null: nobody wants to know.</summary>
     public Action<string>? Waiting { get; init; }
+
+    /// <summary>Told of each request of an admin client before it leaves, within the call that it is for: which, and to whom. Null: nobody wants to know.</summary>
+    public Action<ApiKey, NodeAddress>? Asking { get; init; }
 
     /// <summary>For clients that share a bound on memory: asked with the bytes of each answer before it is received. One that is refused counts as a broken
     /// connection, and is asked for again. Called on any thread; must not block. Null takes all.</summary>

@@ -70,6 +70,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         async Task<TResponse> Attempt(CancellationToken token)
         {
             var connection = await connect(token).ConfigureAwait(false);
+            options.Asking?.Invoke(api.Key, connection.Address);
             var answer = await connection.Ask(api, request, token).ConfigureAwait(false);
             var error = passing(answer);
             if (error.IsRetriable()) throw new BrokerException(error);

@@ -45,6 +45,7 @@ public sealed class Consumer : IAsyncDisposable
     private Subscription? _subscription;
     private Task<IReadOnlyCollection<TopicPartition>>? _joining;
     private long _joiningSince;
+    private bool _hasGivenUp;
     private bool _refreshNeeded;
     private long _refreshedAt;
     private long _committedAt;
@@ -136,12 +137,14 @@ public sealed class Consumer : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
         _figures.PollBegins();
+        _member?.Polls(true);
         try
         {
             return await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false);
         }
         finally
         {
+            _member?.Polls(false);
             _figures.PollEnds();
         }
     }
@@ -198,7 +201,6 @@ public sealed class Consumer : IAsyncDisposable
 
     private async ValueTask<IReadOnlyList<ConsumedRecord>> PollUntil(Deadline deadline, CancellationToken cancellation)
     {
-        _member?.Polled();
         while (true)
         {
             await KeepUp(deadline, cancellation).ConfigureAwait(false);
@@ -304,34 +306,40 @@ public sealed class Consumer : IAsyncDisposable
 
         // who may keep its partitions reads on while others are waited for
         if (_assigned.Count > 0 && !_joining.IsCompleted) return;
+        IReadOnlyCollection<TopicPartition> partitions;
         try
         {
             // a join may take as long as the slowest member; the poll's caller need not wait for it
-            var partitions = await _joining.WaitAsync(deadline.Left, _platform.Time, cancellation).ConfigureAwait(false);
-            _joining = null;
-            await ChangeOver(partitions, cancellation).ConfigureAwait(false);
+            partitions = await _joining.WaitAsync(deadline.Left, _platform.Time, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
             // still joining
+            return;
         }
         catch (BrokerException)
         {
             _joining = null;
             throw;
         }
+
+        await ChangeOver(partitions, cancellation).ConfigureAwait(false);
     }
 
     private async Task ChangeOver(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         var lost = _assigned.Keys.Except(partitions).ToList();
+        _hasGivenUp |= lost.Count > 0;
         await GiveUp(lost, cancellation).ConfigureAwait(false);
+        // not before: where that fails the next round has to find the assignment again
+        _joining = null;
         var gained = partitions.Where(p => !_assigned.ContainsKey(p)).ToList();
         foreach (var partition in gained) _assigned[partition] = new PartitionState(partition, null);
         if (gained.Any(p => _cluster.Metadata.Partition(p) is null)) _refreshNeeded = true;
         _figures.Assigned(_assigned.Keys);
         _figures.Rebalanced(_platform.Time.GetElapsedTime(_joiningSince));
-        _member!.Settled(_assigned.Keys, lost.Count > 0);
+        _member!.Settled(_assigned.Keys, _hasGivenUp);
+        _hasGivenUp = false;
         if (_listener is not null) await _listener.Assigned(gained).ConfigureAwait(false);
     }
 
@@ -348,8 +356,15 @@ public sealed class Consumer : IAsyncDisposable
             // they are another's already, who reads on from the last commit
         }
 
-        if (_listener is not null) await _listener.Revoked(partitions).ConfigureAwait(false);
-        foreach (var partition in partitions) _assigned.Remove(partition);
+        try
+        {
+            if (_listener is not null) await _listener.Revoked(partitions).ConfigureAwait(false);
+        }
+        finally
+        {
+            // also where its commit is refused: it would be for as long as they are held
+            foreach (var partition in partitions) _assigned.Remove(partition);
+        }
     }
 
     private async Task AutoCommit(bool force, CancellationToken cancellation)

@@ -97,7 +97,7 @@ internal sealed class Accumulator
     /// <summary>Takes the batches that are to go and whose partition's leader <paramref name="mayTake"/> accepts; gives the time until the
     /// next look.</summary>
     /// <param name="expired">Batches that waited longer than a delivery may take; they are out of the queue.</param>
-    public List<ProducerBatch> Take(ProducerIdentity identity, Func<TopicPartition, int, bool> mayTake, List<ProducerBatch> expired,
+    public List<ProducerBatch> Take(Func<ProducerIdentity> identify, Func<TopicPartition, int, bool> mayTake, List<ProducerBatch> expired,
         out TimeSpan next)
     {
         var taken = new List<ProducerBatch>();
@@ -105,6 +105,8 @@ internal sealed class Accumulator
         {
             if (_wake.Task.IsCompleted) _wake = NewSignal();
             var now = _platform.Time.GetTimestamp();
+            // here and no sooner: records of the next transaction may come meanwhile, which has another epoch
+            var identity = identify();
             var soonest = long.MaxValue;
             foreach (var queue in _queues.Values)
             {

@@ -32,7 +32,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     private volatile Task _refresh = Task.CompletedTask;
     private Task _announcing = Task.CompletedTask;
 
-    /// <summary>Why nothing is sent any more; null as long as it is.</summary>
+    /// <summary>Why no more records are taken; null as long as they are.</summary>
     public BrokerException? Broken => _broken;
 
     /// <summary>Gives up what is not sent yet.</summary>
@@ -87,7 +87,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         var bytes = new Dictionary<int, int>();
         var leaderless = new HashSet<string>();
         var expired = new List<ProducerBatch>();
-        var batches = accumulator.Take(transactions?.Identity ?? _identity, MayTake, expired, out var next);
+        var batches = accumulator.Take(() => transactions?.Identity ?? _identity, MayTake, expired, out var next);
         foreach (var batch in expired) Expire(batch);
         if (leaderless.Count > 0 && _refresh.IsCompleted)
         {
@@ -235,10 +235,26 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             var record = batch.Records[i];
             var offset = first == Offset.None ? first : first + i;
             var timestamp = appendTimeMs >= 0 ? appendTimeMs : record.TimestampMs;
-            record.Observer.Delivered(record.Record, new Delivery(batch.Partition.Topic, batch.Partition.Partition, offset, timestamp));
+            Tell(record, new Delivery(batch.Partition.Topic, batch.Partition.Partition, offset, timestamp), null);
         }
 
         accumulator.Finished(batch, isWritten: true);
+    }
+
+    /// <summary>An observer that throws keeps no other from hearing; the producer takes no more records then, and says why.</summary>
+    private void Tell(in PendingRecord record, in Delivery delivery, BrokerException? why)
+    {
+        try
+        {
+            if (why is null) record.Observer.Delivered(record.Record, delivery);
+            else record.Observer.Failed(record.Record, why);
+        }
+#pragma warning disable CA1031 // thrown to who sends the next record
+        catch (Exception fault)
+#pragma warning restore CA1031
+        {
+            _broken ??= new BrokerException(ErrorCode.UnknownServerError, $"An observer of deliveries has thrown: {fault.Message}", fault);
+        }
     }
 
     /// <summary>Whether a newer leader is known than the one that was asked. Each such retry takes a newer epoch, so they come to an
@@ -280,7 +296,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         if (transactions is not null) transactions.Fail(why);
         else if (options.Idempotent) _identityNeeded = true;
         figures.Failed(batch);
-        foreach (var record in batch.Records) record.Observer.Failed(record.Record, why);
+        foreach (var record in batch.Records) Tell(record, default, why);
         accumulator.Finished(batch, isWritten: false);
     }
 

@@ -29,6 +29,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private TaskCompletionSource _changed = NewSignal();
     private volatile bool _needsJoin = true;
     private volatile bool _isJoining;
+    private volatile BrokerException? _replaced;
     private IReadOnlyDictionary<string, int> _topics = new Dictionary<string, int>();
     private List<TopicPartition> _dealt = [];
     private int _dealtIn = -1;
@@ -48,7 +49,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     public bool IsOutdated(IReadOnlyDictionary<string, int> topics) =>
         topics.Count != _topics.Count || topics.Any(t => !_topics.TryGetValue(t.Key, out var count) || count != t.Value);
 
-    public void Polled() => Volatile.Write(ref _polledAt, cluster.Platform.Time.GetTimestamp());
+    public void Polls(bool isPolling) => Volatile.Write(ref _polledAt, isPolling ? long.MaxValue : cluster.Platform.Time.GetTimestamp());
 
     /// <summary>What moved to others is free for them only after another join.</summary>
     public void Settled(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp)
@@ -60,6 +61,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     public async Task<IReadOnlyCollection<TopicPartition>> Assign(
         IReadOnlyDictionary<string, int> topics, IReadOnlyCollection<TopicPartition> owned, CancellationToken cancellation)
     {
+        if (_replaced is { } replaced) throw replaced;
         _changed = NewSignal();
         _needsJoin = false;
         _isJoining = true;
@@ -237,9 +239,12 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private void Check(ErrorCode error)
     {
         if (error == ErrorCode.None) return;
+        // to join again would put the other one out, who would do the same
+        if (error == ErrorCode.FencedInstanceId)
+            _replaced = new(error, $"Group {_groupId}: another consumer has joined with group.instance.id {options.GroupInstanceId}. Give each its own.");
         if (error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.FencedInstanceId)
             Lose(keepId: error == ErrorCode.IllegalGeneration);
-        throw new BrokerException(error, $"Group {_groupId}: {error.ProtocolName()}");
+        throw _replaced ?? new BrokerException(error, $"Group {_groupId}: {error.ProtocolName()}");
     }
 
     private void Lose(bool keepId = false)

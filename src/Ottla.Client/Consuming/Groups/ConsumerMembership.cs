@@ -87,7 +87,7 @@ internal sealed class ConsumerMembership : IMembership
         }
     }
 
-    public void Polled() => Volatile.Write(ref _polledAt, _time.GetTimestamp());
+    public void Polls(bool isPolling) => Volatile.Write(ref _polledAt, isPolling ? long.MaxValue : _time.GetTimestamp());
 
     /// <summary>The coordinator itself sees when topics grow.</summary>
     public bool IsOutdated(IReadOnlyDictionary<string, int> topics)

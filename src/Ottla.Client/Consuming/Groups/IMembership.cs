@@ -25,8 +25,8 @@ internal interface IMembership : IDisposable
     /// <summary>Done when there is news: wakes a poll that waits for records.</summary>
     Task Changed { get; }
 
-    /// <summary>The caller polls: it is alive.</summary>
-    void Polled();
+    /// <summary>The caller begins or ends a poll: `max.poll.interval.ms` is the time between two.</summary>
+    void Polls(bool isPolling);
 
     /// <summary>Whether what the consumer wants to read is no longer what it told the group.</summary>
     /// <param name="topics">Topics and their partitions; 0 for one that is not there yet.</param>

@@ -1,0 +1,87 @@
+using Ottla.Client.Admin;
+using Ottla.Client.Consuming;
+using Ottla.Client.Producing;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client.Tests.EndToEnd;
+
+/// <summary>What a client's own user gets wrong costs no more than it has to.</summary>
+public sealed class MishapTests(TestNode node) : IClassFixture<TestNode>, IDisposable
+{
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2), TimeProvider.System);
+
+    [Theory]
+    [InlineData(CompressionType.None)]
+    [InlineData(CompressionType.Gzip)]
+    public async Task Records_that_are_too_large_fail_alone_and_those_under_way_behind_them_are_written_once_and_in_order(CompressionType codec)
+    {
+        var topic = await Create($"narrow-{codec}");
+        await using var producer = new Producer(node.Options(), new ProducerOptions { BatchSizeBytes = 500, Compression = codec }, node.Platform);
+        var large = new byte[5_000];
+        new Random(1).NextBytes(large);
+        var sent = Enumerable.Range(1, 2_000).Select(number => producer.Send(new ProducerRecord(topic) { Value = number % 200 == 0 ? large : new byte[50] })).ToList();
+        await Assert.ThrowsAsync<BrokerException>(() => Task.WhenAll(sent));
+        var written = await Task.WhenAll(sent.Where(delivery => delivery.IsCompletedSuccessfully));
+        Assert.Equal(Enumerable.Range(0, 1_990), written.Select(delivery => (int)delivery.Offset.Value));
+    }
+
+    [Fact]
+    public async Task An_observer_that_throws_is_told_to_who_sends_next_and_no_flush_waits_for_it()
+    {
+        var topic = await Create("observed");
+        await using var producer = new Producer(node.Options(), new ProducerOptions(), node.Platform);
+        await producer.Enqueue(new ProducerRecord(topic), new Clumsy());
+        await producer.Flush(_patience.Token);
+        Assert.Contains("observer", (await Assert.ThrowsAsync<BrokerException>(() => producer.Send(new ProducerRecord(topic)))).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(GroupProtocol.Classic)]
+    [InlineData(GroupProtocol.Consumer)]
+    public async Task Partitions_are_let_go_although_the_listener_s_commit_is_refused(GroupProtocol protocol)
+    {
+        string[] topics = [await Create($"old-{protocol}"), await Create($"new-{protocol}")];
+        await using var consumer = new Consumer(node.Options(), new ConsumerOptions { GroupId = topics[0], GroupProtocol = protocol }, node.Platform);
+        foreach (var topic in topics)
+        {
+            consumer.Subscribe([topic], new Clumsy());
+            while (!consumer.Assignment.SequenceEqual([new(topic, 0)])) await consumer.Poll(100, _patience.Token);
+        }
+    }
+
+    [Fact]
+    public async Task Of_two_with_one_instance_id_the_first_is_told_so_and_does_not_fight_back()
+    {
+        var topic = await Create("twins");
+        var options = new ConsumerOptions { GroupId = topic, GroupInstanceId = "twin", HeartbeatIntervalMs = 100, AutoCommit = false };
+        await using Consumer first = new(node.Options(), options, node.Platform), second = new(node.Options(), options, node.Platform);
+        foreach (var consumer in new[] { first, second })
+        {
+            consumer.Subscribe([topic]);
+            while (consumer.Assignment.Count == 0) await consumer.Poll(100, _patience.Token);
+        }
+
+        Assert.Equal(ErrorCode.FencedInstanceId, (await Assert.ThrowsAsync<BrokerException>(() => first.Poll(60_000).AsTask())).Code);
+    }
+
+    public void Dispose() => _patience.Dispose();
+
+    private async Task<string> Create(string topic)
+    {
+        using var admin = new AdminClient(node.Options(), node.Platform);
+        (await admin.CreateTopics([new NewTopic(topic) { Partitions = 1, Configs = new Dictionary<string, string?> { ["max.message.bytes"] = "2000" } }]))[0].ThrowIfFailed();
+        return topic;
+    }
+
+    private sealed class Clumsy : IRebalanceListener, IDeliveryObserver
+    {
+        public ValueTask Assigned(IReadOnlyCollection<TopicPartition> partitions) => default;
+
+        public ValueTask Revoked(IReadOnlyCollection<TopicPartition> partitions) => throw new BrokerException(ErrorCode.IllegalGeneration);
+
+        public void Delivered(ProducerRecord record, in Delivery delivery) => throw new InvalidOperationException("delivered");
+
+        public void Failed(ProducerRecord record, BrokerException why) => throw new InvalidOperationException("failed");
+    }
+}
