@@ -26,7 +26,7 @@ public static class Verbs
             new("server-stop", "end the nodes on this machine in good order", static () => new ServerStop()),
             new("storage", "format a node's log directories, or say what is in them", static () => new Storage()),
             new("lab", "run a cluster on this machine and break it: ottla lab 3", null, IsOurs: true),
-            new("console", "show any Kafka cluster in a browser: ottla console --bootstrap-server HOST:PORT", null, IsOurs: true),
+            new("console", "show any Kafka cluster in a browser", null, IsOurs: true),
         ]),
         new("Write and read records",
         [
@@ -48,7 +48,7 @@ public static class Verbs
         ]),
         new("Set up a cluster",
         [
-            new("configs", "show and change configs of topics, brokers, groups; limits of users and clients", static () => new ConfigsTool()),
+            new("configs", "show and change configs of topics, brokers and groups, and quotas", static () => new ConfigsTool()),
             new("features", "show, raise and lower the levels of the cluster's features", static () => new FeaturesTool()),
             new("acls", "list, add and remove access control lists", static () => new AclsTool()),
             new("delegation-tokens", "make, renew, expire and list delegation tokens", static () => new DelegationTokens()),
@@ -130,7 +130,7 @@ public static class Verbs
         }
 
         output.WriteLine();
-        output.WriteLine("ottla VERB --help lists the options of a verb: those of kafka-VERB.sh, and ours. * Kafka has no such tool.");
+        output.WriteLine("ottla VERB --help lists its options: those of kafka-VERB.sh, and ours. * Kafka has no such tool.");
         output.WriteLine("First steps: ottla start, and in another terminal");
         output.WriteLine("  ottla topics --bootstrap-server 127.0.0.1:9092 --create --topic first");
         output.WriteLine("  ottla console-producer --bootstrap-server 127.0.0.1:9092 --topic first");

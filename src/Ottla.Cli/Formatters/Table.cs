@@ -56,15 +56,15 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
         foreach (var row in _rows) context.Out.WriteLine(Row(row, widths));
     }
 
-    /// <summary>`LOG-END-OFFSET` is logEndOffset, `COORDINATOR (ID)` coordinator.</summary>
+    /// <summary>`LOG-END-OFFSET` and `LogEndOffset` are logEndOffset, `COORDINATOR (ID)` coordinator.</summary>
     private static string Field(string heading)
     {
         var name = new StringBuilder();
-        var isFirst = true;
+        var keepsCase = true;
         foreach (var letter in heading.Split('(')[0].Trim())
         {
-            if (char.IsAsciiLetterOrDigit(letter)) name.Append(isFirst && name.Length > 0 ? letter : char.ToLowerInvariant(letter));
-            isFirst = !char.IsAsciiLetterOrDigit(letter);
+            if (char.IsAsciiLetterOrDigit(letter)) name.Append(keepsCase && name.Length > 0 ? letter : char.ToLowerInvariant(letter));
+            keepsCase = !char.IsAsciiLetterUpper(letter) && !char.IsAsciiDigit(letter);
         }
 
         return name.ToString();
@@ -76,7 +76,9 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
         for (var i = 0; i < row.Length; i++)
         {
             var name = Field(columns[i].Name);
-            if (row[i] == None) json.WriteNull(name);
+            var isText = _texts.Contains(columns[i].Name);
+            if (row[i] == None || (row[i] is "null" or "None" && (!isText || name == "rack"))) json.WriteNull(name);
+            else if (!isText && row[i] is "true" or "false") json.WriteBoolean(name, row[i] == "true");
             else if (NumberIn(i, row[i]) is { } number) json.WriteNumber(name, number);
             else json.WriteString(name, row[i]);
         }

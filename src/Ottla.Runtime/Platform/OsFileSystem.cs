@@ -83,11 +83,12 @@ public sealed partial class OsFileSystem : IFileSystem
 
     public byte[] ReadAll(string path, int maxBytes)
     {
-        using var file = Open(path, OpenFor.Reading);
+        using var file = Guard(path, static p => new FileStream(p, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
+        if (!file.CanSeek) return ReadPipe(file, path, maxBytes);
         var length = file.Length;
         if (length > maxBytes) throw new IOException($"{path} has {length:N0} bytes; at most {maxBytes:N0} are read");
         var bytes = new byte[length];
-        var read = file.ReadFully(0, bytes);
+        var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return read == bytes.Length ? bytes : bytes[..read];
     }
 
@@ -127,6 +128,20 @@ public sealed partial class OsFileSystem : IFileSystem
     });
 
     public IDisposable? TryLock(string path) => FileLock.TryTake(path);
+
+    /// <summary>`/dev/stdin`, or what a shell makes of `&lt;(command)`: it has no length.</summary>
+    private static byte[] ReadPipe(Stream pipe, string path, int maxBytes)
+    {
+        var all = new MemoryStream();
+        Span<byte> piece = stackalloc byte[4096];
+        while (pipe.Read(piece) is > 0 and var count)
+        {
+            if (all.Length + count > maxBytes) throw new IOException($"{path} has more than {maxBytes:N0} bytes, which are the most that are read");
+            all.Write(piece[..count]);
+        }
+
+        return all.ToArray();
+    }
 
     /// <summary>Access that is refused is a disk fault like any other; so callers have one exception to think of.</summary>
     private static T Guard<T>(string path, Func<string, T> action)
