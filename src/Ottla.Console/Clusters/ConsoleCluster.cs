@@ -114,6 +114,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
         return (options.Connection ?? new ClientOptions { BootstrapServers = servers, ClientId = "ottla-console" }) with
         {
             BootstrapServers = servers, RequestTimeoutMs = PatienceMs / 2, ApiTimeoutMs = PatienceMs, ConnectTimeoutMs = PatienceMs / 4,
+            Asking = LastQuestion.Note,
         };
     }
 }

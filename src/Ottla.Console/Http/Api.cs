@@ -43,6 +43,7 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
 
     public static RequestDelegate Stream(Func<HttpContext, Task> serve) => async context =>
     {
+        LastQuestion.BeginRequest();
         try
         {
             await serve(context).ConfigureAwait(false);
@@ -75,8 +76,21 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     public static async Task<T> Read<T>(HttpContext context, JsonTypeInfo<T> type)
     {
         if (context.Request.ContentType?.StartsWith("application/json", StringComparison.Ordinal) != true) throw new RefusedException("The request has to be application/json.");
-        return await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted).ConfigureAwait(false)
+        var request = await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted).ConfigureAwait(false)
             ?? throw new RefusedException("The request is empty.");
+        Require(request, type, "");
+        return request;
+    }
+
+    /// <summary>The serializer lets a field be left out that can't be null, and takes null in any list.</summary>
+    private static void Require(object? value, JsonTypeInfo type, string name)
+    {
+        if (value is null) throw new RefusedException($"The request lacks {name}.");
+        foreach (var item in value as object?[] ?? []) Require(item, type.Options.GetTypeInfo(type.ElementType!), $"an item of {name}");
+        foreach (var field in type.Properties)
+        {
+            if (field.Get!(value) is var part && (part is not null || !field.IsGetNullable)) Require(part, type.Options.GetTypeInfo(field.PropertyType), field.Name);
+        }
     }
 
     public static async Task Write<T>(HttpContext context, JsonTypeInfo<T> type, T answer)
@@ -88,7 +102,8 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     private static string WithCode(BrokerException failed)
     {
         var name = failed.Code.ProtocolName();
-        return failed.Message.Contains(name, StringComparison.Ordinal) ? failed.Message : $"{failed.Message} ({name})";
+        var text = failed.Message.Contains(name, StringComparison.Ordinal) ? failed.Message : $"{failed.Message} ({name})";
+        return LastQuestion.Text is { } asked ? $"{text.TrimEnd('.')}. Asked last: {asked}." : text;
     }
 
     [LoggerMessage(EventId = 1950, Level = LogLevel.Information, Message = "{Who}: {Change}")]

@@ -13,7 +13,7 @@ namespace Ottla.Console.Records;
 internal sealed class RecordFilter
 {
     private const int TextMax = 2_000;
-    private static readonly string[] Operators = ["!=", ">=", "<=", "=", ">", "<", "~"];
+    private static readonly string[] Operators = ["!=", ">=", "<=", "==", "=", ">", "<", "~"];
 
     private readonly List<Term> _terms = [];
 
@@ -44,7 +44,7 @@ internal sealed class RecordFilter
         if (path[0] == "header" && path.Length == 1) throw new RefusedException("Which header? header.NAME = TEXT.");
         var wanted = text[(at + sign.Length)..].Trim();
         if (wanted.Length > 1 && wanted[0] == '"' && wanted[^1] == '"') wanted = wanted[1..^1];
-        return new Term(path, sign, Encoding.UTF8.GetBytes(wanted), wanted);
+        return new Term(path, sign == "==" ? "=" : sign, Encoding.UTF8.GetBytes(wanted), wanted);
     }
 
     private static bool Matches(Term term, ConsumedRecord record)

@@ -47,6 +47,8 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
 
     public async Task<string> Abort(NameRequest transaction, CancellationToken cancellation)
     {
+        // fencing would make an id that is not there
+        await cluster.Admin.Transactions.Describe(transaction.Name, cancellation).ConfigureAwait(false);
         await cluster.Admin.Transactions.Fence(transaction.Name, cancellation).ConfigureAwait(false);
         return $"The transaction of {transaction.Name} is aborted. Its producer is fenced: it has to begin anew.";
     }

@@ -63,9 +63,37 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
     public async Task Who_waits_for_a_cluster_that_is_silent_sees_for_how_long()
     {
         var (page, _) = await console.Visit("/nowhere");
-        await page.RouteAsync("**/api/overview", _ => Task.CompletedTask);
-        await page.GotoAsync("/");
+        await page.RouteAsync("**/api/groups", _ => Task.CompletedTask);
+        await page.GotoAsync("/groups");
         await Expect(page.GetByText("No answer for")).ToBeVisibleAsync(new() { Timeout = 20_000 });
+    }
+
+    [Fact]
+    public async Task A_page_that_is_opened_again_while_the_cluster_is_silent_shows_what_is_known_with_its_age()
+    {
+        await console.HasReaders();
+        var (page, _) = await console.Visit("/groups");
+        var group = page.GetByRole(AriaRole.Link, new() { Name = "readers" });
+        await Expect(group).ToBeVisibleAsync(new() { Timeout = 20_000 });
+        await page.RouteAsync("**/api/groups", _ => Task.CompletedTask);
+        await page.ReloadAsync();
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("What you see is", new() { Timeout = 20_000 });
+        await Expect(group).ToBeVisibleAsync();
+    }
+
+    [Theory]
+    [InlineData("topics", "{}", "lacks name")]
+    [InlineData("records", """{"topic":"t","records":[null]}""", "lacks an item of records")]
+    [InlineData("transaction/abort", """{"name":"nobody"}""", "TRANSACTIONAL_ID_NOT_FOUND")]
+    [InlineData("topics", """{"name":"wide","partitions":1,"replicas":99}""", "(INVALID_REPLICATION_FACTOR). Asked last: CreateTopics at 127.0.0.1:")]
+    public async Task A_change_that_can_not_be_is_refused_with_its_reason(string path, string request, string reason)
+    {
+        Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
+        await using var web = console.Serve(static options => options);
+        using var client = new HttpClient();
+        using var body = new StringContent(request, null, "application/json");
+        using var answer = await client.PostAsync(new Uri($"http://127.0.0.1:{web.Port}/api/{path}"), body);
+        Assert.Contains(reason, await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     private async Task Judge(string path, string question, string answer, params string[] buttons)

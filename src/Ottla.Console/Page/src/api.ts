@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { forgetAll, keep, kept } from './kept';
 
 /** Bytes of records and requests, a second. */
 export interface Traffic { in: number; out: number; requests: number }
@@ -50,6 +51,7 @@ export interface LabNode { id: number; state: 'running' | 'frozen' | 'stopped' |
 
 /** Said to the window when the console wants a login, with its reason. */
 export const loggedOut = 'ottla:logged-out';
+addEventListener(loggedOut, forgetAll);
 
 /** The answer, or its error as a sentence. */
 export async function answer<T>(response: Response): Promise<T> {
@@ -113,6 +115,7 @@ export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
         // what takes long, as 10,000 topics do, is asked for less often
         pause = Math.max(everyMs, Math.min(20 * (performance.now() - asked), 30_000));
         setState({ address, data, at: Date.now() });
+        keep(address, data);
       } catch (fault) {
         if (ending.signal.aborted) return;
         setState(known => ({ ...known.address === address ? known : undefined, address, error: sentence(fault) }));
@@ -121,7 +124,11 @@ export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
       if (!ending.signal.aborted) timer.current = window.setTimeout(again, pause);
     };
     void ask();
-    return () => { ending.abort(); clearTimeout(timer.current); };
+    const impatience = setTimeout(() => setState(known => {
+      const old = known.address === address && (known.at || known.error) ? null : kept<T>(address);
+      return old ? { address, ...old, error: 'The cluster has not answered yet.' } : known;
+    }), 1500);
+    return () => { ending.abort(); clearTimeout(impatience); clearTimeout(timer.current); };
   }, [address, everyMs, reloads]);
   return { ...state.address === address ? state : undefined, reload: () => setReloads(count => count + 1) };
 }
