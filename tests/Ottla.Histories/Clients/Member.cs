@@ -13,6 +13,7 @@ internal sealed class Member(IWorld world, GroupHistory group, string topic, int
     private const int PollsMax = 100;
     private const int CommitOneOf = 3;
 
+    private readonly Dictionary<int, long> _committedBefore = [];
     private string _name = "";
     private int _life;
 
@@ -48,11 +49,18 @@ internal sealed class Member(IWorld world, GroupHistory group, string topic, int
 
     private async Task Read(Consumer consumer)
     {
+        foreach (var (partition, offset) in group.AllCommitted)
+        {
+            var knowsItsPlace = consumer.Assignment.Contains(new(topic, partition)) && consumer.Position(new(topic, partition)) is not null;
+            if (!knowsItsPlace || !_committedBefore.ContainsKey(partition)) _committedBefore[partition] = offset;
+        }
+
         try
         {
             foreach (var record in await consumer.Poll(PollMs).ConfigureAwait(false))
             {
-                if (group.Take(_name, record.Partition, record.Offset.Value) is { } wrong) world.Find(wrong);
+                _committedBefore.Remove(record.Partition, out var before);
+                if (group.Take(_name, record.Partition, record.Offset.Value, before) is { } wrong) world.Find(wrong);
             }
 
             if (world.Random.Next(CommitOneOf) == 0) await Commit(consumer).ConfigureAwait(false);

@@ -19,8 +19,15 @@ internal sealed class GroupHistory(string id)
     /// <summary>The offset that the coordinator has, as its last answer to a commit says.</summary>
     public long Committed(int partition) => Of(partition).Committed;
 
+    /// <summary>The same of all partitions.</summary>
+    public IEnumerable<(int Partition, long Offset)> AllCommitted => _partitions.Select(partition => (partition.Key, partition.Value.Committed));
+
     /// <summary>A member was given a record; what is wrong with that, or null.</summary>
-    public string? Take(string member, int number, long offset)
+    /// <param name="member">Who reads.</param>
+    /// <param name="number">Of the partition.</param>
+    /// <param name="offset">Of the record.</param>
+    /// <param name="before">What was committed when it began to wait for a record: it may have been put out since, and not know.</param>
+    public string? Take(string member, int number, long offset, long before)
     {
         Read++;
         var partition = Of(number);
@@ -29,8 +36,7 @@ internal sealed class GroupHistory(string id)
         if (!isNext)
         {
             if (offset > partition.Whole) return $"group {id}: {member} begins partition {number} at offset {offset}, and nobody has read offset {partition.Whole}";
-            if (offset < partition.Committed)
-                return $"group {id}: {member} begins partition {number} at offset {offset}, and {partition.Committed} was committed before";
+            if (offset < before) return $"group {id}: {member} begins partition {number} at offset {offset}, and {before} was committed before";
         }
 
         partition.Add(offset);

@@ -4,7 +4,7 @@ namespace Ottla.Simulator.World;
 /// <remarks>
 /// Production code leaves continuations to the thread pool, and this program's pool has one thread (`ThreadPoolMaxThreads` in the project file): whatever is queued runs
 /// one after the other, the newest of that thread's own first, then the rest in the order in which it came. The universe is a work item of that pool that goes back to
-/// the end of the queue as soon as something else is there, and time moves only when nothing else waits. So nothing has to be taken out of production code: what escapes is only what has a
+/// the end of the queue when anything else waits there, and moves time only when nothing does. So nothing has to be taken out of production code: what escapes is only what has a
 /// thread of its own, and the analyzer bans that outside of `Runtime/Platform`.
 /// Everything here belongs to that thread. Moments are ticks of 100 ns since the beginning.
 /// </remarks>
