@@ -135,6 +135,7 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
             if (type is ControlRecordType.Commit or ControlRecordType.Abort) return new(header.BaseOffset, header.ProducerId, type == ControlRecordType.Commit, []);
         }
 
-        throw new MalformedMessageException($"the control batch at offset {header.BaseOffset} holds no marker");
+        // compaction leaves the header of a marker of whose transaction nothing is left
+        return new(header.BaseOffset, ProducerId.None, null, []);
     }
 }

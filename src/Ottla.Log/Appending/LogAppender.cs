@@ -37,6 +37,14 @@ internal static class LogAppender
             log.Producers.Undo(turn.Undo);
             foreach (ref readonly var lost in CollectionsMarshal.AsSpan(turn.Batches)) batches[lost.Index].Refuse(ErrorCode.KafkaStorageError);
             RefuseFrom(batches, taken, ErrorCode.KafkaStorageError);
+            foreach (ref var batch in batches)
+            {
+                if (!batch.IsDuplicate || batch.BaseOffset.Value < log.End) continue;
+                // it came twice in this very turn
+                batch.IsDuplicate = false;
+                batch.Refuse(ErrorCode.KafkaStorageError);
+            }
+
             throw;
         }
         finally

@@ -94,10 +94,10 @@ internal sealed class BatchFilter(
 
     private bool HasExpired(in BatchHeader header) => header.HasDeleteHorizon && header.BaseTimestamp <= nowMs;
 
-    /// <summary>No record is left: nothing, or the header that tells the producer's last sequence or epoch.</summary>
+    /// <summary>No record is left: nothing, or the header that tells the producer's last sequence or epoch, or that takes a reader to the end of what was compacted.</summary>
     private FilteredOutcome Emptied(in BatchHeader header, PooledBytes target)
     {
-        if (!lastRecords.Has(header)) return FilteredOutcome.Gone;
+        if (!lastRecords.Has(header) && header.LastOffset.Value != mapLatestOffset) return FilteredOutcome.Gone;
         target.Write(BatchBuilder.EmptyBatch(header));
         return new(true, header.MaxTimestamp, null);
     }

@@ -11,8 +11,8 @@ internal static class ProducerSnapshot
     public const int HeaderBytes = 10;
     public const int EntryBytes = 46;
 
-    /// <summary>A million producers of one partition.</summary>
-    public const int FileBytesMax = HeaderBytes + 1_000_000 * EntryBytes;
+    /// <summary>All that <see cref="Format"/> can write: a node has to be able to read what it held before it stopped.</summary>
+    public static int FileBytesMax => Array.MaxLength;
 
     private const short Version = 1;
     private const int CrcAt = 2;

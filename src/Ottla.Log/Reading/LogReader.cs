@@ -40,7 +40,8 @@ internal static class LogReader
             try
             {
                 if (slice.Records is not null) aborted = AbortedLookup.Find(log, slice.FirstOffset.Value, slice.NextOffset.Value);
-                isKept = (replacements & 1) == 0 && replacements == log.Replacements;
+                // a segment that retention took meanwhile can still be sent, and tells of no aborted transactions any more
+                isKept = (replacements & 1) == 0 && replacements == log.Replacements && (slice.Records is null || from.Value >= log.Start);
                 if (isKept) return slice;
             }
             finally

@@ -20,8 +20,9 @@ internal static class InterruptedSwap
         if (cleaned.Count + swaps.Count == 0) return false;
 
         var firstCleaned = cleaned.Count == 0 ? long.MaxValue : cleaned.Min(entry => OffsetOf(entry.Name));
-        foreach (var entry in cleaned) context.Files.DeleteFile(Path.Combine(directory, entry.Name));
         foreach (var entry in swaps.Where(entry => OffsetOf(entry.Name) >= firstCleaned)) context.Files.DeleteFile(Path.Combine(directory, entry.Name));
+        // last: after another crash they alone say that those swaps were not whole
+        foreach (var entry in cleaned) context.Files.DeleteFile(Path.Combine(directory, entry.Name));
 
         swaps.RemoveAll(entry => OffsetOf(entry.Name) >= firstCleaned);
         foreach (var swap in swaps.Where(entry => entry.Name.EndsWith(SegmentFiles.Log + SegmentFiles.Swap, StringComparison.Ordinal)))

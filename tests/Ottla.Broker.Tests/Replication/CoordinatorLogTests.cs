@@ -5,6 +5,8 @@ using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Coordination;
 using Ottla.Broker.Tests.Nodes;
+using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -75,6 +77,17 @@ public sealed class CoordinatorLogTests
         Everybody(5);
         Assert.Equal(ErrorCode.None, await read.Committed.WaitAsync(Patience.Long));
         Assert.Equal(ErrorCode.None, await _log.Read(0, E0, read.Next).Committed!);
+    }
+
+    [Fact]
+    public async Task A_marker_that_compaction_has_emptied_is_passed_over()
+    {
+        Assert.True(BatchHeader.TryRead(ControlRecord.EndTransactionMarker(true, new ProducerId(7), 0, 0, _scene.Time.GetUtcNow().ToUnixTimeMilliseconds(), E0), out var marker));
+        var emptied = BatchBuilder.EmptyBatch(marker);
+        Assert.True(BatchHeader.TryRead(emptied, out var header));
+        _partition.Append([new PendingBatch(emptied, header)], wantsAllReplicas: false, AppendOrigin.Coordinator);
+        await Append(_log, E0, Record("g", 1));
+        Assert.Equal([0, 1], _log.Read(0, E0, Offset.None).Batches.Select(batch => batch.Records.Count));
     }
 
     [Fact]

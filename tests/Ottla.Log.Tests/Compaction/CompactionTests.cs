@@ -12,6 +12,17 @@ public sealed class CompactionTests
     private readonly CompactionFixture _fixture = new();
 
     [Fact]
+    public void The_last_batch_that_is_compacted_leaves_its_header_so_that_readers_come_to_the_end()
+    {
+        _fixture.Append(("k", "kept"));
+        _fixture.AppendBatch(Batches.Of("without a key"));
+        _fixture.Roll();
+        _fixture.Clean();
+        var left = Assert.Single(Batches.Headers(_fixture.Log.ReadToEnd(new(1), 1000, atLeastOneBatch: true).Bytes()));
+        Assert.Equal((0, 2), (left.RecordCount, left.NextOffset.Value));
+    }
+
+    [Fact]
     public void Records_are_on_the_disk_before_older_ones_give_way_to_them()
     {
         _fixture.Append(("k", "old"));

@@ -8,6 +8,17 @@ public sealed class TransactionTests
     private readonly LogFixture _fixture = new();
 
     [Fact]
+    public void A_batch_that_comes_twice_in_a_write_that_fails_is_refused_twice()
+    {
+        var log = _fixture.Create();
+        log.AppendOne(Batches.Of("plain"));
+        _fixture.Disk.CapacityBytes = _fixture.Disk.UsedBytes;
+        PendingBatch[] twice = [Batches.Pending(Batches.From(1, 0, 0, "one")), Batches.Pending(Batches.From(1, 0, 0, "one"))];
+        Assert.ThrowsAny<IOException>(() => log.Append(twice, new LeaderEpoch(0), AppendOrigin.Client));
+        Assert.All(twice, batch => Assert.Equal(ErrorCode.KafkaStorageError, batch.Error));
+    }
+
+    [Fact]
     public void A_replica_that_nobody_reads_forgets_transactions_once_they_are_replicated()
     {
         var node = new Directories.DirectoriesFixture(1);

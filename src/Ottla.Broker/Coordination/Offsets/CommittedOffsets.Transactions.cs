@@ -36,6 +36,8 @@ internal sealed partial class CommittedOffsets
                         ? ErrorCode.UnknownTopicOrPartition
                         : CommitPartition(request.GroupId, verdict ??= ValidateInTransaction(request), known, ToCommit(partition), -1, decision);
                 }
+                // producers know a member that is out of date by this error alone, and take any other for their end
+                if (partitionError == ErrorCode.StaleMemberEpoch) partitionError = ErrorCode.IllegalGeneration;
                 answer.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = partitionError });
             }
             response.Topics.Add(answer);
@@ -59,7 +61,7 @@ internal sealed partial class CommittedOffsets
         return verdict.Error switch
         {
             ErrorCode.RebalanceInProgress => CommitVerdict.Taken,
-            ErrorCode.StaleMemberEpoch or ErrorCode.GroupIdNotFound => ErrorCode.IllegalGeneration,
+            ErrorCode.GroupIdNotFound => ErrorCode.IllegalGeneration,
             _ => verdict,
         };
     }
