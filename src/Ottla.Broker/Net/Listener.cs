@@ -208,6 +208,6 @@ internal sealed partial class Listener : IDisposable
     [LoggerMessage(EventId = 1103, Level = LogLevel.Warning, Message = "A connection from {Host} is refused: {Why} ({Unsaid} more since the last such line)")]
     private static partial void LogRefused(ILogger logger, string host, string why, int unsaid);
 
-    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "The node stops while {Apis} still waits for something. Please report it")]
+    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "A listener is closed while {Apis} still waits for something. Please report it if the node was stopping")]
     private static partial void LogStuck(ILogger logger, string apis);
 }

@@ -47,8 +47,18 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) =>
-        _poller is null ? ConnectUnpolled(host, port, cancellation) : ConnectPolled(host, port, cancellation);
+    public async ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation)
+    {
+        try
+        {
+            return await (_poller is null ? ConnectUnpolled(host, port, cancellation) : ConnectPolled(host, port, cancellation)).ConfigureAwait(false);
+        }
+        catch (ArgumentException absurd)
+        {
+            // addresses come from peers: a name longer than any can be, a port below zero
+            throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: that is no address.", absurd);
+        }
+    }
 
     public async ValueTask<IReadOnlyList<string>> AddressesOf(string host)
     {
@@ -56,7 +66,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         {
             return [.. (await Dns.GetHostAddressesAsync(host).ConfigureAwait(false)).Select(OsByteStream.NameOf)];
         }
-        catch (SocketException)
+        catch (Exception unknown) when (unknown is SocketException or ArgumentException)
         {
             return [];
         }
@@ -151,7 +161,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
             var found = Dns.GetHostAddresses(host);
             return Array.Find(found, a => a.AddressFamily == AddressFamily.InterNetwork) ?? found[0];
         }
-        catch (SocketException unknown)
+        catch (Exception unknown) when (unknown is SocketException or ArgumentException)
         {
             throw new IOException($"Cannot listen on {host}: the name has no address ({unknown.Message}). Correct the host.", unknown);
         }

@@ -246,6 +246,19 @@ public sealed class OsTransportTests
         Assert.Equal(ConnectFault.UnknownName, unknown.Fault);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task What_cannot_be_an_address_fails_as_an_unknown_name_does(bool polls)
+    {
+        using var transport = new OsTransport(polls);
+        var name = new string('a', 300);
+        await Assert.ThrowsAsync<ConnectException>(() => transport.Connect(name, 1, CancellationToken.None).AsTask());
+        await Assert.ThrowsAsync<ConnectException>(() => transport.Connect("127.0.0.1", -1, CancellationToken.None).AsTask());
+        Assert.Throws<IOException>(() => transport.Listen(name, 0, 1));
+        Assert.Empty(await transport.AddressesOf(name));
+    }
+
     [Fact]
     public async Task All_addresses_of_a_name_are_tried()
     {

@@ -341,7 +341,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     private static partial void LogRefused(ILogger logger, TopicPartition partition, int leader, string error, Offset end);
 
     [LoggerMessage(EventId = 1304, Level = LogLevel.Information, Message =
-        "{Partition} is cut to offset {End}: its leader, node {Leader}, does not have what lay behind")]
+        "{Partition} agrees with its leader up to offset {End}; if anything lay behind, it is cut off, since node {Leader} does not have it")]
     private static partial void LogTruncated(ILogger logger, TopicPartition partition, Offset end, int leader);
 
     [LoggerMessage(EventId = 1305, Level = LogLevel.Information, Message =
