@@ -96,12 +96,14 @@ public sealed class InSyncControl
         if (request.LeaderRecoveryState is not (Recovered or Recovering)) return ErrorCode.InvalidRequest;
         if (request.LeaderRecoveryState == Recovering && (members.Length > 1 || partition.LeaderRecoveryState == Recovered))
             return ErrorCode.InvalidRequest;
-        return Array.TrueForAll(members, IsEligible) ? ErrorCode.None : ErrorCode.IneligibleReplica;
+        return Array.TrueForAll(members, member => IsEligible(partition, member)) ? ErrorCode.None : ErrorCode.IneligibleReplica;
     }
 
-    private bool IsEligible((int Id, long Epoch) member) =>
+    /// <summary>The last fetch of a follower may reach its leader after the news that its directory has failed.</summary>
+    private bool IsEligible(PartitionRegistration partition, (int Id, long Epoch) member) =>
         _state.Image.Cluster.Broker(new BrokerId(member.Id)) is { IsActive: true } broker
-            && (member.Epoch == BrokerEpoch.None.Value || member.Epoch == broker.Epoch.Value);
+            && (member.Epoch == BrokerEpoch.None.Value || member.Epoch == broker.Epoch.Value)
+            && (partition.Isr.Contains(member.Id) || broker.CanServeFrom(partition.DirectoryOf(member.Id)));
 
     private static (int Id, long Epoch)[] MembersOf(AlterPartitionRequest.PartitionData partition, short version) => version < 3
         ? [.. partition.NewIsr.Select(id => (id, BrokerEpoch.None.Value))]

@@ -115,7 +115,7 @@ internal sealed class PartitionChange
         if (Adding.Length == 0 && Removing.Length == 0) return;
         int[] isr = [.. Isr.Except(Removing)];
         int[] replicas = [.. Replicas.Except(Removing)];
-        if (isr.Length == 0 || !Adding.All(isr.Contains)) return;
+        if (!isr.Any(MayLead) || !Adding.All(isr.Contains)) return;
         // a replica that is away would be all that is left of one that has everything: as many are in sync afterwards as before, or all
         if (isr.Length < Math.Min(replicas.Length, Isr.Except(Adding).Count())) return;
         (Isr, Replicas, Adding, Removing) = (isr, replicas, [], []);

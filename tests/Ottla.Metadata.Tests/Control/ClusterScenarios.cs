@@ -687,6 +687,8 @@ public sealed class ClusterScenarios
           + broker 1 changed
         beat 1 offline=7
           caught up, active
+        isr a-0 by 2 2,1
+          INELIGIBLE_REPLICA
         """);
 
     [Fact]
