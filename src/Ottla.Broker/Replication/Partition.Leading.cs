@@ -13,6 +13,10 @@ internal sealed partial class Partition
     private OffsetWaits? _commits;
     private OffsetWaits? _deletions;
 
+    /// <summary>Flushes under way that `flush.messages` asked for. Followers may have faster disks, and after a blackout the last leader leads again: what it has not
+    /// flushed yet is not committed.</summary>
+    private int _flushesOwed;
+
     /// <summary>Who is in sync, as the controller agreed to last; empty where this broker does not lead.</summary>
     public int[] Isr
     {
@@ -220,6 +224,7 @@ internal sealed partial class Partition
         var now = replicas.HighWatermark(
             before, log.LogEndOffset, topic.Policy.MinInsyncReplicas, context.NowMs, context.LagTimeMaxMs, context.RegisteredEpoch);
         Invariant.That(now >= before);
+        if (Volatile.Read(ref _flushesOwed) > 0) now = Offset.Max(before, Offset.Min(now, log.RecoveryPoint));
         if (now == before) return false;
         hosted.HighWatermark = now;
         return true;

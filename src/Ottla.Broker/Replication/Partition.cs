@@ -136,7 +136,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         if (_hosted is not { } hosted)
             return PartitionAppend.Refused(CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError);
         var committed = OffsetWaits.Passed;
-        bool isHigher;
+        bool isHigher, flushes;
         lock (hosted.Writer)
         {
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return PartitionAppend.Refused(refusal);
@@ -153,12 +153,14 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
             }
 
             Count(batches);
+            flushes = log.IsFlushDue;
+            if (flushes) Interlocked.Increment(ref _flushesOwed);
             isHigher = AdvanceHighWatermark(hosted, log);
             // under the lock: waits stand in the order of their records
             if (wantsAllReplicas && EndOf(batches) is var end && end > hosted.HighWatermark) committed = _commits!.Add(end);
-            if (log.IsFlushDue) committed = Both(context.Flushes.Flush(hosted.Place), committed);
         }
 
+        if (flushes) committed = FlushBefore(hosted, committed);
         _fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd);
         if (isHigher || !committed.IsCompleted) LetGo();
         return new(ErrorCode.None, committed);
@@ -207,8 +209,13 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         if (Log is { } log) Failed(log, fault, "sending");
     }
 
-    private static async Task<ErrorCode> Both(Task<ErrorCode> flushed, Task<ErrorCode> committed) =>
-        await flushed.ConfigureAwait(false) is not ErrorCode.None and var refused ? refused : await committed.ConfigureAwait(false);
+    private async Task<ErrorCode> FlushBefore(HostedLog hosted, Task<ErrorCode> committed)
+    {
+        var flushed = await context.Flushes.Flush(hosted.Place).ConfigureAwait(false);
+        Interlocked.Decrement(ref _flushesOwed);
+        CheckIsr();
+        return flushed == ErrorCode.None ? await committed.ConfigureAwait(false) : flushed;
+    }
 
     private void Count(ReadOnlySpan<PendingBatch> batches)
     {

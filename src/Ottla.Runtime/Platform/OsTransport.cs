@@ -51,7 +51,8 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     {
         try
         {
-            return await (_poller is null ? ConnectUnpolled(host, port, cancellation) : ConnectPolled(host, port, cancellation)).ConfigureAwait(false);
+            if (_poller is null) return await ConnectUnpolled(host, port, cancellation).ConfigureAwait(false);
+            return await ConnectPolled(host, port, cancellation).ConfigureAwait(false);
         }
         catch (ArgumentException absurd)
         {

@@ -3,6 +3,7 @@ using Ottla.Broker.Replication.Following;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Tests.Replication;
 
@@ -32,6 +33,19 @@ public sealed class PartitionTests
         Assert.Equal(1, partition.HighWatermark.Value.Value);
         ReplicaScene.Fetch(partition, 3, 3);
         Assert.Equal(ErrorCode.None, await second.Committed.WaitAsync(Patience.Long));
+    }
+
+    [Fact]
+    public async Task A_record_that_has_to_be_flushed_is_not_visible_before_the_leader_has_flushed_it()
+    {
+        var disk = new SteppedScheduler();
+        var partition = new ReplicaScene(new MemoryFileSystem(), flushes: disk).Host("weather", [1, 2]);
+        var append = ReplicaScene.Append(partition, "a");
+        ReplicaScene.Fetch(partition, 2, 1);
+        Assert.Equal(0, partition.HighWatermark.Value.Value);
+        disk.RunAll();
+        Assert.Equal(ErrorCode.None, await append.Committed.WaitAsync(Patience.Long));
+        Assert.Equal(1, partition.HighWatermark.Value.Value);
     }
 
     [Fact]

@@ -12,6 +12,8 @@ using Ottla.Metadata.Image;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Tests.Replication;
 
@@ -28,16 +30,17 @@ internal sealed class ReplicaScene : IIsrChanges
     private readonly TopicPolicy _policy;
     private readonly ReplicaContext _context;
 
-    public ReplicaScene(IFileSystem files, int minInsyncReplicas = 1, int self = 1, ManualTime? time = null, TimeProvider? system = null)
+    /// <remarks>Where `flushes` is given, each record is flushed, when that says so.</remarks>
+    public ReplicaScene(IFileSystem files, int minInsyncReplicas = 1, int self = 1, ManualTime? time = null, TimeProvider? system = null, ILoopScheduler? flushes = null)
     {
         Time = time ?? Time;
         var clock = system ?? Time;
         files.CreateDirectory("/data");
         var context = new LogContext(files, clock, new FileCache(files, 8), NullLogger.Instance, new FileDeletions(files, clock));
-        _directories = new LogDirectories(context, new LogDirectoriesOptions(), [("/data", Directory)], "/data", new Random(1), _ => { });
+        _directories = new LogDirectories(context, new() { Loops = flushes ?? PoolScheduler.Shared }, [("/data", Directory)], "/data", new Random(1), _ => { });
         var settings = BrokerSettings.Load(StaticConfig.Of([("process.roles", "broker,controller"), ("node.id", "1"), ("controller.quorum.voters", "1@127.0.0.1:9"),
             ("listeners", "PLAINTEXT://:1,CONTROLLER://:2"), ("controller.listener.names", "CONTROLLER"), ("log.dirs", "/data"),
-            ("min.insync.replicas", minInsyncReplicas.ToString())])).Settings!;
+            ("log.flush.interval.messages", flushes is null ? $"{long.MaxValue}" : "1"), ("min.insync.replicas", minInsyncReplicas.ToString())])).Settings!;
         _policy = new TopicPolicy(settings.TopicDefaults, settings.Log.ProducerIdExpirationMs);
         _context = new ReplicaContext
         {
