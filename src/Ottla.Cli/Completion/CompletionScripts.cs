@@ -32,6 +32,7 @@ internal sealed class CompletionScripts : IVerb
         # ottla completion fish > ~/.config/fish/completions/ottla.fish
         for tool in ottla kafka-{TOOLS}{,.sh}
           complete -c $tool -a '(ottla complete (commandline -cp | string collect) 2>/dev/null)'
+          complete -c $tool --no-files -n 'contains -- (commandline -poc)[-1] ottla --topic --group'
         end
         """;
 
