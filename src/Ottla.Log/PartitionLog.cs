@@ -104,11 +104,21 @@ public sealed class PartitionLog
     ];
 
     /// <summary>Makes the log of a new partition: its directory and `partition.metadata`; the other files come with the first
-    /// record.</summary>
-    public static PartitionLog Create(LogContext context, string directory, TopicPartition partition, Uuid topicId, LogSettings settings)
+    /// record, or at once <paramref name="withSegment"/>.</summary>
+    public static PartitionLog Create(LogContext context, string directory, TopicPartition partition, Uuid topicId, LogSettings settings, bool withSegment = false)
     {
         var made = new PartitionLog(context, directory, partition, settings);
         LogOpening.Create(made._log, topicId);
+        try
+        {
+            if (withSegment) made._log.Active.Create();
+        }
+        catch (IOException)
+        {
+            made.Close(clean: false);
+            throw;
+        }
+
         return made;
     }
 

@@ -25,6 +25,10 @@ public sealed record DirectoryFailure(LogDirectory Directory, IReadOnlyList<Topi
 /// </remarks>
 public sealed class LogDirectories
 {
+    /// <summary>People and scripts who look into a new partition expect Kafka's empty segment there. Beyond so many in a directory it counts for more that three files
+    /// each make a large topic several times as slow to create.</summary>
+    private const int EmptySegmentsMax = 128;
+
     /// <summary>Of <see cref="_preferred"/>: as many as a large node has partitions. Some never come, for their topics are deleted before.</summary>
     private const int PreferredMax = 100_000;
 
@@ -293,7 +297,7 @@ public sealed class LogDirectories
 
         try
         {
-            return PartitionLog.Create(directory.Context, path, partition, topicId, settings);
+            return PartitionLog.Create(directory.Context, path, partition, topicId, settings, withSegment: directory.PartitionCount < EmptySegmentsMax);
         }
         catch (IOException full) when (DiskFault.IsFull(full))
         {

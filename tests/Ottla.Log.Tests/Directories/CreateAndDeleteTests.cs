@@ -20,6 +20,14 @@ public sealed class CreateAndDeleteTests
     }
 
     [Fact]
+    public void The_first_logs_of_a_directory_have_their_empty_segment_at_once_and_the_many_after_them_have_none()
+    {
+        var directories = _node.Start();
+        var segments = Enumerable.Range(0, 200).Select(i => _node.Log(directories, i, "/a").Log.Directory + "/00000000000000000000.log").ToList();
+        Assert.Equal(segments[..128], segments.Where(_node.Disk.FileExists));
+    }
+
+    [Fact]
     public void A_cordoned_directory_takes_no_new_log_unless_it_is_asked_for()
     {
         var directories = _node.Start();
