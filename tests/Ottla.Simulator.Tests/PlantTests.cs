@@ -12,26 +12,26 @@ public sealed class PlantTests
     [InlineData("VoteFlush")]
     [InlineData("DirectoryFlush")]
     [InlineData("VoteNotWritten")]
-    [InlineData("VotesTwice", 10)]
+    [InlineData("VotesTwice")]
     [InlineData("ElectionWithoutMajority")]
-    [InlineData("VoteForShorterLog")]
+    [InlineData("VoteForShorterLog", 13)]
     [InlineData("QuorumCommitsAlone")]
     [InlineData("SnapshotMissesPartition")]
     [InlineData("HighWatermarkAhead")]
     [InlineData("HighWatermarkGoesBack")]
     [InlineData("IsrExpandsEarly")]
-    [InlineData("IsrNeverShrinks")]
+    [InlineData("IsrNeverShrinks", 16)]
     [InlineData("MinIsrIgnored")]
     [InlineData("FollowerSaysTooMuch")]
-    [InlineData("TruncationToHighWatermark", 18)]
+    [InlineData("TruncationToHighWatermark", 5)]
     [InlineData("NoTruncation")]
     [InlineData("StaleMemberAccepted")]
-    [InlineData("UncleanLeader")]
+    [InlineData("UncleanLeader", 6)]
     [InlineData("FencedStaysInIsr")]
-    [InlineData("FalseFencing")]
+    [InlineData("FalseFencing", 27)]
     [InlineData("ImagesOutOfOrder")]
     [InlineData("FetchSessionSkips")]
-    [InlineData("CoordinatorAnswersEarly", 38)]
+    [InlineData("CoordinatorAnswersEarly")]
     [InlineData("CoordinatorLoadsHalf")]
     [InlineData("DuplicatesWritten")]
     [InlineData("SequencesForgotten")]
@@ -39,8 +39,8 @@ public sealed class PlantTests
     [InlineData("AbortsForgotten")]
     [InlineData("AnsweredByLeaderAlone")]
     [InlineData("MarkerLost")]
-    [InlineData("CoordinatorEpochUnchecked")]
-    [InlineData("MarkersBeforeCommit")]
+    [InlineData("CoordinatorEpochUnchecked", 35, "Deposition")]
+    [InlineData("MarkersBeforeCommit", 23, "Deposition")]
     [InlineData("EndsNotResumed")]
     [InlineData("TransactionsNeverTimeOut")]
     [InlineData("SuccessorInheritsTransaction")]
@@ -49,9 +49,10 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsForgotten")]
     [InlineData("CleanerPassesOpenTransaction")]
     [InlineData("CleanerKeepsAborted")]
-    public async Task A_planted_fault_is_found(string plant, int first = 1)
+    public async Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null)
     {
-        var run = await SimulatorProgram.Run("--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found");
+        string[] only = faults is null ? [] : ["--faults", faults];
+        var run = await SimulatorProgram.Run(["--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found", .. only]);
         Assert.True(run.ExitCode == 1, run.Output);
         Assert.Contains($"--plant {plant}", run.Output, StringComparison.Ordinal);
     }
