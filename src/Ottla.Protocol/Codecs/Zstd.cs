@@ -40,10 +40,10 @@ internal sealed unsafe class Zstd : ICodec
         if (!ZstdLibrary.IsAvailable) return CodecOutcome.Unavailable;
         var room = target.GetSpan(checked((int)ZstdLibrary.CompressBound((nuint)source.Length)));
         var context = s_compressions.Rent();
+        context.SetLevel(level);
         fixed (byte* from = source, to = room)
         {
-            var clamped = Math.Clamp(level, LevelMin, LevelMax);
-            var written = ZstdLibrary.Compress(context.Handle, to, (nuint)room.Length, from, (nuint)source.Length, clamped);
+            var written = ZstdLibrary.Compress(context.Handle, to, (nuint)room.Length, from, (nuint)source.Length);
             Invariant.That(ZstdLibrary.IsError(written) == 0);
             target.Advance((int)written);
         }
@@ -81,12 +81,22 @@ internal sealed unsafe class Zstd : ICodec
 
     public Decompressor Open(byte* source, int sourceBytes) => new Pieces(source, sourceBytes);
 
-    public Compressor OpenCompressor(IBufferWriter<byte> target, int level) => new Pushed(target, Math.Clamp(level, LevelMin, LevelMax));
+    public Compressor OpenCompressor(IBufferWriter<byte> target, int level) => new Pushed(target, level);
 
     private sealed class Context(bool isDecompression) : IDisposable
     {
+        private const int LevelParameter = 100, MinMatchParameter = 105;
+
         public nint Handle { get; private set; } =
             Created(isDecompression ? ZstdLibrary.CreateDecompression() : ZstdLibrary.CreateCompression());
+
+        /// <summary>Told that a source has 16 KiB or less, as most batches do, the default level looks for matches of four bytes. Five, which it takes for larger ones and
+        /// for Java's streams, are up to three times as fast on letters and JSON, and no larger. 0 leaves it to the level.</summary>
+        public void SetLevel(int level)
+        {
+            Set(LevelParameter, Math.Clamp(level, LevelMin, LevelMax));
+            Set(MinMatchParameter, level == LevelDefault ? 5 : 0);
+        }
 
         public void Dispose()
         {
@@ -95,6 +105,8 @@ internal sealed unsafe class Zstd : ICodec
             Handle = 0;
         }
 
+        private void Set(int parameter, int value) => Invariant.That(ZstdLibrary.IsError(ZstdLibrary.SetParameter(Handle, parameter, value)) == 0);
+
         private static nint Created(nint handle) =>
             handle != 0 ? handle : throw new InsufficientMemoryException("libzstd could not allocate a context.");
     }
@@ -102,7 +114,6 @@ internal sealed unsafe class Zstd : ICodec
     /// <summary>With a context of its own: its tables and window are given back at the end.</summary>
     private sealed class Pushed : Compressor
     {
-        private const int LevelParameter = 100;
         private const int GoOn = 0;
         private const int EndFrame = 2;
         private const int RoomBytes = 64 << 10;
@@ -113,7 +124,7 @@ internal sealed unsafe class Zstd : ICodec
         public Pushed(IBufferWriter<byte> target, int level)
         {
             _target = target;
-            Invariant.That(ZstdLibrary.IsError(ZstdLibrary.SetParameter(_context.Handle, LevelParameter, level)) == 0);
+            _context.SetLevel(level);
         }
 
         public override void Write(ReadOnlySpan<byte> piece) => Push(piece, GoOn);

@@ -7,7 +7,7 @@ internal static unsafe class ZstdLibrary
 {
     public static readonly delegate* unmanaged<nint> CreateCompression;
     public static readonly delegate* unmanaged<nint, nuint> FreeCompression;
-    public static readonly delegate* unmanaged<nint, byte*, nuint, byte*, nuint, int, nuint> Compress;
+    public static readonly delegate* unmanaged<nint, byte*, nuint, byte*, nuint, nuint> Compress;
     public static readonly delegate* unmanaged<nuint, nuint> CompressBound;
     public static readonly delegate* unmanaged<nint, int, int, nuint> SetParameter;
     public static readonly delegate* unmanaged<nint, Buffer*, Buffer*, int, nuint> CompressStream;
@@ -24,7 +24,7 @@ internal static unsafe class ZstdLibrary
         if (library == 0) return;
         CreateCompression = (delegate* unmanaged<nint>)Export(library, "ZSTD_createCCtx");
         FreeCompression = (delegate* unmanaged<nint, nuint>)Export(library, "ZSTD_freeCCtx");
-        Compress = (delegate* unmanaged<nint, byte*, nuint, byte*, nuint, int, nuint>)Export(library, "ZSTD_compressCCtx");
+        Compress = (delegate* unmanaged<nint, byte*, nuint, byte*, nuint, nuint>)Export(library, "ZSTD_compress2");
         CompressBound = (delegate* unmanaged<nuint, nuint>)Export(library, "ZSTD_compressBound");
         SetParameter = (delegate* unmanaged<nint, int, int, nuint>)Export(library, "ZSTD_CCtx_setParameter");
         CompressStream = (delegate* unmanaged<nint, Buffer*, Buffer*, int, nuint>)Export(library, "ZSTD_compressStream2");
