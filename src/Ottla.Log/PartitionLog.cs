@@ -103,8 +103,8 @@ public sealed class PartitionLog
             entry.LastTimestamp, entry.CoordinatorEpoch, new(entry.TransactionFirstOffset))),
     ];
 
-    /// <summary>Makes the log of a new partition: its directory and `partition.metadata`; the other files come with the first
-    /// record, or at once <paramref name="withSegment"/>.</summary>
+    /// <summary>Makes the log of a new partition: its directory and `partition.metadata`; the other files come with the first record.</summary>
+    /// <remarks>Or at once, <paramref name="withSegment"/>.</remarks>
     public static PartitionLog Create(LogContext context, string directory, TopicPartition partition, Uuid topicId, LogSettings settings, bool withSegment = false)
     {
         var made = new PartitionLog(context, directory, partition, settings);

@@ -68,14 +68,16 @@ public sealed class WebServerTests : IAsyncDisposable
     public async Task Who_finds_no_room_is_told_so_and_comes_in_when_others_leave()
     {
         var visitors = new List<TcpClient>();
-        for (var at = 0; at < 1_024; at++)
+        var answer = "";
+        // who asks may overtake the last visitors and take the place of one
+        while (visitors.Count < 1_100 && !answer.StartsWith("HTTP/1.1 503", StringComparison.Ordinal))
         {
             var visitor = new TcpClient();
             await visitor.ConnectAsync(IPAddress.Loopback, _server.Port);
             visitors.Add(visitor);
+            if (visitors.Count >= 1_024) answer = await Ask("GET /hello HTTP/1.0\r\nHost: localhost\r\n\r\n");
         }
 
-        var answer = await Ask("GET /hello HTTP/1.0\r\nHost: localhost\r\n\r\n");
         Assert.StartsWith("HTTP/1.1 503", answer);
         Assert.Contains("1024 connections are open here", answer);
         foreach (var visitor in visitors) visitor.Dispose();

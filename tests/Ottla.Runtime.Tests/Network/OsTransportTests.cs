@@ -283,7 +283,7 @@ public sealed class OsTransportTests
         await waiting.CancelAsync();
         await Task.WhenAll(all).WaitAsync(Patience).ContinueWith(_ => { }, TaskScheduler.Default);
         Assert.Contains(all, one => one.IsCanceled);
-        Assert.DoesNotContain(all, one => one.IsFaulted);
+        Assert.All(all, one => Assert.Null(one.Exception));
         foreach (var one in all.Where(one => one.IsCompletedSuccessfully)) (await one).Dispose();
     }
 
