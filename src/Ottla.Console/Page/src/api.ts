@@ -107,13 +107,16 @@ export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
   // not after the first paint, which would be one without data
   useLayoutEffect(() => {
     const ending = new AbortController();
+    let tookBefore = 0;
     const ask = async () => {
       const asked = performance.now();
       let pause = everyMs;
       try {
         const data = await get<T>(address, ending.signal);
-        // what takes long, as 10,000 topics do, is asked for less often
-        pause = Math.max(everyMs, Math.min(20 * (performance.now() - asked), 30_000));
+        // what takes long, as 10,000 topics do, is asked for less often; but one slow answer, as during a failover, must not freeze the page
+        const took = performance.now() - asked;
+        pause = Math.max(everyMs, Math.min(20 * Math.min(took, tookBefore), 30_000));
+        tookBefore = took;
         setState({ address, data, at: Date.now() });
         keep(address, data);
       } catch (fault) {
