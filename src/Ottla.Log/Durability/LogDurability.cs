@@ -93,6 +93,16 @@ internal sealed class LogDurability(long nowMs)
         lock (_lock) Volatile.Write(ref _recoveryPoint, WithoutLooseIndexes(log.Segments, _recoveryPoint));
     }
 
+    /// <summary>The point for a checkpoint, which has to stay true when a new segment begins there: recovery is to look at the one before while its indexes are not
+    /// on the disk.</summary>
+    public long ForCheckpoint(LogState log)
+    {
+        var (point, segments) = (RecoveryPoint, log.Segments);
+        if (log.Folder.IsClosed || point <= segments[0].BaseOffset) return point;
+        var last = segments[LogState.FloorIndex(segments, point - 1)];
+        return last.HasDurableIndexes || point < last.End.NextOffset ? point : point - 1;
+    }
+
     /// <summary>A truncation begins: the point is at most <paramref name="end"/> from now on, and no flush raises it before <see cref="EndTruncation"/>.</summary>
     public void BeginTruncation(long end)
     {

@@ -62,12 +62,14 @@ public sealed class UpkeepTests
         var log = _node.Log(directories, 0).Log;
         directories.Tick();
         log.AppendOne(Batches.Of("one"));
+        log.AppendOne(Batches.Of("two"));
         log.Flush();
         _node.Advance(59_999);
         directories.Tick();
         Assert.Equal("0\n1\nweather 0 0\n", _node.Text("/a/recovery-point-offset-checkpoint"));
         _node.Advance(1);
         directories.Tick();
+        // not 2: the next segment may begin there, and a recovery that began with it would trust this one's indexes, which nobody has flushed
         Assert.Equal("0\n1\nweather 0 1\n", _node.Text("/a/recovery-point-offset-checkpoint"));
     }
 
