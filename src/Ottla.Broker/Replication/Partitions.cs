@@ -83,7 +83,12 @@ internal sealed partial class Partitions(
         }
 
         _mayAssign = image.Features.VersionOrMinimum.HasDirectories;
-        foreach (var topic in delta.Topics.Changed) Apply(topic, image);
+        foreach (var topic in delta.Topics.Changed)
+        {
+            if (delta.ChangedConfigs.Count > 0) ObeyIfStricter(topic.Name, image);
+            Apply(topic, image);
+        }
+
         TellWithoutLog();
         foreach (var resource in delta.ChangedConfigs)
         {
@@ -139,6 +144,12 @@ internal sealed partial class Partitions(
     {
         foreach (var topic in _byName.Values) topic.Obey(policies.For(topic.Name, image));
         fetchers.Update(All, image.Cluster);
+    }
+
+    /// <summary>One image may bring a smaller ISR and another `min.insync.replicas`: until both hold, the higher minimum decides what is committed.</summary>
+    private void ObeyIfStricter(string name, MetadataImage image)
+    {
+        if (Find(name) is { } topic && policies.For(name, image) is var policy && policy.MinInsyncReplicas > topic.Policy.MinInsyncReplicas) topic.Obey(policy);
     }
 
     private void Apply(TopicDelta change, MetadataImage image)
