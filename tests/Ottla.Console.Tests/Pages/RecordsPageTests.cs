@@ -130,6 +130,8 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
     [Fact]
     public async Task The_last_ones_are_the_last_ones_of_those_that_fit_too_and_who_begins_at_the_beginning_sees_it_first()
     {
+        // not of long ago: retention would take them in the middle of the test
+        var since = TimeProvider.System.GetUtcNow().AddMinutes(-1).ToUnixTimeMilliseconds();
         await Make("counted", null, async producer =>
         {
             await Send(0);
@@ -137,7 +139,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
 
             Task Send(int at) => producer.Send(new ProducerRecord("counted")
             {
-                Partition = at % 3, TimestampMs = 1_000_000 + at, Value = Encoding.UTF8.GetBytes($$"""{"n":{{at}},"tens":{{at / 10}}}"""),
+                Partition = at % 3, TimestampMs = since + at, Value = Encoding.UTF8.GetBytes($$"""{"n":{{at}},"tens":{{at / 10}}}"""),
             });
         }, partitions: 3);
         var (page, complaints) = await console.Visit("/topic/counted/records?limit=20");
