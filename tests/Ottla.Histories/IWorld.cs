@@ -13,6 +13,9 @@ internal interface IWorld
     /// <summary>Goes on so many ms later.</summary>
     Task Pass(long ms);
 
+    /// <summary>A client has nothing to write for so many ms; a world may have it go on later, or sooner.</summary>
+    Task Rest(long ms) => Pass(ms);
+
     /// <summary>Something happened that explains a finding.</summary>
     /// <param name="what">The kind; a constant.</param>
     /// <param name="who">Who does it.</param>

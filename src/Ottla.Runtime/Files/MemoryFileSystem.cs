@@ -260,12 +260,15 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         }
     }
 
-    private MemoryNode? Find(string path)
+    private MemoryNode? Find(string path) => Walk(Path.GetFullPath(path));
+
+    private MemoryNode? Walk(ReadOnlySpan<char> fullPath)
     {
         MemoryNode at = _root;
-        foreach (var part in Parts(path))
+        foreach (var range in fullPath.Split(Path.DirectorySeparatorChar))
         {
-            if (at is not MemoryDirectory directory || !directory.Entries.TryGetValue(part, out var next)) return null;
+            if (fullPath[range].IsEmpty) continue;
+            if (at is not MemoryDirectory directory || !directory.Entries.TryGetValue(fullPath[range].ToString(), out var next)) return null;
             at = next;
         }
 
@@ -275,7 +278,7 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
     private (MemoryDirectory Parent, string Name) Parent(string path)
     {
         var full = Path.GetFullPath(path).TrimEnd(Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar);
-        var parent = Find(Path.GetDirectoryName(full) ?? full) as MemoryDirectory;
+        var parent = Walk(Path.GetDirectoryName(full.AsSpan())) as MemoryDirectory;
         return (parent ?? throw new DirectoryNotFoundException($"Could not find a part of the path '{path}'."), Path.GetFileName(full));
     }
 

@@ -9,7 +9,7 @@ namespace Ottla.Histories.Clients;
 /// <summary>Reads one partition from its beginning, whatever goes wrong meanwhile: what it is given is committed, so it has to stay.</summary>
 internal sealed class Reader(IWorld world, string topic, int partition, IsolationLevel isolation = IsolationLevel.ReadUncommitted)
 {
-    private const int PollMs = 1_000;
+    private const int PollMs = 3_000;
 
     private readonly List<(long Offset, string Value)> _read = [];
 
@@ -23,7 +23,7 @@ internal sealed class Reader(IWorld world, string topic, int partition, Isolatio
     {
         var (options, platform) = world.Client($"reads-{topic}-{partition}");
         // an offset that is out of range would be a record that is lost: there is nothing to begin anew at
-        var consumer = new Consumer(options, new ConsumerOptions { AutoOffsetReset = AutoOffsetReset.None, IsolationLevel = isolation }, platform);
+        var consumer = new Consumer(options, new ConsumerOptions { AutoOffsetReset = AutoOffsetReset.None, IsolationLevel = isolation, FetchMaxWaitMs = PollMs }, platform);
         consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [new(topic, partition)] = StartAt.At(Offset.Zero) });
         while (!IsToStop)
         {

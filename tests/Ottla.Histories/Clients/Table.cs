@@ -45,7 +45,7 @@ internal sealed class Table(IWorld world, string topic)
                 while (!IsToStop)
                 {
                     await Change(producer).ConfigureAwait(false);
-                    await world.Pass(world.Random.Next(PauseMsMax)).ConfigureAwait(false);
+                    await world.Rest(world.Random.Next(PauseMsMax)).ConfigureAwait(false);
                 }
             }
             catch (BrokerException refused)

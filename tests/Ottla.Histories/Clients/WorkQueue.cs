@@ -51,7 +51,7 @@ internal sealed class WorkQueue(IWorld world, string topic)
                 if (isBehind) await Read(consumer, await Find(admin, Latest).ConfigureAwait(false) + -1).ConfigureAwait(false);
                 isBehind = false;
                 var last = await Write(producer).ConfigureAwait(false);
-                await world.Pass(world.Random.Next(PauseMsMax)).ConfigureAwait(false);
+                await world.Rest(world.Random.Next(PauseMsMax)).ConfigureAwait(false);
                 await Read(consumer, last.Offset).ConfigureAwait(false);
                 if (world.Random.Next(DeleteOneOf) == 0) await Delete(admin, consumer.Position(_partition)!.Value).ConfigureAwait(false);
             }

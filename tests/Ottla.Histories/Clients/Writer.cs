@@ -43,7 +43,8 @@ internal sealed class Writer(IWorld world, History history, string topic, int pa
             while (!IsToStop && !isBroken)
             {
                 for (var left = world.Random.Next(BurstMax); left >= 0 && !isBroken; left--) isBroken = !await Write(producer).ConfigureAwait(false);
-                await world.Pass(world.Random.Next(IsHurried ? HurriedPauseMsMax : 1 << world.Random.Next(PausePowerMax + 1))).ConfigureAwait(false);
+                if (IsHurried) await world.Pass(world.Random.Next(HurriedPauseMsMax)).ConfigureAwait(false);
+                else await world.Rest(world.Random.Next(1 << world.Random.Next(PausePowerMax + 1))).ConfigureAwait(false);
             }
 
             await producer.DisposeAsync().ConfigureAwait(false);

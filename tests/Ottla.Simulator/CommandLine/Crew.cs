@@ -20,6 +20,8 @@ internal static class Crew
         if (Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet") program.ArgumentList.Add(typeof(Crew).Assembly.Location);
         foreach (var argument in arguments) program.ArgumentList.Add(argument);
         program.Environment["DOTNET_GCgen0size"] = AllocationBytes;
+        // code that is compiled by how it was seen to run pays after a minute
+        program.Environment["DOTNET_TieredPGO"] = "1";
         using var process = Process.Start(program)!;
         var totals = default(Totals);
         while (await process.StandardOutput.ReadLineAsync().ConfigureAwait(false) is { } line)

@@ -2,6 +2,7 @@ using System.Globalization;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs;
 using Ottla.Simulator.Runs.Faults;
+using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.CommandLine;
 
@@ -18,6 +19,7 @@ internal sealed record SimulatorOptions
           --jobs N          processes that share the seeds; each uses one core (1)
           --times N         plays each seed so often: its hash has to be the same (1)
           --faults A,B      only these kinds of things go wrong; else each seed chooses some
+          --pace PACE       of the clients, Calm or Brisk; else one seed in 16 is brisk
           --plant FAULT     plants a fault in production code, to see whether it is found
           --until-found     each process ends with its first finding
           --shrink          leaves out what a finding does not need
@@ -75,6 +77,7 @@ internal sealed record SimulatorOptions
     public static IEnumerable<string> ArgumentsOf(RunOptions run) =>
     [
         "--seconds", $"{run.FaultSeconds}", "--nodes", $"{run.Nodes}", .. run.Plant == Plant.None ? Array.Empty<string>() : ["--plant", $"{run.Plant}"],
+        .. run.Pace is { } pace ? ["--pace", $"{pace}"] : Array.Empty<string>(),
         .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
         .. run.Without.Count == 0 ? Array.Empty<string>() : ["--without", string.Join(',', run.Without)], .. run.IsLoud ? ["--loud"] : Array.Empty<string>(),
     ];
@@ -97,6 +100,7 @@ internal sealed record SimulatorOptions
         ("--seconds", >= 0 and var seconds) => this with { Run = Run with { FaultSeconds = seconds } },
         ("--nodes", > 2 and var nodes) => this with { Run = Run with { Nodes = nodes } },
         ("--plant", _) when Enum.TryParse<Plant>(value, out var plant) => this with { Run = Run with { Plant = plant } },
+        ("--pace", _) when Enum.TryParse<Pace>(value, out var pace) => this with { Run = Run with { Pace = pace } },
         ("--faults", _) when value.Split(',').All(Enum.GetNames<FaultKind>().Contains) =>
             this with { Run = Run with { Faults = [.. value.Split(',').Select(Enum.Parse<FaultKind>)] } },
         ("--without", _) when value.Split(',').All(number => Number(number) is not null) =>

@@ -15,6 +15,7 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
 {
     private readonly Dictionary<(Uuid Topic, int Number), Watched> _watched = [];
     private readonly List<Watched> _changed = [];
+    private readonly ReplicaStates[] _states = [.. nodes.Select(_ => new ReplicaStates())];
     private readonly CutJudge _cuts = new(nodes);
     private readonly JoinJudge _joins = new(nodes);
     private readonly MetadataImage?[] _images = new MetadataImage?[nodes.Count];
@@ -25,10 +26,10 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
     /// <summary>What is wrong since something happened at a node, or null.</summary>
     public string? Look(ClusterNode node)
     {
-        if (node.Server is not { } server) return null;
+        if (node.Server is not { } server || !_states[node.Id - 1].Update(server)) return null;
         _changed.Clear();
         var look = ++_looks[node.Id - 1];
-        foreach (var partition in server.Partitions.All)
+        foreach (var partition in _states[node.Id - 1].Partitions)
         {
             if (partition.Registration is not { } registration || partition.Log is not { } log) continue;
             if ((_cuts.Look(node, partition, registration, log) ?? _joins.Look(node, partition)) is { } cut) return cut;

@@ -13,16 +13,17 @@ namespace Ottla.Simulator.Nodes;
 internal sealed class Cluster : IWorld
 {
     private readonly Universe _universe;
+    private readonly ClusterNode[] _nodes;
     private readonly QuorumJudge _quorum;
     private readonly ReplicationJudge _replication;
     private readonly FencingJudge _fencing;
     private readonly AppliedJudge _applied;
 
-    public Cluster(Universe universe, WorldNetwork network, Layout layout, Plant plant)
+    public Cluster(Universe universe, WorldNetwork network, Layout layout, Plant plant, Pace pace)
     {
         _universe = universe;
-        (Network, Layout) = (network, layout);
-        Nodes = [.. Enumerable.Range(1, layout.Nodes).Select(id => new ClusterNode(universe, network, id, layout, plant))];
+        (Network, Layout, Pacing) = (network, layout, new Pacing(universe, pace));
+        _nodes = [.. Enumerable.Range(1, layout.Nodes).Select(id => new ClusterNode(universe, network, id, layout, plant))];
         _quorum = new QuorumJudge(Nodes);
         _replication = new ReplicationJudge(Nodes);
         _fencing = new FencingJudge(Nodes);
@@ -35,9 +36,11 @@ internal sealed class Cluster : IWorld
 
     public Layout Layout { get; }
 
+    public Pacing Pacing { get; }
+
     public WorldNetwork Network { get; }
 
-    public IReadOnlyList<ClusterNode> Nodes { get; }
+    public IReadOnlyList<ClusterNode> Nodes => _nodes;
 
     public MemoryJudge Memory { get; }
 
@@ -49,6 +52,7 @@ internal sealed class Cluster : IWorld
 
     public void FormatAndStart()
     {
+        foreach (var (name, value) in Layout.Configs) Note("is", name, value);
         foreach (var node in Nodes) node.Format();
         foreach (var node in Nodes) node.Start();
     }
@@ -68,6 +72,8 @@ internal sealed class Cluster : IWorld
     }
 
     public Task Pass(long ms) => _universe.Pass(ms);
+
+    public Task Rest(long ms) => Pacing.Rest(ms);
 
     public void Note(string what, string who, string whom = "", long number = 0) => _universe.Trace.Add(_universe.Now, what, who, whom, number);
 
@@ -91,7 +97,7 @@ internal sealed class Cluster : IWorld
     /// <summary>Looks at the nodes where something happened since the last time.</summary>
     private string? Watch()
     {
-        foreach (var node in Nodes)
+        foreach (var node in _nodes)
         {
             if (node.TakeVoteWritten() && _quorum.LookAtDisk(node) is { } onDisk) return onDisk;
             if (node.Process?.TakeActed() != true) continue;

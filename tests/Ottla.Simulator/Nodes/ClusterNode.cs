@@ -43,11 +43,13 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
     [
         ("log.initial.task.delay.ms", "500"), ("log.flush.offset.checkpoint.interval.ms", "1000"), ("log.flush.start.offset.checkpoint.interval.ms", "1000"),
         ("replica.high.watermark.checkpoint.interval.ms", "1000"), ("log.retention.check.interval.ms", "1000"), ("log.segment.delete.delay.ms", "1000"),
-        ("log.roll.ms", "3000"), ("log.cleaner.backoff.ms", "2000"), ("log.cleaner.dedupe.buffer.size", "2000000"), ("log.cleaner.io.buffer.size", "32768"),
+        ("log.cleaner.backoff.ms", "2000"), ("log.cleaner.dedupe.buffer.size", "2000000"), ("log.cleaner.io.buffer.size", "32768"),
         ("log.cleaner.min.cleanable.ratio", "0.1"),
         ("metadata.log.max.record.bytes.between.snapshots", "20000"), ("internal.metadata.log.segment.bytes", "20000"), ("metadata.max.retention.bytes", "60000"),
         ("internal.metadata.delete.delay.millis", "1000"), ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "2000"),
     ];
+
+    private static readonly string[] _operations = [.. Enum.GetNames<FileOperation>().Select(name => $"file {name}")];
 
     private const long RoomBytes = 1L << 40;
     private const long SoonTicksMax = Universe.TicksPerMs;
@@ -287,7 +289,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
 
         if (IsRefused(call)) throw DiskFault.Broken(call.Path);
         _isVoteWritten |= call.Path.EndsWith("/quorum-state", StringComparison.Ordinal);
-        universe.Trace.Add(universe.Now, "file", process.Name, $"{call.Operation} {call.Path}");
+        universe.Trace.Add(universe.Now, _operations[(int)call.Operation], process.Name, call.Path);
     }
 
     private bool IsRefused(FileCall call) => call.Operation is not (FileOperation.Open or FileOperation.List or FileOperation.Space) && DiskState switch
@@ -323,6 +325,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             ("auto.create.topics.enable", "false"),
             ("log.flush.interval.messages", layout.FlushesRecords ? "1" : $"{long.MaxValue}"),
             .. _soonWithFiles,
+            .. layout.Configs,
         ]));
         return loaded.Settings ?? throw new InvalidOperationException(string.Join("; ", loaded.Errors));
     }

@@ -15,6 +15,9 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
 
     private const int FlushOneOf = 4;
 
+    /// <summary>Of all nodes, beside those that every run has.</summary>
+    public IReadOnlyList<(string Name, string Value)> Configs { get; private init; } = [];
+
     public bool IsDynamic => Directories.Count > 0;
 
     /// <summary>The property by which a node finds the quorum.</summary>
@@ -34,7 +37,7 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
         return new Layout(
             nodes, isDynamic ? [.. Enumerable.Range(0, nodes).Select(_ => Uuid.Random(chance))] : [], _releases[chance.Next(_releases.Length)],
             chance.Next(2) == 0 ? ["/data"] : ["/data", "/more"], isDynamic && chance.Next(2) == 0,
-            chance.Next(FlushOneOf) == 0);
+            chance.Next(FlushOneOf) == 0) { Configs = Knobs.Draw(chance) };
     }
 
     /// <summary>The newest most of all.</summary>

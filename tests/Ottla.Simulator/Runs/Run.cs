@@ -13,6 +13,8 @@ namespace Ottla.Simulator.Runs;
 /// <summary>What one run is to be.</summary>
 internal sealed record RunOptions(int Seed)
 {
+    private const int BriskOneOf = 16;
+
     public int Nodes { get; init; } = 3;
 
     /// <summary>How long things go wrong.</summary>
@@ -25,6 +27,12 @@ internal sealed record RunOptions(int Seed)
 
     /// <summary>Faults that are left out, by their number in the run.</summary>
     public IReadOnlyList<int> Without { get; init; } = [];
+
+    /// <summary>Null where the seed decides.</summary>
+    public Pace? Pace { get; init; }
+
+    /// <summary>Two that follow one another are alike, so that two processes have the same work.</summary>
+    public Pace PaceOfSeed => Seed / 2 % BriskOneOf == 0 ? World.Pace.Brisk : World.Pace.Calm;
 
     public bool IsLoud { get; init; }
 }
@@ -73,7 +81,7 @@ internal sealed class Run : IDisposable
         _options = options;
         _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 900));
         _universe.Trace.IsLoud = options.IsLoud;
-        _cluster = new Cluster(_universe, new WorldNetwork(_universe), Layout.Draw(_universe.Random, options.Nodes), options.Plant);
+        _cluster = new Cluster(_universe, new WorldNetwork(_universe), Layout.Draw(_universe.Random, options.Nodes), options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
         _lastLook = new LastLook(_universe, _cluster, _history, _workload, Topic);

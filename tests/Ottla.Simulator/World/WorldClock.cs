@@ -27,18 +27,20 @@ internal sealed class WorldClock(Universe universe, Process process, Func<TimeSp
     private sealed class Timer(WorldClock clock, TimerCallback callback, object? state) : ITimer
     {
         private int _setting;
-        private bool _isDisposed;
+
+        /// <summary>Null once it is disposed of: the queue holds on to nothing of whoever had set it.</summary>
+        private (TimerCallback Callback, object? State)? _call = (callback, state);
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            if (_isDisposed) return false;
+            if (_call is null) return false;
             Set(++_setting, dueTime, period);
             return true;
         }
 
         public void Dispose()
         {
-            _isDisposed = true;
+            _call = null;
             _setting++;
         }
 
@@ -53,10 +55,10 @@ internal sealed class WorldClock(Universe universe, Process process, Func<TimeSp
             if (dueTime < TimeSpan.Zero) return;
             clock.Universe.After(dueTime.Ticks, clock.Process, () =>
             {
-                if (setting != _setting) return;
+                if (setting != _setting || _call is not { } call) return;
                 clock.Universe.Trace.Add(clock.Universe.Now, "timer", clock.Process.Name);
                 if (period > TimeSpan.Zero) Set(setting, period, period);
-                callback(state);
+                call.Callback(call.State);
             });
         }
     }

@@ -13,7 +13,7 @@ namespace Ottla.Histories.Clients.Transfers;
 /// purpose, and some lives end in the middle of one.</remarks>
 internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartition target, TransactionKind kind)
 {
-    private const int PollMs = 500;
+    private const int PollMs = 3_000;
     private const int AbortOneOf = 5;
     private const int DieOneOf = 40;
     private const int AskOneOf = 4;
@@ -66,7 +66,7 @@ internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartiti
         var next = await StableOffset(cluster, group).ConfigureAwait(false);
         if (next.Value < Next) world.Find($"{Name} committed offset {Next} of {source} in a transaction, and finds {next}");
         Next = next.Value;
-        var consumer = new Consumer(options, new ConsumerOptions { AutoOffsetReset = AutoOffsetReset.None }, platform);
+        var consumer = new Consumer(options, new ConsumerOptions { AutoOffsetReset = AutoOffsetReset.None, FetchMaxWaitMs = PollMs }, platform);
         try
         {
             consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [source] = StartAt.At(next) });

@@ -85,12 +85,18 @@ internal sealed class Nemesis
         }
     }
 
-    private Func<Random, Task> Alone(Func<Random, Task> fault) => chance => _timetable.Alone(() => fault(chance));
+    private Func<Random, Task> Alone(Func<Random, Task> fault) => chance => _timetable.Alone(() => AmidWork(fault, chance));
 
     /// <summary>All that chance decides for a fault comes from one draw, so that one that is left out changes nothing about the next.</summary>
     private Func<Task> Draw()
     {
         var (kind, own) = (_kinds[_chance.Next(_kinds.Length)], new Random(_chance.Next()));
-        return () => kind(own);
+        return () => AmidWork(kind, own);
+    }
+
+    private async Task AmidWork(Func<Random, Task> fault, Random chance)
+    {
+        await _cluster.Pacing.Stir().ConfigureAwait(false);
+        await fault(chance).ConfigureAwait(false);
     }
 }

@@ -1,0 +1,44 @@
+using Ottla.Broker;
+using Ottla.Broker.Replication;
+using Ottla.Metadata.Image;
+using Ottla.Simulator.Nodes;
+
+namespace Ottla.Simulator.Judges;
+
+/// <summary>All that judges read of a node's replicas, as it was at the last look: most events change none of it, and need no judge.</summary>
+internal sealed class ReplicaStates
+{
+    private (BrokerServer? Server, MetadataImage? Applied, MetadataImage? Known) _of;
+    private State[] _states = [];
+
+    public Partition[] Partitions { get; private set; } = [];
+
+    /// <returns>Whether anything is otherwise than at the last call.</returns>
+    public bool Update(BrokerServer server)
+    {
+        var isChanged = _of.Server != server || !ReferenceEquals(_of.Applied, server.Applied) || !ReferenceEquals(_of.Known, server.Controller.Image);
+        if (isChanged)
+        {
+            (_of, Partitions) = ((server, server.Applied, server.Controller.Image), [.. server.Partitions.All]);
+            _states = new State[Partitions.Length];
+        }
+
+        for (var i = 0; i < Partitions.Length; i++) isChanged |= _states[i].Update(Partitions[i]);
+        return isChanged;
+    }
+
+    private struct State
+    {
+        private (object? Registration, object? Log, object? Epochs, object? Proposal, long End, long HighWatermark, int PartitionEpoch) _seen;
+
+        public bool Update(Partition partition)
+        {
+            var (log, inSync) = (partition.Log, partition.InSync);
+            (object?, object?, object?, object?, long, long, int) now =
+                (partition.Registration, log, log?.EpochStarts, inSync?.Pending, log?.LogEndOffset.Value ?? -1, partition.HighWatermark.Value.Value, inSync?.PartitionEpoch ?? -1);
+            if (now == _seen) return false;
+            _seen = now;
+            return true;
+        }
+    }
+}

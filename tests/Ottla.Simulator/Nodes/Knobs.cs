@@ -1,0 +1,20 @@
+namespace Ottla.Simulator.Nodes;
+
+/// <summary>Configs that each seed sets in its own way: what one value hides, another shows.</summary>
+internal static class Knobs
+{
+    /// <summary>What stands twice comes more often.</summary>
+    private static readonly (string Name, int[] Values)[] _all =
+    [
+        // a new image twice a second wakes everybody, also whom somebody has forgotten to wake; so does a fetch that comes back empty
+        ("metadata.max.idle.interval.ms", [500, 5_000, 5_000, 0, 0]),
+        ("replica.fetch.wait.max.ms", [500, 1_500, 1_500]),
+        ("log.roll.ms", [3_000, 10_000, 30_000, 30_000]),
+        ("log.index.interval.bytes", [100, 4_096]),
+        ("num.replica.fetchers", [1, 1, 1, 2]),
+        ("replica.fetch.max.bytes", [2_000, 1 << 20, 1 << 20]),
+        ("max.incremental.fetch.session.cache.slots", [1, 1_000, 1_000, 1_000]),
+    ];
+
+    public static IReadOnlyList<(string Name, string Value)> Draw(Random chance) => [.. _all.Select(knob => (knob.Name, $"{knob.Values[chance.Next(knob.Values.Length)]}"))];
+}
