@@ -37,6 +37,10 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     /// <summary>Of a marker: from 2 on its epoch is above that of the transaction's records (KIP-890).</summary>
     public sbyte TransactionVersion { get; init; }
 
+    /// <summary>Why an earlier batch of its producer was refused, if one was: its own answer, too, unless the log has that one by
+    /// now.</summary>
+    public ErrorCode RefusalBefore { get; init; }
+
     /// <summary>None where the batch is in the log (now, or since before: <see cref="IsDuplicate"/>).</summary>
     public ErrorCode Error { get; internal set; } = ErrorCode.None;
 

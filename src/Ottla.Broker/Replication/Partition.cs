@@ -25,6 +25,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     private volatile PartitionRegistration? _registration;
     private volatile HostedLog? _hosted;
     private volatile InSyncReplicas? _inSync;
+    private RefusedBatches? _refused;
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
 
     public TopicPartition Name => name;
@@ -139,9 +140,10 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         bool isHigher, flushes;
         lock (hosted.Writer)
         {
-            if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return PartitionAppend.Refused(refusal);
+            if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
-            if (wantsAllReplicas && IsUnderMinIsr) return PartitionAppend.Refused(ErrorCode.NotEnoughReplicas);
+            if (wantsAllReplicas && IsUnderMinIsr) return Refuse(batches, ErrorCode.NotEnoughReplicas);
+            _refused?.Mark(batches, context.NowMs);
             try
             {
                 log.Append(batches, LeaderEpoch, origin);
@@ -150,8 +152,10 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
             {
                 // each batch that did not get into the log says so itself
                 Failed(log, fault, "appending");
+                _refused ??= new();
             }
 
+            NoteRefusals(batches, ErrorCode.None);
             Count(batches);
             flushes = log.IsFlushDue;
             if (flushes) Interlocked.Increment(ref _flushesOwed);
@@ -215,6 +219,20 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         Interlocked.Decrement(ref _flushesOwed);
         CheckIsr();
         return flushed == ErrorCode.None ? await committed.ConfigureAwait(false) : flushed;
+    }
+
+    private PartitionAppend Refuse(ReadOnlySpan<PendingBatch> batches, ErrorCode why)
+    {
+        _refused ??= new();
+        NoteRefusals(batches, why);
+        return PartitionAppend.Refused(why);
+    }
+
+    private void NoteRefusals(ReadOnlySpan<PendingBatch> batches, ErrorCode ofAll)
+    {
+        if (_refused is null) return;
+        _refused.Note(batches, ofAll, context.NowMs);
+        if (_refused.IsOver(context.NowMs)) _refused = null;
     }
 
     private void Count(ReadOnlySpan<PendingBatch> batches)

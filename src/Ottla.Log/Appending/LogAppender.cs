@@ -111,6 +111,12 @@ internal static class LogAppender
     private static bool Admit(LogState log, ref PendingBatch batch, TransactionMarker? marker, AppendOrigin origin, AppendTurn turn)
     {
         ref readonly var header = ref batch.Header;
+        if (batch.RefusalBefore != ErrorCode.None && log.Producers.Known?.HasAllBefore(header) != true)
+        {
+            batch.Error = batch.RefusalBefore;
+            return false;
+        }
+
         // where nobody is known yet only a transaction has something to prove
         if ((header is { IsTransactional: true, IsControl: false } ? log.Producers.State : log.Producers.Known) is not { } producers) return true;
         if (origin == AppendOrigin.Client && producers.TryFindDuplicate(header, out var duplicate))

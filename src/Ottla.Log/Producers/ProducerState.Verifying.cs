@@ -30,6 +30,10 @@ internal sealed partial class ProducerState
         _verifications.Remove(verification.Producer.Value);
     }
 
+    /// <summary>Whether its producer is known to have sent nothing before this batch that is still missing.</summary>
+    public bool HasAllBefore(in BatchHeader header) => _entries.TryGetValue(header.ProducerId.Value, out var entry)
+        && (entry.Epoch > header.ProducerEpoch || (entry.Epoch == header.ProducerEpoch && header.BaseSequence - 1 <= entry.LastSequence));
+
     /// <summary>A transaction has ended. Where epochs rise with each, a marker has the epoch of the next one's records, which may be waiting for
     /// just that end.</summary>
     private void TakeBackVerification(long producerId, short markerEpoch)

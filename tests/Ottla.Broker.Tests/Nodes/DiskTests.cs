@@ -27,6 +27,31 @@ public sealed class DiskTests
         Assert.Equal(["before", "after"], await client.Values(topic));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task What_was_under_way_behind_a_batch_that_a_full_disk_refused_is_refused_alike(int written)
+    {
+        var refusals = 0;
+        var files = new FaultyFileSystem(new MemoryFileSystem(), call =>
+        {
+            var isRecord = call.Operation == FileOperation.Write && call.Path.Contains("/events-") && call.Path.EndsWith(".log", StringComparison.Ordinal);
+            if (isRecord && Interlocked.Exchange(ref refusals, 0) > 0) throw DiskFault.Full(call.Path);
+        });
+        await using var node = await TestNode.Start(files);
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("events");
+        if (written > 0) Assert.Equal(ErrorCode.None, await Send(0));
+        Volatile.Write(ref refusals, 1);
+        Assert.Equal(ErrorCode.KafkaStorageError, await Send(written));
+        Assert.Equal(ErrorCode.KafkaStorageError, await Send(written + 1));
+        Assert.Equal(ErrorCode.None, await Send(written));
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, await Send(written + 2));
+        Assert.Equal(ErrorCode.None, await Send(written + 1));
+
+        async Task<ErrorCode> Send(int sequence) => (await client.Produce(topic, Batch.From(7, sequence, "record"))).ErrorCode;
+    }
+
     [Fact]
     public async Task Partitions_that_were_made_while_the_disk_was_full_are_served_once_it_has_room()
     {
