@@ -46,8 +46,23 @@ public sealed partial class GroupCoordinator
     }
 
     /// <summary>What one group has committed. For handlers that leave out topics before they answer.</summary>
-    public Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchGroup(
-        OffsetFetchRequest.OffsetFetchRequestGroup group, bool requireStable, Caller context) =>
+    /// <remarks>Who wants stable offsets goes on reading there. A coordinator that is cut off, and does not know of its successor, would
+    /// have him do again what is committed; so it makes sure that it has none.</remarks>
+    public Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchGroup(OffsetFetchRequest.OffsetFetchRequestGroup group, bool requireStable, Caller context) =>
+        requireStable ? FetchConfirmed(group, context) : FetchKnown(group, requireStable, context);
+
+    private async Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchConfirmed(OffsetFetchRequest.OffsetFetchRequestGroup group, Caller context)
+    {
+        var partition = PartitionOf(group.GroupId);
+        var confirmed = _shards.TryGetValue(partition, out var host) ? log.ConfirmLeadership(partition, host.Epoch) : Task.FromResult(ErrorCode.NotCoordinator);
+        await ((Task)confirmed).WaitAsync(TimeSpan.FromMilliseconds(settings.OffsetsCommitTimeoutMs), time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var error = confirmed.IsCompleted ? await confirmed.ConfigureAwait(false) : ErrorCode.RequestTimedOut;
+        if (error == ErrorCode.None) return await FetchKnown(group, requireStable: true, context).ConfigureAwait(false);
+        // whatever the reason: this is what clients expect of an OffsetFetch, and look for the coordinator anew
+        return new() { GroupId = group.GroupId, ErrorCode = ErrorCode.NotCoordinator };
+    }
+
+    private Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchKnown(OffsetFetchRequest.OffsetFetchRequestGroup group, bool requireStable, Caller context) =>
         OfGroup<OffsetFetchResponse.OffsetFetchResponseGroup>(group.GroupId, context, error => new() { GroupId = group.GroupId, ErrorCode = error },
             (shard, reply, decision) => decision.Answer(reply, shard.Offsets.Fetch(group, requireStable, context.ApiVersion)));
 

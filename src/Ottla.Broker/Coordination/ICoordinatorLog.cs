@@ -19,6 +19,10 @@ public interface ICoordinatorLog
     /// <param name="transaction">The transaction that they belong to, or that a marker ends; null for others.</param>
     ValueTask<LogAppend> Append(int partition, LeaderEpoch epoch, IReadOnlyList<RawRecord> records, TransactionalWrite? transaction = null);
 
+    /// <summary>Completes once it is sure that no other node led the partition when this was called, or with why that can't be
+    /// said.</summary>
+    Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch);
+
     /// <summary>Begins to find out whether a producer's transaction is open; no verification where it is open in that partition
     /// already.</summary>
     (ErrorCode Error, TransactionVerification? Verification) BeginVerification(int partition, ProducerId producer, short epoch, bool raisesEpochs);

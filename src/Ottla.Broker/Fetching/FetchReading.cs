@@ -176,6 +176,8 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
                 seen.Bytes = seen.Answer.Records.Length;
                 seen.IsUrgent = IsUrgent(entry, seen.Answer);
             }
+
+            if (source.IsFollower && seen.Answer is null or { ErrorCode: ErrorCode.None }) seen.IsUrgent |= partition.AnswerRoll(source.Replica.Value, !found.IsRead);
         }
 
         MayWait |= partition is not null || seen.IsUrgent;

@@ -45,6 +45,8 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
     public (ErrorCode Error, TransactionVerification? Verification) BeginVerification(int partition, ProducerId producer, short epoch, bool raisesEpochs) =>
         find(partition)?.BeginVerification(producer, epoch, BatchHeader.None, raisesEpochs) ?? (ErrorCode.NotLeaderOrFollower, null);
 
+    public Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch) => find(partition)?.ConfirmLeadership(epoch) ?? Task.FromResult(ErrorCode.NotLeaderOrFollower);
+
     public void EndVerification(int partition, TransactionVerification verification) => find(partition)?.EndVerification(verification);
 
     public LogRead Read(int partition, LeaderEpoch epoch, Offset from)

@@ -20,6 +20,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     private Offset _leaderEndAtLastFetch = Offset.None;
     private long _lastFetchMs = NeverMs;
     private FetchClock? _clock;
+    private long _metCall;
 
     public int Broker => broker;
 
@@ -33,6 +34,12 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     /// <summary>When it last had all that its leader had.</summary>
     public long LastCaughtUpMs { get; private set; } = lastCaughtUpMs;
+
+    /// <summary>The last roll call after whose beginning it is known to have followed.</summary>
+    public long AnsweredCall { get; private set; }
+
+    /// <summary>Since when it has not come, while it owes an answer to a roll call.</summary>
+    public long SilentSinceMs { get; private set; } = lastCaughtUpMs;
 
     /// <summary>A fetch from the leader's end was caught up now; one from where the leader's end was at the fetch before was caught up
     /// then, or a leader that is written to all the time would never find a follower in sync.</summary>
@@ -56,6 +63,16 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     {
         if (_clock is { } clock) LastCaughtUpMs = Math.Max(LastCaughtUpMs, clock.LastMs);
     }
+
+    /// <summary>A roll call begins.</summary>
+    public void Call(long call, long nowMs)
+    {
+        if (AnsweredCall == call - 1) SilentSinceMs = nowMs;
+    }
+
+    /// <summary>A request of it is read while this roll call is the last. It may have been sent long ago; but it was sent after the one
+    /// before it was answered, and so after the calls which that one met.</summary>
+    public void Answer(long call, long nowMs) => (AnsweredCall, _metCall, SilentSinceMs) = (_metCall, call, nowMs);
 
     public bool IsCaughtUp(Offset leaderEnd, long nowMs, long lagMaxMs) => LogEnd == leaderEnd || nowMs - LastCaughtUpMs <= lagMaxMs;
 }

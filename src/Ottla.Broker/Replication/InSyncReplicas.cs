@@ -52,6 +52,9 @@ internal sealed class InSyncReplicas
     /// <summary>What the controller is asked for and has not answered.</summary>
     public IsrProposal? Pending { get; private set; }
 
+    /// <summary>How many were begun in this epoch (<see cref="CallRoll"/>).</summary>
+    public long RollCalls { get; private set; }
+
     public int ReplicaCount => _followers.Length + 1;
 
     public IReadOnlyList<FollowerState> Followers => _followers;
@@ -84,7 +87,32 @@ internal sealed class InSyncReplicas
 
     /// <summary>Whether the follower is in sync, has all that there is, and nothing is to be agreed on: its next fetch changes nothing here.</summary>
     public bool KeepsUp(int broker) =>
-        Pending is null && _recoveryState == Recovered && Array.IndexOf(_isr, broker) >= 0 && Find(broker) is { } follower && follower.LogEnd == _leaderEnd;
+        Pending is null && _recoveryState == Recovered && Array.IndexOf(_isr, broker) >= 0 && Find(broker) is { } follower && follower.LogEnd == _leaderEnd
+        && follower.AnsweredCall == RollCalls;
+
+    /// <summary>Asks whether all members still follow. The next leader is one of them, so if they do, there was none at this moment (what
+    /// Raft calls a read index).</summary>
+    public long CallRoll(long nowMs)
+    {
+        RollCalls++;
+        foreach (var follower in _followers) follower.Call(RollCalls, nowMs);
+        return RollCalls;
+    }
+
+    /// <summary>A follower's request is read, for the first time or again. True: it is to be answered at once, for a roll call waits for
+    /// the next.</summary>
+    public bool AnswerRoll(int broker, bool isFirstRead, long nowMs)
+    {
+        if (Find(broker) is not { } follower) return false;
+        if (isFirstRead) follower.Answer(RollCalls, nowMs);
+        return follower.AnsweredCall < RollCalls;
+    }
+
+    /// <summary>The last roll call that all members have answered. None with too few of them: then others may lead next, too
+    /// (KIP-966).</summary>
+    public long AnsweredCall(int minInsyncReplicas) => IsUnderMinIsr(minInsyncReplicas)
+        ? 0
+        : _followers.Where(follower => IsMember(follower.Broker)).Select(follower => follower.AnsweredCall).Append(RollCalls).Min();
 
     /// <summary>Whether the replica was fetching from this epoch's leader and has all from one offset to another.</summary>
     public bool Holds(int broker, Offset offset) => Find(broker) is { } follower && follower.LogEnd >= offset && follower.LogStart <= offset;
@@ -123,12 +151,13 @@ internal sealed class InSyncReplicas
         return Propose([.. _isr, broker], own);
     }
 
-    /// <summary>Members that have lagged for too long are proposed to leave.</summary>
+    /// <summary>Members that have lagged, or not answered a roll call, for too long are proposed to leave.</summary>
     public IsrProposal? Shrink(BrokerEpoch own, Offset leaderEnd, long nowMs, long lagMaxMs)
     {
         SeeEnd(leaderEnd);
         if (Pending is not null || !_mayPropose) return null;
-        var kept = Array.FindAll(_isr, broker => broker == _self || (Find(broker)?.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) ?? true));
+        var kept = Array.FindAll(_isr, broker => broker == _self || Find(broker) is not { } follower
+            || (follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && (follower.AnsweredCall == RollCalls || nowMs - follower.SilentSinceMs <= lagMaxMs)));
         return kept.Length == _isr.Length ? null : Propose(kept, own);
     }
 

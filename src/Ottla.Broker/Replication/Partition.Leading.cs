@@ -202,6 +202,7 @@ internal sealed partial class Partition
     {
         if (_inSync is not { } replicas) return;
         lock (replicas) _inSync = null;
+        _confirmations?.End(ErrorCode.NotLeaderOrFollower);
     }
 
     /// <summary>Under the writer's lock, of a leader: true where the high watermark went up. With no other replica it is the log's
@@ -220,6 +221,7 @@ internal sealed partial class Partition
 
     private bool Advance(HostedLog hosted, PartitionLog log, InSyncReplicas replicas)
     {
+        LetConfirmedGo(replicas);
         var before = hosted.HighWatermark;
         var now = replicas.HighWatermark(
             before, log.LogEndOffset, topic.Policy.MinInsyncReplicas, context.NowMs, context.LagTimeMaxMs, context.RegisteredEpoch);

@@ -70,6 +70,8 @@ internal sealed class MemoryCoordinatorLog : ICoordinatorLog
     public (ErrorCode Error, TransactionVerification? Verification) BeginVerification(int partition, ProducerId producer, short epoch, bool raisesEpochs) =>
         (ErrorCode.None, TransactionVerification.Waived);
 
+    public Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch) => Task.FromResult(ErrorCode.None);
+
     public void EndVerification(int partition, TransactionVerification verification)
     {
         // nobody looks at it

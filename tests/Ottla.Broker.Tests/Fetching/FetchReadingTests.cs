@@ -19,6 +19,7 @@ public sealed class FetchReadingTests : IHostedTopics
     private int _session;
     private int _epoch;
     private int _looked;
+    private bool _wasEnough;
 
     public FetchReadingTests()
     {
@@ -103,6 +104,36 @@ public sealed class FetchReadingTests : IHostedTopics
         Assert.Equal("FencedLeaderEpoch", Read(follower: 2));
     }
 
+    [Fact]
+    public async Task A_leader_is_confirmed_by_a_request_that_can_not_have_been_sent_before_it_asked()
+    {
+        Read(follower: 2);
+        var confirmed = _partition.ConfirmLeadership(new(0));
+        Read(follower: 2);
+        Assert.False(confirmed.IsCompleted);
+        Assert.True(_wasEnough);
+        Read(follower: 2);
+        Assert.True(confirmed.IsCompleted);
+        Assert.Equal(ErrorCode.None, await confirmed);
+        Assert.False(_wasEnough);
+        Read(follower: 2);
+        Assert.Equal(0, _looked);
+    }
+
+    [Fact]
+    public async Task A_follower_that_answers_no_roll_call_is_to_leave_the_isr_and_a_deposed_leader_is_not_confirmed()
+    {
+        Read(follower: 2);
+        var confirmed = _partition.ConfirmLeadership(new(0));
+        _scene.Time.Advance(TimeSpan.FromMilliseconds(ReplicaScene.LagMs + 1));
+        _partition.CheckIsr();
+        Assert.Equal([1], Assert.Single(_scene.Proposals).Isr);
+        Assert.False(confirmed.IsCompleted);
+        _scene.Apply(_partition, [1, 2], [2], leader: 2, epoch: 1, partitionEpoch: 1);
+        Assert.True(confirmed.IsCompleted);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await confirmed);
+    }
+
     HostedTopic? IHostedTopics.Find(string topic) => _partition.Topic;
 
     HostedTopic? IHostedTopics.Find(Uuid topicId) => _partition.Topic;
@@ -123,7 +154,7 @@ public sealed class FetchReadingTests : IHostedTopics
         var source = new FetchSource(new BrokerId(follower), new BrokerEpoch(follower > 0 ? 100 + follower : -1), isolation, "", "PLAINTEXT", follower < 0);
         using var reading = new FetchReading(plan, source, _finder, byId: true, 1 << 20, 1);
         reading.ReadAll();
-        _looked = plan.Entries.Count;
+        (_looked, _wasEnough) = (plan.Entries.Count, reading.IsEnough);
         var told = "nothing";
         foreach (var (entry, answer) in reading.Complete())
         {
