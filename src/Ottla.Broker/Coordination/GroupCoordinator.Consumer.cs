@@ -8,7 +8,8 @@ public sealed partial class GroupCoordinator
     /// <summary>ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848).</summary>
     public Task<ConsumerGroupHeartbeatResponse> ConsumerHeartbeat(ConsumerGroupHeartbeatRequest request, Caller context) =>
         OfGroup<ConsumerGroupHeartbeatResponse>(request.GroupId, context, static error => new() { ErrorCode = error },
-            (shard, reply, decision) => shard.Consumer.Heartbeat(request, context, reply, decision));
+            (shard, reply, decision) => shard.Consumer.Heartbeat(request, context, reply, decision),
+            shard => shard.Consumer.ConcernsOneMember(request, time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>ConsumerGroupDescribe, versions 0 and 1. The handler fills in the authorized operations.</summary>
     public async Task<ConsumerGroupDescribeResponse> DescribeConsumerGroups(ConsumerGroupDescribeRequest request, Caller context) => new()

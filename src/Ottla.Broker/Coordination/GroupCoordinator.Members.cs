@@ -6,6 +6,9 @@ namespace Ottla.Broker.Coordination;
 
 public sealed partial class GroupCoordinator
 {
+    /// <summary>More strategies than any client has.</summary>
+    private const int FewProtocols = 8;
+
     /// <summary>JoinGroup, versions 0 to 9. The answer comes when the rebalance has all its members, which may take the rebalance
     /// timeout.</summary>
     public async Task<JoinGroupResponse> Join(JoinGroupRequest request, Caller context)
@@ -17,7 +20,8 @@ public sealed partial class GroupCoordinator
         var response = refused != ErrorCode.None
             ? ClassicGroups.RefusedJoin(refused, request.MemberId)
             : await OfGroup<JoinGroupResponse>(request.GroupId, context, error => ClassicGroups.RefusedJoin(error, request.MemberId),
-                (shard, reply, decision) => shard.Join(request, context, reply, decision)).ConfigureAwait(false);
+                (shard, reply, decision) => shard.Join(request, context, reply, decision),
+                shard => request.Protocols.Count <= FewProtocols && shard.IsSmallClassic(request.GroupId)).ConfigureAwait(false);
         // null came with version 7
         if (context.ApiVersion < 7) response.ProtocolName ??= "";
         return response;
@@ -27,7 +31,8 @@ public sealed partial class GroupCoordinator
     /// stored.</summary>
     public Task<SyncGroupResponse> Sync(SyncGroupRequest request, Caller context) => request.GroupId.Length == 0
         ? Task.FromResult(ClassicGroups.RefusedSync(ErrorCode.InvalidGroupId))
-        : OfGroup<SyncGroupResponse>(request.GroupId, context, ClassicGroups.RefusedSync, (shard, reply, decision) => shard.Sync(request, reply, decision));
+        : OfGroup<SyncGroupResponse>(request.GroupId, context, ClassicGroups.RefusedSync, (shard, reply, decision) => shard.Sync(request, reply, decision),
+            shard => shard.IsSmallClassic(request.GroupId));
 
     /// <summary>Heartbeat, versions 0 to 4. While the group's partition loads every member is well: a rebalance for that would help
     /// nobody.</summary>
@@ -35,7 +40,7 @@ public sealed partial class GroupCoordinator
     {
         return request.GroupId.Length == 0
             ? Task.FromResult(Refused(ErrorCode.InvalidGroupId))
-            : OfGroup<HeartbeatResponse>(request.GroupId, context, Refused, (shard, reply, decision) => shard.Heartbeat(request, reply, decision));
+            : OfGroup<HeartbeatResponse>(request.GroupId, context, Refused, (shard, reply, decision) => shard.Heartbeat(request, reply, decision), static _ => true);
 
         static HeartbeatResponse Refused(ErrorCode error) =>
             new() { ErrorCode = error == ErrorCode.CoordinatorLoadInProgress ? ErrorCode.None : error };

@@ -75,10 +75,10 @@ public sealed partial class GroupCoordinator(
     }
 
     /// <summary>Runs a step on the shard of a group.</summary>
-    private Task<T> OfGroup<T>(string groupId, Caller caller, Func<ErrorCode, T> refusal, Action<GroupShard, Reply<T>, Decision> step)
+    private Task<T> OfGroup<T>(string groupId, Caller caller, Func<ErrorCode, T> refusal, Action<GroupShard, Reply<T>, Decision> step, Func<GroupShard, bool>? isShort = null)
         where T : class =>
         _shards.TryGetValue(PartitionOf(groupId), out var host)
-            ? host.Submit(groupId, caller, refusal, step)
+            ? host.Submit(groupId, caller, refusal, step, isShort)
             : Task.FromResult(refusal(ErrorCode.NotCoordinator));
 
     private Task<T[]> OfAllShards<T>(Caller caller, Func<GroupShard, Decision, T> step, Func<ErrorCode, T> refusal) where T : class =>

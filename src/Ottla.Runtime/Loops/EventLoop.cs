@@ -26,6 +26,16 @@ public sealed class EventLoop(string name, Action<Exception> fault, ILoopSchedul
         if (Interlocked.Exchange(ref _scheduled, 1) == 0) scheduler.Schedule(this);
     }
 
+    /// <summary>Posts a step that takes less than waking a thread does: where the loop rests, the caller runs it, and no other. He holds no
+    /// lock.</summary>
+    public void PostShort(Action step)
+    {
+        _steps.Enqueue(step);
+        if (Interlocked.Exchange(ref _scheduled, 1) != 0) return;
+        var isHis = scheduler.LendsThreads && _steps.TryPeek(out var first) && ReferenceEquals(first, step);
+        if (!isHis || RunOne()) scheduler.Schedule(this);
+    }
+
     /// <summary>Runs a step on the loop and gives its result to the caller, who goes on outside of the loop.</summary>
     public Task<T> Run<T>(Func<T> step)
     {

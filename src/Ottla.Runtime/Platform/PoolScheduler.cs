@@ -12,6 +12,8 @@ public sealed class PoolScheduler : ILoopScheduler
     {
     }
 
+    public bool LendsThreads => true;
+
     public void Schedule(EventLoop loop) => ThreadPool.UnsafeQueueUserWorkItem(loop, preferLocal: false);
 
     public void Share(int count, int atOnce, Action<int> work)

@@ -8,6 +8,21 @@ public sealed class EventLoopTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     [Fact]
+    public async Task A_short_step_is_run_by_who_posts_it_to_a_loop_at_rest_and_what_it_posts_is_not()
+    {
+        var loop = new EventLoop("short", fault => Assert.Fail(fault.Message), PoolScheduler.Shared);
+        using var returned = new ManualResetEventSlim();
+        Task<bool>? next = null;
+        loop.PostShort(() => next = loop.Run(() => returned.Wait(Patience)));
+        Assert.NotNull(next);
+        var hasOvertaken = false;
+        loop.PostShort(() => hasOvertaken = !returned.IsSet);
+        returned.Set();
+        Assert.True(await next);
+        Assert.False(await loop.Run(() => hasOvertaken));
+    }
+
+    [Fact]
     public async Task Steps_posted_from_many_threads_run_one_at_a_time_and_none_is_lost()
     {
         var loop = new EventLoop("counter", fault => Assert.Fail(fault.Message), PoolScheduler.Shared);

@@ -44,7 +44,7 @@ internal sealed partial class ConsumerGroups
     private bool IsSettled(ConsumerGroup group, long nowMs) =>
         group.ComparedVersion == table.Topics.Version
         && (group.AssignmentEpoch >= group.Epoch || IsTooEarlyToAssign(group, nowMs))
-        && !group.Regexes.Values.Any(regex => IsDue(group, regex, nowMs));
+        && (group.Regexes.Count == 0 || !group.Regexes.Values.Any(regex => IsDue(group, regex, nowMs)));
 
     /// <summary>Looks at all members: whether the group's epoch grows, and whether it gets a new target.</summary>
     private Aim AimOf(Speaker speaker, ConsumerMember member, Decision decision)

@@ -43,6 +43,11 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
         decision.Answer(reply, new ConsumerGroupHeartbeatResponse { ErrorCode = refusal.Error, ErrorMessage = refusal.Reason });
     }
 
+    /// <summary>Whether a heartbeat will neither have expressions matched nor an assignment computed.</summary>
+    public bool ConcernsOneMember(ConsumerGroupHeartbeatRequest request, long nowMs) =>
+        request is { MemberEpoch: > 0, SubscribedTopicNames: null, SubscribedTopicRegex: null, ServerAssignor: null }
+        && table.TryGet<ConsumerGroup>(request.GroupId, out var group) && IsSettled(group, nowMs);
+
     /// <summary>The log has been replayed: from now on members have to be heard.</summary>
     public void Loaded(ConsumerGroup group, Decision decision)
     {
@@ -156,8 +161,16 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
     /// <summary>From version 1 on members choose their ids themselves.</summary>
     private string NewId(string wanted) => wanted.Length > 0 ? wanted : Uuid.Random(table.Random).ToString();
 
-    private static HashSet<TopicIdPartition>? Owned(ConsumerGroupHeartbeatRequest request) =>
-        request.TopicPartitions?.SelectMany(static t => t.Partitions.Select(p => new TopicIdPartition(t.TopicId, p))).ToHashSet();
+    private static HashSet<TopicIdPartition>? Owned(ConsumerGroupHeartbeatRequest request)
+    {
+        if (request.TopicPartitions is not { } topics) return null;
+        HashSet<TopicIdPartition> owned = [];
+        foreach (var topic in topics)
+        {
+            foreach (var partition in topic.Partitions) owned.Add(new(topic.TopicId, partition));
+        }
+        return owned;
+    }
 
     private static DeadlineKey SessionKey(string group, string member) => new(DeadlineKind.ConsumerSession, group, member);
 

@@ -85,7 +85,7 @@ internal sealed record ConsumerMember(string Id)
     public bool SaysTheSameAs(ConsumerMember other) =>
         Id == other.Id && InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId && ClientHost == other.ClientHost
         && RebalanceTimeoutMs == other.RebalanceTimeoutMs && ServerAssignor == other.ServerAssignor && Regex == other.Regex
-        && Topics.SequenceEqual(other.Topics)
+        && (ReferenceEquals(Topics, other.Topics) || Topics.SequenceEqual(other.Topics))
         && (Classic is null ? other.Classic is null : other.Classic is not null && Classic.SaysTheSameAs(other.Classic));
 
     public bool IsAssignedAs(ConsumerMember other) =>
@@ -93,7 +93,7 @@ internal sealed record ConsumerMember(string Id)
         && AreSame(Assigned, other.Assigned) && AreSame(PendingRevocation, other.PendingRevocation);
 
     public bool HasSamePartitionsAs(ConsumerMember other) =>
-        Assigned.Count == other.Assigned.Count && Assigned.Keys.All(other.Assigned.ContainsKey);
+        ReferenceEquals(Assigned, other.Assigned) || (Assigned.Count == other.Assigned.Count && Assigned.Keys.All(other.Assigned.ContainsKey));
 
     private static bool AreSame(IReadOnlyDictionary<TopicIdPartition, int> left, IReadOnlyDictionary<TopicIdPartition, int> right) =>
         left.Count == right.Count && left.All(p => right.TryGetValue(p.Key, out var epoch) && epoch == p.Value);

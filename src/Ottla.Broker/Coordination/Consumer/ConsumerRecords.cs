@@ -94,14 +94,18 @@ internal static class ConsumerRecords
     public static CoordinatorRecord MemberTombstone(string group, string member) =>
         new(new ConsumerGroupMemberMetadataKey { GroupId = group, MemberId = member }, null);
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(IReadOnlyDictionary<TopicIdPartition, int> partitions) =>
-    [
-        .. partitions.OrderBy(static p => p.Key).GroupBy(static p => p.Key.Topic).Select(static t =>
-            new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions
-            {
-                TopicId = t.Key,
-                Partitions = [.. t.Select(static p => p.Key.Partition)],
-                AssignmentEpochs = [.. t.Select(static p => p.Value)],
-            }),
-    ];
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(IReadOnlyDictionary<TopicIdPartition, int> partitions)
+    {
+        List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics = [];
+        if (partitions.Count == 0) return topics;
+        TopicIdPartition[] ordered = [.. partitions.Keys];
+        Array.Sort(ordered);
+        foreach (var partition in ordered)
+        {
+            if (topics.Count == 0 || topics[^1].TopicId != partition.Topic) topics.Add(new() { TopicId = partition.Topic, AssignmentEpochs = [] });
+            topics[^1].Partitions.Add(partition.Partition);
+            topics[^1].AssignmentEpochs!.Add(partitions[partition]);
+        }
+        return topics;
+    }
 }

@@ -16,6 +16,9 @@ namespace Ottla.Broker.Coordination.Groups;
 /// </remarks>
 internal sealed class GroupShard : IShard
 {
+    /// <summary>Answering all of them takes well below a millisecond.</summary>
+    private const int FewMembers = 256;
+
     private readonly GroupTable _table;
     private readonly ConsumerReplay _consumerReplay;
 
@@ -47,6 +50,8 @@ internal sealed class GroupShard : IShard
     public IEnumerable<string> Keys => _table.All.Keys;
 
     public string Summary => $"{_table.All.Count} groups and {Offsets.Store.Count} offsets";
+
+    public bool IsSmallClassic(string groupId) => _table.TryGet<ClassicGroup>(groupId, out var group) && group.Members.Count <= FewMembers;
 
     public CoordinatorRecord? Read(RawRecord record) => GroupRecordCodec.Read(record);
 

@@ -81,10 +81,17 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
     /// <param name="caller">Who asks.</param>
     /// <param name="refusal">The answer that says nothing but an error.</param>
     /// <param name="step">What to do.</param>
-    public Task<T> Submit<T>(string? key, Caller caller, Func<ErrorCode, T> refusal, Action<TShard, Reply<T>, Decision> step) where T : class
+    /// <param name="isShort">Whether the step is sure to be short, so that the connection's own thread may take it while the shard has
+    /// nothing else to do; null for steps that gain by sharing an append.</param>
+    public Task<T> Submit<T>(string? key, Caller caller, Func<ErrorCode, T> refusal, Action<TShard, Reply<T>, Decision> step, Func<TShard, bool>? isShort = null)
+        where T : class
     {
         var reply = new Reply<T>(refusal);
-        _loop.Post(() =>
+        if (isShort is null) _loop.Post(Take);
+        else _loop.PostShort(Take);
+        return reply.Task;
+
+        void Take()
         {
             if (_state != State.Active)
             {
@@ -92,9 +99,9 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
                 return;
             }
             _waiting.Enqueue(new Step(key, decision => step(_shard, reply, decision), reply, caller));
-            DrainSoon();
-        });
-        return reply.Task;
+            if (_waiting.Count == 1 && !_draining && _linger is null && isShort?.Invoke(_shard) == true) Drain();
+            else DrainSoon();
+        }
     }
 
     /// <summary>Runs a step on each key that there is; on a shard that loads, on each that there will be.</summary>
