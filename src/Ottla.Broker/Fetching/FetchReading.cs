@@ -73,6 +73,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             for (var i = 0; i < _count; i++)
             {
                 if (IsTold(i)) session.Rest(plan.Entries[i]);
+                else session.Keep(plan.Entries[i]);
             }
         }
     }

@@ -76,10 +76,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     /// <param name="lookAtAllAfter">In its units: then it is all of them.</param>
     public List<FetchEntry> Next(long now, long lookAtAllAfter)
     {
-        foreach (var entry in Watch.TakeWoken())
-        {
-            if (_byKey.GetValueOrDefault(entry.Key) == entry) Activate(entry);
-        }
+        foreach (var entry in Watch.TakeWoken()) Keep(entry);
 
         if (now - _lookedAtAll >= lookAtAllAfter)
         {
@@ -94,6 +91,12 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     public void Rest(FetchEntry entry)
     {
         if (entry.Active.List == _active) _active.Remove(entry.Active);
+    }
+
+    /// <summary>The next request looks at the partition, unless its client has given it up.</summary>
+    public void Keep(FetchEntry entry)
+    {
+        if (entry.Active.List is null && _byKey.GetValueOrDefault(entry.Key) == entry) Activate(entry);
     }
 
     /// <summary>Puts partitions that just gave data behind the others.</summary>

@@ -86,7 +86,7 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
         var response = new FetchResponse { SessionId = plan.SessionId };
         FetchResponse.FetchableTopicResponse? topic = null;
         var found = reading.Complete();
-        if (IsLimited(context) && !MayHave(found = [.. found], context)) return response;
+        if (IsLimited(context) && !MayHave(found = [.. found], context)) found = [];
         foreach (var (entry, answer) in found)
         {
             if (!plan.Keeps(entry, answer))

@@ -134,11 +134,22 @@ public sealed class FetchReadingTests : IHostedTopics
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await confirmed);
     }
 
+    [Fact]
+    public void A_partition_that_is_woken_while_a_request_waits_stays_awake_until_all_is_done()
+    {
+        Read(follower: 2);
+        Task? confirmed = null;
+        Read(follower: 2, whileItWaits: () => confirmed = _partition.ConfirmLeadership(new(0)));
+        Assert.False(confirmed!.IsCompleted);
+        Read(follower: 2);
+        Assert.True(confirmed.IsCompleted);
+    }
+
     HostedTopic? IHostedTopics.Find(string topic) => _partition.Topic;
 
     HostedTopic? IHostedTopics.Find(Uuid topicId) => _partition.Topic;
 
-    private string Read(int follower, long? offset = null)
+    private string Read(int follower, long? offset = null, Action? whileItWaits = null)
     {
         var request = new FetchRequest { SessionId = _session, SessionEpoch = _epoch, MaxBytes = 1 << 20 };
         if (_session == 0 || offset is not null)
@@ -154,6 +165,13 @@ public sealed class FetchReadingTests : IHostedTopics
         var source = new FetchSource(new BrokerId(follower), new BrokerEpoch(follower > 0 ? 100 + follower : -1), isolation, "", "PLAINTEXT", follower < 0);
         using var reading = new FetchReading(plan, source, _finder, byId: true, 1 << 20, 1);
         reading.ReadAll();
+        if (whileItWaits is not null)
+        {
+            reading.Await();
+            whileItWaits();
+            reading.Read(plan.Watch.TakeWoken());
+        }
+
         (_looked, _wasEnough) = (plan.Entries.Count, reading.IsEnough);
         var told = "nothing";
         foreach (var (entry, answer) in reading.Complete())
