@@ -57,10 +57,29 @@ public sealed partial class GroupCoordinator
         var confirmed = _shards.TryGetValue(partition, out var host) ? log.ConfirmLeadership(partition, host.Epoch) : Task.FromResult(ErrorCode.NotCoordinator);
         await ((Task)confirmed).WaitAsync(TimeSpan.FromMilliseconds(settings.OffsetsCommitTimeoutMs), time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var error = confirmed.IsCompleted ? await confirmed.ConfigureAwait(false) : ErrorCode.RequestTimedOut;
-        if (error == ErrorCode.None) return await FetchKnown(group, requireStable: true, context).ConfigureAwait(false);
-        // whatever the reason: this is what clients expect of an OffsetFetch, and look for the coordinator anew
-        return new() { GroupId = group.GroupId, ErrorCode = ErrorCode.NotCoordinator };
+        // whatever the reason, the client is to look for the coordinator anew
+        var answer = error == ErrorCode.None
+            ? await FetchKnown(group, requireStable: true, context).ConfigureAwait(false)
+            : new() { GroupId = group.GroupId, ErrorCode = ErrorCode.NotCoordinator };
+        if (answer.ErrorCode is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress)
+            answer.Topics = [.. (group.Topics ?? []).Select(Unstable)];
+        return answer;
     }
+
+    /// <summary>Beside an error of the group, where Kafka names no partition: librdkafka asks again only for those that are named so, and
+    /// never reads the others (its issue 5586).</summary>
+    private static OffsetFetchResponse.OffsetFetchResponseTopics Unstable(OffsetFetchRequest.OffsetFetchRequestTopics asked) => new()
+    {
+        Name = asked.Name,
+        TopicId = asked.TopicId,
+        Partitions = [.. asked.PartitionIndexes.Select(static p => new OffsetFetchResponse.OffsetFetchResponsePartitions
+        {
+            PartitionIndex = p,
+            CommittedOffset = -1,
+            Metadata = "",
+            ErrorCode = ErrorCode.UnstableOffsetCommit,
+        })],
+    };
 
     private Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchKnown(OffsetFetchRequest.OffsetFetchRequestGroup group, bool requireStable, Caller context) =>
         OfGroup<OffsetFetchResponse.OffsetFetchResponseGroup>(group.GroupId, context, error => new() { GroupId = group.GroupId, ErrorCode = error },
