@@ -52,6 +52,8 @@ internal sealed class BrokerUnderLoad(string address, int process)
 
     public async Task<Connection> Connect() => await TryConnect() ?? throw new IOException($"nobody answers at {address}");
 
+    public Crowd ConnectCrowd(int count) => new(IPEndPoint.Parse(address), count);
+
     public static void Say(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 }
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using static Ottla.Bench.Brokers.BrokerUnderLoad;
@@ -15,39 +14,47 @@ internal static class RebalanceTime
     private const int Members = 100;
     private const int Rounds = 30;
     private const string Protocol = "range";
+    private const short JoinVersion = 9;
+    private const short SyncVersion = 5;
+    private const short HeartbeatVersion = 1;
 
     public static async Task Run(BrokerUnderLoad broker)
     {
-        var connections = await Task.WhenAll(Enumerable.Range(0, Members + 1).Select(_ => broker.Connect()));
+        using var connection = await broker.Connect();
         var topic = $"rebalance-{Guid.NewGuid():N}";
-        await connections[0].CreateTopic(topic, Members * 2);
-        await connections[0].Coordinator(topic, 0);
-        await Classic(broker, connections[..Members], topic);
-        await Consumer(broker, connections, topic);
-        foreach (var connection in connections) connection.Dispose();
+        await connection.CreateTopic(topic, Members * 2);
+        await connection.Coordinator(topic, 0);
+        foreach (var group in new[] { $"{topic}-classic", $"{topic}-consumer" })
+        {
+            // a coordinator that has just been made may still load
+            var request = new OffsetFetchRequest { Groups = [new() { GroupId = group }] };
+            await Asking.Until(() => connection.Ask(Asking.OffsetFetch, request), answer => answer.Groups[0].ErrorCode);
+        }
+
+        using var crowd = broker.ConnectCrowd(Members + 1);
+        await Task.Run(() => Classic(broker, crowd, topic));
+        await Consumer(broker, crowd, topic);
     }
 
     /// <summary>JoinGroup of all, then SyncGroup of all.</summary>
-    private static async Task Classic(BrokerUnderLoad broker, Connection[] members, string topic)
+    private static void Classic(BrokerUnderLoad broker, Crowd crowd, string topic)
     {
         var group = $"{topic}-classic";
-        // the first answer is an id; a coordinator that has just been made may have to be asked again
-        var ids = await Task.WhenAll(members.Select(async member => (await Asking.Until(() => member.Ask(Asking.JoinGroup, Join("")),
-            answer => answer.ErrorCode == ErrorCode.MemberIdRequired ? ErrorCode.None : answer.ErrorCode)).MemberId));
+        // the first answer is an id
+        string[] ids = [.. crowd.Ask(Asking.JoinGroup, JoinVersion, ..Members, _ => Join("")).Select(answer => answer.MemberId)];
         List<double> ms = [];
         var cpu = broker.Cpu;
         for (var round = -10; round < Rounds; round++)
         {
             if (round == 0) cpu = broker.Cpu;
             var clock = Stopwatch.StartNew();
-            var joined = await Task.WhenAll(members.Select((member, i) =>
-                Asking.Until(() => member.Ask(Asking.JoinGroup, Join(ids[i], round)), answer => answer.ErrorCode)));
-            var synced = await Task.WhenAll(members.Select((member, i) => member.Ask(Asking.SyncGroup, new SyncGroupRequest
+            var joined = crowd.Ask(Asking.JoinGroup, JoinVersion, ..Members, i => Join(ids[i], round));
+            var synced = crowd.Ask(Asking.SyncGroup, SyncVersion, ..Members, i => new SyncGroupRequest
             {
                 GroupId = group, GenerationId = joined[i].GenerationId, MemberId = ids[i], ProtocolType = "consumer", ProtocolName = Protocol,
                 Assignments = joined[i].Leader != ids[i] ? [] : [.. ids.Select(id => new SyncGroupRequest.SyncGroupRequestAssignment
                     { MemberId = id, Assignment = new byte[100] })],
-            })));
+            });
             if (synced.FirstOrDefault(answer => answer.ErrorCode != ErrorCode.None) is { } refused) throw new InvalidOperationException($"SyncGroup: {refused.ErrorCode}");
             if (round >= 0) ms.Add(clock.Elapsed.TotalMilliseconds);
         }
@@ -64,12 +71,12 @@ internal static class RebalanceTime
 
     /// <summary>Heartbeats of all (KIP-848) from the moment on when one more joins, or has left, until the partitions are with those who
     /// are there.</summary>
-    private static async Task Consumer(BrokerUnderLoad broker, Connection[] members, string topic)
+    private static async Task Consumer(BrokerUnderLoad broker, Crowd crowd, string topic)
     {
         var group = $"{topic}-consumer";
-        var all = members.Select(connection => new Member(connection, group, topic)).ToArray();
+        var all = Enumerable.Range(0, Members + 1).Select(_ => new Member(group, topic)).ToArray();
         List<double> ms = [];
-        await Settle(all[..Members], Members * 2);
+        Settle(all[..Members], Members * 2);
         var cpu = broker.Cpu;
         for (var round = -4; round < Rounds; round++)
         {
@@ -77,16 +84,20 @@ internal static class RebalanceTime
             await Task.Delay(1_100);
             if (round == 0) (cpu, ms) = (broker.Cpu, []);
             var clock = Stopwatch.StartNew();
-            if (round % 2 != 0) await all[Members].Leave();
-            await Settle(round % 2 != 0 ? all[..Members] : all, Members * 2);
+            if (round % 2 != 0) crowd.Ask(Asking.Heartbeat, HeartbeatVersion, Members.., i => all[i].Leave());
+            Settle(round % 2 != 0 ? all[..Members] : all, Members * 2);
             ms.Add(clock.Elapsed.TotalMilliseconds);
         }
 
         Tell("consumer protocol", ms, broker.Cpu - cpu);
 
-        static async Task Settle(Member[] present, int partitions)
+        void Settle(Member[] present, int partitions)
         {
-            do await Task.WhenAll(present.Select(member => member.Beat()));
+            do
+            {
+                var answers = crowd.Ask(Asking.Heartbeat, HeartbeatVersion, ..present.Length, i => present[i].Beat());
+                for (var i = 0; i < answers.Length; i++) present[i].Hear(answers[i]);
+            }
             while (present.Sum(member => member.Owned) != partitions || present.Any(member => member.Owned == 0 || member.Epoch != present[0].Epoch));
         }
     }
@@ -110,7 +121,7 @@ internal static class RebalanceTime
     }
 
     /// <summary>One member of the consumer protocol, which gives up at once what it is told to.</summary>
-    private sealed class Member(Connection connection, string group, string topic)
+    private sealed class Member(string group, string topic)
     {
         private string _id = Uuid.Random(Random.Shared).ToString();
         private List<ConsumerGroupHeartbeatRequest.TopicPartitionsData> _owned = [];
@@ -119,23 +130,26 @@ internal static class RebalanceTime
 
         public int Owned => _owned.Sum(found => found.Partitions.Count);
 
-        public async Task Beat()
+        public ConsumerGroupHeartbeatRequest Beat() => new()
         {
-            var answer = await Asking.Until(() => connection.Ask(Asking.Heartbeat, new ConsumerGroupHeartbeatRequest
-            {
-                GroupId = group, MemberId = _id, MemberEpoch = Epoch, RebalanceTimeoutMs = Epoch == 0 ? 60_000 : -1,
-                SubscribedTopicNames = Epoch == 0 ? [topic] : null, TopicPartitions = _owned,
-            }), found => found.ErrorCode);
+            GroupId = group, MemberId = _id, MemberEpoch = Epoch, RebalanceTimeoutMs = Epoch == 0 ? 60_000 : -1,
+            SubscribedTopicNames = Epoch == 0 ? [topic] : null, TopicPartitions = _owned,
+        };
+
+        public void Hear(ConsumerGroupHeartbeatResponse answer)
+        {
+            if (answer.ErrorCode != ErrorCode.None) throw new InvalidOperationException($"ConsumerGroupHeartbeat: {answer.ErrorCode}");
             Epoch = answer.MemberEpoch;
             if (answer.Assignment is { } assignment)
                 _owned = [.. assignment.TopicPartitions.Select(found => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
                     { TopicId = found.TopicId, Partitions = found.Partitions })];
         }
 
-        public async Task Leave()
+        public ConsumerGroupHeartbeatRequest Leave()
         {
-            await connection.Ask(Asking.Heartbeat, new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = _id, MemberEpoch = -1 });
+            var request = new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = _id, MemberEpoch = -1 };
             (_id, Epoch, _owned) = (Uuid.Random(Random.Shared).ToString(), 0, []);
+            return request;
         }
     }
 }
