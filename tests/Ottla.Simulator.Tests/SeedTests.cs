@@ -14,6 +14,24 @@ public sealed class SeedTests
         Assert.NotEqual(runs[0], others[1]);
     }
 
+    /// <summary>A seed keeps its kinds of faults while the code changes, but not their moments.</summary>
+    [Theory]
+    [InlineData(35)]
+    [InlineData(161)]
+    [InlineData(3031)]
+    [InlineData(3098)]
+    [InlineData(10250)]
+    [InlineData(10581)]
+    [InlineData(11637)]
+    [InlineData(100182)]
+    [InlineData(821048985)]
+    [InlineData(821049008)]
+    public async Task A_seed_that_once_found_something_finds_nothing(int seed)
+    {
+        var run = await SimulatorProgram.Run("--seeds", $"{seed}");
+        Assert.True(run.ExitCode == 0, run.Output);
+    }
+
     [Fact]
     public async Task Clusters_keep_what_they_promised_under_every_seed_tried()
     {

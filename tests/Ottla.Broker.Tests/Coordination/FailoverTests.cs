@@ -38,6 +38,18 @@ public sealed class FailoverTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_coordinator_that_is_not_confirmed_tells_no_stable_offsets_and_names_the_partitions_to_ask_for_again()
+    {
+        await First.OnElected(0, new LeaderEpoch(1));
+        Assert.Equal(ErrorCode.None, await Commit(First, "g", 5));
+        Log.Elect(new LeaderEpoch(2));
+        var answer = await First.FetchGroup(new() { GroupId = "g", Topics = [new() { Name = "orders", PartitionIndexes = [0] }] }, requireStable: true, V8);
+        var partition = Assert.Single(Assert.Single(answer.Topics).Partitions);
+        Assert.Equal((ErrorCode.NotCoordinator, ErrorCode.UnstableOffsetCommit, -1), (answer.ErrorCode, partition.ErrorCode, partition.CommittedOffset));
+        Assert.Equal(5, await Committed(First, "g"));
+    }
+
+    [Fact]
     public async Task A_commit_whose_fate_was_unknown_is_there_if_the_next_leader_had_it()
     {
         await First.OnElected(0, new LeaderEpoch(1));

@@ -6,7 +6,7 @@ namespace Ottla.Simulator.CommandLine;
 internal static class Crew
 {
     /// <summary>So much is allocated between two collections; a run lives on little and throws away much.</summary>
-    private const string AllocationBytes = "0x8000000";
+    private const string AllocationBytes = "0x20000000";
 
     public static async Task<Totals> Run(SimulatorOptions options)
     {
@@ -20,6 +20,7 @@ internal static class Crew
         if (Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet") program.ArgumentList.Add(typeof(Crew).Assembly.Location);
         foreach (var argument in arguments) program.ArgumentList.Add(argument);
         program.Environment["DOTNET_GCgen0size"] = AllocationBytes;
+        program.Environment["DOTNET_GCgen0MaxBudget"] = AllocationBytes;
         // code that is compiled by how it was seen to run pays after a minute
         program.Environment["DOTNET_TieredPGO"] = "1";
         using var process = Process.Start(program)!;

@@ -27,10 +27,14 @@ internal sealed class MemoryJudge(IReadOnlyList<ClusterNode> nodes)
 
     private string? Judge(long bytesMax, string when)
     {
-        // one collection says that little is held; several, which find what finalizers let go, are for the other case
-        GC.Collect();
         var onDisks = 2 * nodes.Sum(node => node.Disk.UsedBytes);
-        if (GC.GetTotalMemory(forceFullCollection: false) - onDisks <= bytesMax) return null;
+        // the cheapest collection after which little is held says enough; several, which find what finalizers let go, are for the other case
+        for (var generation = 1; generation <= GC.MaxGeneration; generation++)
+        {
+            GC.Collect(generation);
+            if (GC.GetTotalMemory(forceFullCollection: false) - onDisks <= bytesMax) return null;
+        }
+
         var held = GC.GetTotalMemory(forceFullCollection: true) - onDisks;
         return held <= bytesMax ? null : $"{nodes.Count} nodes and their clients hold {held >> 20} MiB {when}, and {bytesMax >> 20} should do";
     }

@@ -32,7 +32,7 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
         foreach (var partition in _states[node.Id - 1].Partitions)
         {
             if (partition.Registration is not { } registration || partition.Log is not { } log) continue;
-            if ((_cuts.Look(node, partition, registration, log) ?? _joins.Look(node, partition)) is { } cut) return cut;
+            if ((_cuts.Look(node, partition, registration, log) ?? _joins.Look(node, partition) ?? MarkerJudge.Look(node, partition)) is { } cut) return cut;
             var key = (partition.Topic.Id, partition.Name.Partition);
             if (!_watched.TryGetValue(key, out var watched)) _watched[key] = watched = new(partition.Name, nodes.Count);
             if (watched.Note(look, node, partition, registration, log.LogEndOffset.Value, out var isChanged) is { } wrong) return wrong;

@@ -1,0 +1,38 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.Replication;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Simulator.Nodes;
+
+namespace Ottla.Simulator.Judges;
+
+/// <summary>Watches coordinators of transactions: no partition has a marker before the decision for it is committed, for the next coordinator may decide otherwise.</summary>
+/// <remarks>Of transactions of version 2, each of whose ends has a producer epoch of its own, and of the partitions on the coordinator's node, which hear first.</remarks>
+internal static class MarkerJudge
+{
+    /// <summary>What is wrong with the first batch that a partition of `__transaction_state` has not committed yet, or null.</summary>
+    public static string? Look(ClusterNode node, Partition state)
+    {
+        if (state is not { IsLeader: true, Name.Topic: TopicNames.TransactionState, KnowsHighWatermark: true, Log: { } log } || state.HighWatermark.Value == log.LogEndOffset)
+            return null;
+        using var range = log.ReadToEnd(state.HighWatermark.Value, 1, atLeastOneBatch: true).Records;
+        if (range is null) return null;
+        var bytes = new byte[range.Length];
+        range.ReadInto(bytes);
+        using var records = BatchRecords.Open(bytes);
+        foreach (var record in records)
+        {
+            var said = record.Value.IsNull ? null : TransactionRecordCodec.Read(new(record.Key.Span.ToArray(), record.Value.Span.ToArray()));
+            if (said?.Value is not Transaction { Status: TransactionStatus.PrepareCommit, RaisesEpochs: true } decided) continue;
+            if (node.Server!.Partitions.All.FirstOrDefault(partition => HasMarker(partition, decided, state.LeaderEpoch)) is { } early)
+                return $"{early.Name} has the marker of {decided.Id} at {node.Process!.Name}, whose decision at offset {record.Offset} of {state.Name} is not committed";
+        }
+
+        return null;
+    }
+
+    private static bool HasMarker(Partition partition, Transaction decided, LeaderEpoch coordinator) => partition.IsLeader && partition.ActiveProducers().Any(producer =>
+        (producer.ProducerId, producer.ProducerEpoch, producer.CoordinatorEpoch) == (decided.Producer, decided.Epoch, coordinator.Value)
+        && producer.TransactionStartOffset < Offset.Zero);
+}
