@@ -70,7 +70,8 @@ internal sealed class MemoryCoordinatorLog : ICoordinatorLog
     public (ErrorCode Error, TransactionVerification? Verification) BeginVerification(int partition, ProducerId producer, short epoch, bool raisesEpochs) =>
         (ErrorCode.None, TransactionVerification.Waived);
 
-    public Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch) => Task.FromResult(Epoch is { } led && led != epoch ? ErrorCode.NotLeaderOrFollower : ErrorCode.None);
+    public Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch) =>
+        Task.FromResult(Epoch is { } led && led != epoch ? ErrorCode.NotLeaderOrFollower : ErrorCode.None);
 
     public void EndVerification(int partition, TransactionVerification verification)
     {
