@@ -63,7 +63,7 @@ public sealed class ReadTests
         var right = fixture.Bytes(Index);
         for (var at = 0; at < right.Length; at++)
         {
-            foreach (var flipped in (byte[])[1, 16, 128])
+            foreach (var flipped in (byte[])[1, 16, 128, 255])
             {
                 var wrong = (byte[])right.Clone();
                 wrong[at] ^= flipped;
@@ -75,6 +75,10 @@ public sealed class ReadTests
                     Assert.Equal((at, offset, ErrorCode.None, offset), (at, offset, slice.Error, (int)slice.FirstOffset.Value));
                     Assert.Equal([offset], Batches.Headers(slice.Bytes()).Select(header => (int)header.BaseOffset.Value));
                 }
+
+                // a search by time begins where the index says that the log starts
+                log.DeleteRecords(new(5));
+                Assert.Equal((at, 5), (at, log.OffsetForTimestamp(0)?.Offset.Value));
             }
         }
     }

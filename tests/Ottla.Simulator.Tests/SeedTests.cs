@@ -23,6 +23,7 @@ public sealed class SeedTests
     [InlineData(10250)]
     [InlineData(10581)]
     [InlineData(11637)]
+    [InlineData(42805)]
     [InlineData(100182)]
     [InlineData(821048985)]
     [InlineData(821049008)]

@@ -60,7 +60,7 @@ internal sealed class KeyGathering : IDisposable
     private void Open(Segment segment)
     {
         _transactions.Expect(AbortedLookup.Find(_log, Math.Max(segment.BaseOffset, _range.FirstDirty), _segments[_at + 1].BaseOffset));
-        var position = _range.FirstDirty > segment.BaseOffset ? segment.Indexes().Offsets.PositionBefore(_range.FirstDirty) : 0;
+        var position = _range.FirstDirty > segment.BaseOffset ? segment.PositionBefore(_range.FirstDirty) : 0;
         _open = new SegmentBatches(segment, position, _bufferBytes);
     }
 

@@ -127,7 +127,7 @@ internal sealed class ProducerHistory
             var end = segments[i].End;
             if (end.Bytes == 0) continue;
             using var lease = segments[i].Acquire();
-            var start = from <= segments[i].BaseOffset ? 0 : segments[i].Indexes().Offsets.PositionBefore(from);
+            var start = from <= segments[i].BaseOffset ? 0 : segments[i].PositionBefore(from);
             using var scan = new BatchScanner(lease.File, start, end.Bytes);
             while (scan.Next() && scan.Header.BaseOffset.Value < upTo)
             {

@@ -98,7 +98,7 @@ internal static class TimeLookup
         var indexes = segment.Indexes();
         var from = Math.Max(indexes.Times.OffsetBefore(timestampMs), start);
         using var lease = segment.Acquire();
-        using var scan = new BatchScanner(lease.File, Math.Min(indexes.Offsets.PositionBefore(from), end.Bytes), end.Bytes);
+        using var scan = new BatchScanner(lease.File, Math.Min(segment.PositionBefore(from), end.Bytes), end.Bytes);
         while (scan.Next())
         {
             if (scan.Header.MaxTimestamp < timestampMs || scan.Header.LastOffset.Value < start) continue;

@@ -31,6 +31,7 @@ internal ref struct HeaderWalk(IStorageFile file, int position, int end, Span<by
 
     public bool Next()
     {
+        if (NextPosition < 0) return Stop(BatchesEnd.Malformed);
         var left = end - NextPosition;
         if (left <= 0) return Stop(BatchesEnd.Whole);
         if (left < BatchHeader.BytesUpToMagic) return Stop(BatchesEnd.Incomplete);

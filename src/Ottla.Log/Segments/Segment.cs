@@ -252,21 +252,10 @@ internal sealed class Segment
 
     /// <summary>Start of the first batch that ends at <paramref name="offset"/> or after, and its header; false where there is none before
     /// <paramref name="end"/>.</summary>
-    /// <remarks>The index is trusted only where a batch begins that it can mean: one that a disk has changed would hide records, or lead to what is none.</remarks>
     /// <exception cref="CorruptBatchException">What is no batch lies before it.</exception>
     public bool TryLocate(IStorageFile file, long offset, SegmentEnd end, out int position, out BatchHeader header)
     {
-        Span<byte> buffer = stackalloc byte[HeaderWalk.BufferBytes];
-        var indexed = Math.Min(Indexes().Offsets.PositionBefore(offset), end.Bytes);
-        var walk = new HeaderWalk(file, indexed, end.Bytes, buffer);
-        var isBatch = walk.Next();
-        if (indexed > 0 && !(isBatch && walk.Header.LastOffset.Value <= offset))
-        {
-            if (!IsDeleted && Interlocked.Exchange(ref _toldIndex, 1) == 0) LogMessages.IndexIsWrong(_context.Logger, Path, offset, indexed);
-            walk = new HeaderWalk(file, 0, end.Bytes, buffer);
-            isBatch = walk.Next();
-        }
-
+        var walk = WalkFromBefore(file, offset, end.Bytes, stackalloc byte[HeaderWalk.BufferBytes], out var isBatch);
         for (; isBatch; isBatch = walk.Next())
         {
             if (walk.Header.LastOffset.Value < offset) continue;
@@ -279,6 +268,28 @@ internal sealed class Segment
         position = 0;
         header = default;
         return false;
+    }
+
+    /// <summary>Where to begin to look for <paramref name="offset"/>: the start of its batch, or of one shortly before it.</summary>
+    public int PositionBefore(long offset)
+    {
+        if (Bytes == 0) return 0;
+        using var lease = Acquire();
+        return WalkFromBefore(lease.File, offset, Bytes, stackalloc byte[BatchHeader.Size], out _).Position;
+    }
+
+    /// <summary>A walk that has taken its first step. The index is trusted only where a batch begins that it can mean: one that a disk has
+    /// changed would hide records, or lead to what is none.</summary>
+    private HeaderWalk WalkFromBefore(IStorageFile file, long offset, int bytes, Span<byte> buffer, out bool isBatch)
+    {
+        var indexed = Math.Min(Indexes().Offsets.PositionBefore(offset), bytes);
+        var walk = new HeaderWalk(file, indexed, bytes, buffer);
+        isBatch = walk.Next();
+        if (indexed == 0 || (isBatch && walk.Header.LastOffset.Value <= offset)) return walk;
+        if (!IsDeleted && Interlocked.Exchange(ref _toldIndex, 1) == 0) LogMessages.IndexIsWrong(_context.Logger, Path, offset, indexed);
+        walk = new HeaderWalk(file, 0, bytes, buffer);
+        isBatch = walk.Next();
+        return walk;
     }
 
     /// <summary>End of the last whole batch that ends at <paramref name="limit"/> or before, and the offset after it; <paramref

@@ -92,7 +92,7 @@ internal sealed class SegmentIndexes
         if (end.Bytes > 0)
         {
             using var lease = _segment.Acquire();
-            var walk = new HeaderWalk(lease.File, Offsets.PositionBefore(from), end.Bytes, stackalloc byte[HeaderWalk.BufferBytes]);
+            var walk = new HeaderWalk(lease.File, _segment.PositionBefore(from), end.Bytes, stackalloc byte[HeaderWalk.BufferBytes]);
             while (walk.Next())
             {
                 if (walk.Header.MaxTimestamp > latest.Timestamp) latest = new(walk.Header.MaxTimestamp, walk.Header.LastOffset.Value);
