@@ -77,8 +77,8 @@ public sealed partial class MetadataLog : IDisposable
     /// <summary>How often one was read since the log was opened.</summary>
     public int SnapshotsLoaded { get; private set; }
 
-    /// <summary>The oldest snapshot that holds metadata; null for none.</summary>
-    public OffsetAndEpoch? EarliestSnapshot => _found.Find(file => file.Id != SnapshotName.Bootstrap)?.Id;
+    /// <summary>The oldest snapshot from which the log goes on; null for none. Before one that came from the leader older ones may lie.</summary>
+    public OffsetAndEpoch? EarliestSnapshot => _found.Find(file => file.Id != SnapshotName.Bootstrap && file.Id.EndOffset >= LogStartOffset)?.Id ?? LatestSnapshot;
 
     /// <summary>Bytes appended behind the latest snapshot.</summary>
     public long BytesSinceSnapshot { get; private set; }
@@ -161,7 +161,13 @@ public sealed partial class MetadataLog : IDisposable
     /// <param name="bytesBehind">Bytes of the log behind it.</param>
     public void SnapshotWritten(OffsetAndEpoch id, long bytes, long bytesBehind)
     {
-        Invariant.That(_found.Count == 0 || id >= _found[^1].Id);
+        if (_found.Count > 0 && id < _found[^1].Id)
+        {
+            // a later one came from the leader while it was written
+            _snapshots.Remove(id);
+            return;
+        }
+
         _found.RemoveAll(file => file.Id == id);
         _found.Add(new SnapshotFile(id, bytes));
         BytesSinceSnapshot = bytesBehind;

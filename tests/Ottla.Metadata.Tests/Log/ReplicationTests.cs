@@ -102,6 +102,38 @@ public sealed class ReplicationTests
     }
 
     [Fact]
+    public void The_epoch_before_a_log_is_that_of_the_snapshot_that_was_installed_and_not_of_an_older_one()
+    {
+        using var leader = _leaderDisk.Open();
+        using var follower = _followerDisk.Open();
+        for (var epoch = 1; epoch <= 2; epoch++)
+        {
+            Append(leader, epoch, $"t{epoch}");
+            var image = leader.Load(new SharedLists()).Image;
+            leader.SnapshotWritten(image.Provenance, leader.WriteSnapshot(image, null), 0);
+            using var source = leader.OpenSnapshot(image.Provenance)!;
+            using var download = follower.BeginSnapshot(image.Provenance);
+            var bytes = new byte[source.Bytes];
+            Assert.True(download.Append(bytes.AsSpan(0, source.Read(0, bytes))));
+            follower.Install(download);
+            Assert.Equal(image.Provenance, follower.EarliestSnapshot);
+        }
+    }
+
+    [Fact]
+    public void A_snapshot_that_was_overtaken_while_it_was_written_is_dropped()
+    {
+        using var log = _leaderDisk.Open();
+        Append(log, 1, "first");
+        var older = log.Load(new SharedLists()).Image;
+        Append(log, 1, "second");
+        var newer = log.Load(new SharedLists()).Image;
+        log.SnapshotWritten(newer.Provenance, log.WriteSnapshot(newer, null), 0);
+        log.SnapshotWritten(older.Provenance, log.WriteSnapshot(older, null), -1);
+        Assert.Equal((newer.Provenance, newer.Provenance, 0), (log.EarliestSnapshot, log.LatestSnapshot, log.BytesSinceSnapshot));
+    }
+
+    [Fact]
     public void Whoever_is_behind_the_logs_start_gets_the_latest_snapshot_in_pieces()
     {
         var limits = new MetadataLogLimits { RetentionBytes = 1, SegmentBytes = 200, DeleteDelayMs = 0 };
