@@ -25,6 +25,7 @@ public sealed class SeedTests
     [InlineData(11637)]
     [InlineData(42805)]
     [InlineData(50081)]
+    [InlineData(51781)]
     [InlineData(100182)]
     [InlineData(821048985)]
     [InlineData(821049008)]

@@ -72,6 +72,8 @@ internal sealed partial class Partition
 
     private static ErrorCode Obey(in FollowerOrder order, HostedLog hosted, PartitionLog log, PendingBatch[] room)
     {
+        // the leader has answered to a wrong epoch then: it is asked again before anything is cut
+        if (order.Action is FollowerAction.TruncateToEpoch or FollowerAction.TruncateTo && log.RepairEpochs()) return ErrorCode.None;
         switch (order.Action)
         {
             case FollowerAction.TruncateToEpoch:

@@ -82,6 +82,20 @@ public sealed class LeaderEpochTests
     }
 
     [Fact]
+    public void A_last_epoch_that_a_disk_has_made_another_is_repaired_for_good()
+    {
+        var log = _fixture.Create();
+        for (var i = 0; i < 20; i++) log.AppendOne(Batches.Of("a"), epoch: i < 12 ? 3 : 4);
+        log.Close();
+        _fixture.Overwrite("leader-epoch-checkpoint", "0\n2\n3 0\n7 12\n"u8.ToArray());
+        log = _fixture.Open(clean: true, recoveryPoint: 20);
+        Assert.True(log.RepairEpochs());
+        Assert.Equal("0\n2\n3 0\n4 12\n"u8.ToArray(), _fixture.Bytes("leader-epoch-checkpoint"));
+        log.AssignEpoch(new(5));
+        Assert.False(log.RepairEpochs());
+    }
+
+    [Fact]
     public void A_leader_that_wrote_nothing_leaves_its_epoch_to_the_next()
     {
         var log = _fixture.Create();
