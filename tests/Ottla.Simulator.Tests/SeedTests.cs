@@ -26,6 +26,7 @@ public sealed class SeedTests
     [InlineData(42805)]
     [InlineData(50081)]
     [InlineData(51781)]
+    [InlineData(53798)]
     [InlineData(100182)]
     [InlineData(821048985)]
     [InlineData(821049008)]

@@ -14,7 +14,13 @@ internal static class CrashRecovery
     {
         log.TakeEpochFile();
         var recovery = RunFrom(log, recoveryPoint, cleanedUpTo);
-        if (recoveryPoint > log.End && recoveryPoint > log.Segments[0].BaseOffset) recovery = RunFrom(log, 0, cleanedUpTo);
+        if (recoveryPoint > log.End && recoveryPoint > log.Segments[0].BaseOffset)
+        {
+            recovery = RunFrom(log, 0, cleanedUpTo);
+            // their indexes are new, and they stay below the recovery point: after the next crash nobody would look at them
+            foreach (var segment in log.Segments.AsSpan(..^1)) segment.Flush(isSealed: true);
+        }
+
         log.Epochs.TruncateFromEnd(new(log.End));
         log.Epochs.TruncateFromStart(new(log.Start));
 

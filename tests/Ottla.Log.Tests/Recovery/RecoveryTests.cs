@@ -14,6 +14,26 @@ public sealed class RecoveryTests
     private readonly LogFixture _fixture = new();
 
     [Fact]
+    public void Indexes_that_are_built_anew_below_the_recovery_point_outlive_a_loss_of_power()
+    {
+        const string Aborted = "00000000000000000000.txnindex";
+        for (var seed = 0; seed < 20; seed++)
+        {
+            var fixture = new LogFixture(canCrash: true);
+            fixture.Settings = fixture.Settings with { SegmentBytes = 200 };
+            var log = fixture.Create();
+            log.AppendOne(Batches.InTransaction(7, 0, 0, "aborted"));
+            log.AppendMarker(Batches.Marker(commits: false, 7, 0));
+            log.AppendOne(Batches.Of("in the next segment"));
+            log.Close();
+            var right = fixture.Bytes(Aborted);
+            fixture.Open(clean: false, recoveryPoint: 10);
+            fixture.Disk.Crash(new Random(seed));
+            Assert.Equal(right, fixture.Bytes(Aborted));
+        }
+    }
+
+    [Fact]
     public void A_torn_tail_is_cut_and_every_record_before_it_is_kept()
     {
         var whole = Batches.Of("torn");
