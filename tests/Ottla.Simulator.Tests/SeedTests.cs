@@ -27,6 +27,7 @@ public sealed class SeedTests
     [InlineData(50081)]
     [InlineData(51781)]
     [InlineData(53798)]
+    [InlineData(55139)]
     [InlineData(100182)]
     [InlineData(821048985)]
     [InlineData(821049008)]

@@ -84,7 +84,7 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
         using var trouble = node.Trouble();
         node.Kill(isPower: true);
         await universe.Pass(ms).ConfigureAwait(false);
-        cluster.ReplaceDisk(node, backup: null);
+        if (cluster.Layout.IsDynamic || OthersHaveSameMetadata(node)) cluster.ReplaceDisk(node, backup: null);
         node.Start();
     }
 
@@ -101,9 +101,12 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
         if (!await becomesWell().ConfigureAwait(false)) return;
         node.Kill(isPower: true);
         await universe.Pass(chance.Span()).ConfigureAwait(false);
-        cluster.ReplaceDisk(node, backup);
+        if (OthersHaveSameMetadata(node)) cluster.ReplaceDisk(node, backup);
         node.Start();
     }
+
+    /// <summary>A voter that has forgotten what it had, and votes as the same one, may elect who lacks it: Raft promises nothing then.</summary>
+    private bool OthersHaveSameMetadata(ClusterNode node) => cluster.Others(node).Select(other => other.Server?.Controller.LogEnd).Distinct().Count() == 1;
 
     /// <summary>A node comes back with its log directories in the other order.</summary>
     public async Task Turn(Random chance)
