@@ -28,6 +28,7 @@ public sealed class SeedTests
     [InlineData(51781)]
     [InlineData(53798)]
     [InlineData(55139)]
+    [InlineData(58744)]
     [InlineData(100182)]
     [InlineData(821048985)]
     [InlineData(821049008)]

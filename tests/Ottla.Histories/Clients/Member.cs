@@ -13,7 +13,10 @@ internal sealed class Member(IWorld world, GroupHistory group, string topic, int
     private const int PollsMax = 100;
     private const int CommitOneOf = 3;
 
+    // what was committed when this member last had no place in a partition, or was given records of it: one that has been put out since
+    // reads on from there with every right. No entry: nothing was.
     private readonly Dictionary<int, long> _committedBefore = [];
+    private readonly HashSet<int> _justRead = [];
     private string _name = "";
     private int _life;
 
@@ -52,7 +55,7 @@ internal sealed class Member(IWorld world, GroupHistory group, string topic, int
         foreach (var (partition, offset) in group.AllCommitted)
         {
             var knowsItsPlace = consumer.Assignment.Contains(new(topic, partition)) && consumer.Position(new(topic, partition)) is not null;
-            if (!knowsItsPlace || !_committedBefore.ContainsKey(partition)) _committedBefore[partition] = offset;
+            if (_justRead.Remove(partition) || !knowsItsPlace) _committedBefore[partition] = offset;
         }
 
         try
@@ -60,6 +63,7 @@ internal sealed class Member(IWorld world, GroupHistory group, string topic, int
             foreach (var record in await consumer.Poll(PollMs).ConfigureAwait(false))
             {
                 _committedBefore.Remove(record.Partition, out var before);
+                _justRead.Add(record.Partition);
                 if (group.Take(_name, record.Partition, record.Offset.Value, before) is { } wrong) world.Find(wrong);
             }
 
