@@ -81,7 +81,9 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 if (LengthBytes + length > SmallBytes) return await NextLarge(length).ConfigureAwait(false);
             }
 
-            if (!await ReceiveSmall().ConfigureAwait(false)) return null;
+            var count = await stream.Receive(SmallRoom()).ConfigureAwait(false);
+            if (count == 0) return null;
+            _end += count;
         }
     }
 
@@ -100,7 +102,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         ReleaseSmall();
     }
 
-    private async ValueTask<bool> ReceiveSmall()
+    private Memory<byte> SmallRoom()
     {
         if (_buffer.Length == 0) _buffer = FrameMemory.Rent(SmallBytes);
         if (_start == _end) _start = _end = 0;
@@ -111,9 +113,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             _start = 0;
         }
 
-        var count = await stream.Receive(_buffer.AsMemory(_end, SmallBytes - _end)).ConfigureAwait(false);
-        _end += count;
-        return count > 0;
+        return _buffer.AsMemory(_end, SmallBytes - _end);
     }
 
     private async ValueTask<ReadOnlyMemory<byte>?> NextLarge(int length)

@@ -59,7 +59,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     public override bool IsEmpty => _members.Count == 0;
 
-    public ConsumerMember? Member(string memberId) => _members.GetValueOrDefault(memberId);
+    public ConsumerMember? Member(string memberId) => _members.TryGetValue(memberId, out var member) ? member : null;
 
     public ConsumerMember? StaticMember(string instanceId) =>
         _staticMembers.TryGetValue(instanceId, out var memberId) ? _members[memberId] : null;
@@ -81,11 +81,15 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>Puts a member in, in the place of an earlier one of that id.</summary>
     public void Put(ConsumerMember member)
     {
-        Remove(member.Id);
+        var isIndexed = Member(member.Id) is { } known && known.InstanceId == member.InstanceId && ReferenceEquals(known.Topics, member.Topics)
+            && ReferenceEquals(known.Assigned, member.Assigned) && ReferenceEquals(known.PendingRevocation, member.PendingRevocation);
+        if (!isIndexed) Remove(member.Id);
         _members[member.Id] = member;
         if (member.InstanceId is not null) _staticMembers[member.InstanceId] = member.Id;
-        foreach (var partition in member.Assigned.Keys) _owners[partition] = member.Id;
-        foreach (var partition in member.PendingRevocation.Keys) _owners[partition] = member.Id;
+        // also where they are the same: in a compacted log another member may have had them in between
+        foreach (var (partition, _) in member.Assigned) _owners[partition] = member.Id;
+        foreach (var (partition, _) in member.PendingRevocation) _owners[partition] = member.Id;
+        if (isIndexed) return;
         foreach (var topic in member.Topics) _subscribers[topic] = _subscribers.GetValueOrDefault(topic) + 1;
     }
 

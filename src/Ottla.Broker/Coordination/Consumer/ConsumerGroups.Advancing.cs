@@ -14,7 +14,7 @@ internal sealed partial class ConsumerGroups
 
     /// <summary>Takes the newest word of a member and moves it as far towards the target as it may go.</summary>
     /// <returns>The member as it shall be.</returns>
-    private ConsumerMember Advance(Speaker speaker, ConsumerMember member, HashSet<TopicIdPartition>? owned, Decision decision)
+    private ConsumerMember Advance(Speaker speaker, ConsumerMember member, IEnumerable<TopicIdPartition>? owned, Decision decision)
     {
         var (group, known, replaced) = speaker;
         if (replaced is not null) Replace(group, replaced, known, decision);
@@ -28,16 +28,25 @@ internal sealed partial class ConsumerGroups
         var advanced = member;
         if (aim.IsNews || !member.IsReconciledTo(aim.Epoch))
         {
-            var subscribed = member.TopicsIn(aim.Regexes).Select(name => table.Topics.TryGet(name, out var topic) ? topic.Id : Uuid.Zero).ToHashSet();
-            var reconciliation = new Reconciliation(member, aim.Epoch, aim.Target, p => subscribed.Contains(p.Topic), aim.IsNews,
-                p => group.OwnerOf(p) is { } owner && owner != replaced ? owner : null, owned);
-            advanced = reconciliation.Next() ?? member;
+            advanced = Reconciled(speaker, member, aim, owned);
             if (!advanced.IsAssignedAs(member)) decision.Append(ConsumerRecords.Current(group.Id, advanced));
             ScheduleRevocation(group.Id, advanced, member, decision);
         }
         if (member.Classic is null) CancelRejoin(group.Id, member.Id);
         KeepSession(group.Id, advanced, decision);
         return advanced;
+    }
+
+    private ConsumerMember Reconciled(Speaker speaker, ConsumerMember member, Aim aim, IEnumerable<TopicIdPartition>? owned)
+    {
+        HashSet<Uuid> subscribed = [];
+        foreach (var name in member.TopicsIn(aim.Regexes))
+        {
+            if (table.Topics.TryGet(name, out var topic)) subscribed.Add(topic.Id);
+        }
+        var reconciliation = new Reconciliation(member, aim.Epoch, aim.Target, p => subscribed.Contains(p.Topic), aim.IsNews,
+            p => speaker.Group.OwnerOf(p) is { } owner && owner != speaker.Replaced ? owner : null, owned);
+        return reconciliation.Next() ?? member;
     }
 
     /// <summary>The group's epoch and target stay as they are unless a member says something new.</summary>

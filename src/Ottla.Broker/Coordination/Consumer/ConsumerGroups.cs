@@ -70,7 +70,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
             : FindStatic(group!, request, request.InstanceId, isJoining, out speaker);
         if (refusal.Error != ErrorCode.None) return refusal;
         var owned = Owned(request);
-        if (speaker.Member.State == MemberState.Unknown && owned is not { Count: 0 })
+        if (speaker.Member.State == MemberState.Unknown && owned?.Any() != false)
             return new(ErrorCode.FencedMemberEpoch, "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.");
         if (request.SubscribedTopicRegex is { Length: > 0 } text && !TopicPattern.TryParse(text, out _, out var reason))
             return new(ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{Quote.Of(text)}` is not a valid regular expression: {reason}.");
@@ -161,16 +161,9 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
     /// <summary>From version 1 on members choose their ids themselves.</summary>
     private string NewId(string wanted) => wanted.Length > 0 ? wanted : Uuid.Random(table.Random).ToString();
 
-    private static HashSet<TopicIdPartition>? Owned(ConsumerGroupHeartbeatRequest request)
-    {
-        if (request.TopicPartitions is not { } topics) return null;
-        HashSet<TopicIdPartition> owned = [];
-        foreach (var topic in topics)
-        {
-            foreach (var partition in topic.Partitions) owned.Add(new(topic.TopicId, partition));
-        }
-        return owned;
-    }
+    /// <summary>Gone through only where the member has something to give up.</summary>
+    private static IEnumerable<TopicIdPartition>? Owned(ConsumerGroupHeartbeatRequest request) =>
+        request.TopicPartitions?.SelectMany(static topic => topic.Partitions, static (topic, partition) => new TopicIdPartition(topic.TopicId, partition));
 
     private static DeadlineKey SessionKey(string group, string member) => new(DeadlineKind.ConsumerSession, group, member);
 

@@ -95,6 +95,13 @@ internal sealed record ConsumerMember(string Id)
     public bool HasSamePartitionsAs(ConsumerMember other) =>
         ReferenceEquals(Assigned, other.Assigned) || (Assigned.Count == other.Assigned.Count && Assigned.Keys.All(other.Assigned.ContainsKey));
 
-    private static bool AreSame(IReadOnlyDictionary<TopicIdPartition, int> left, IReadOnlyDictionary<TopicIdPartition, int> right) =>
-        left.Count == right.Count && left.All(p => right.TryGetValue(p.Key, out var epoch) && epoch == p.Value);
+    /// <summary>The same partitions since the same epochs.</summary>
+    public static bool AreSame(IReadOnlyDictionary<TopicIdPartition, int> left, IReadOnlyDictionary<TopicIdPartition, int> right)
+    {
+        foreach (var (partition, since) in left)
+        {
+            if (!right.TryGetValue(partition, out var epoch) || epoch != since) return false;
+        }
+        return left.Count == right.Count;
+    }
 }

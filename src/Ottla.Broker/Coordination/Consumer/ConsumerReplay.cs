@@ -81,13 +81,14 @@ internal sealed class ConsumerReplay(GroupTable table)
             return;
         }
         if (!TryGetOrMake(key.GroupId, out var group)) return;
-        group.Put((group.Member(key.MemberId) ?? new ConsumerMember(key.MemberId)) with
+        var member = group.Member(key.MemberId) ?? new ConsumerMember(key.MemberId);
+        group.Put(member with
         {
             Epoch = value.MemberEpoch,
             PreviousEpoch = value.PreviousMemberEpoch,
             State = value.State is >= 0 and <= (sbyte)MemberState.UnreleasedPartitions ? (MemberState)value.State : MemberState.Unknown,
-            Assigned = Partitions(value.AssignedPartitions, value.MemberEpoch),
-            PendingRevocation = Partitions(value.PartitionsPendingRevocation, value.MemberEpoch),
+            Assigned = Partitions(value.AssignedPartitions, value.MemberEpoch, member.Assigned),
+            PendingRevocation = Partitions(value.PartitionsPendingRevocation, value.MemberEpoch, member.PendingRevocation),
         });
     }
 
@@ -110,9 +111,11 @@ internal sealed class ConsumerReplay(GroupTable table)
     }
 
     /// <summary>Coordinators before 4.4 did not write in which epoch a partition was given: then the member's own counts.</summary>
-    private static Dictionary<TopicIdPartition, int> Partitions(
-        List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics, int memberEpoch)
+    /// <remarks>Gives what was there before where that is the same, so that a rebalance leaves little for the collector to move.</remarks>
+    private static IReadOnlyDictionary<TopicIdPartition, int> Partitions(
+        List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics, int memberEpoch, IReadOnlyDictionary<TopicIdPartition, int> before)
     {
+        if (topics.Count == 0) return ConsumerMember.None;
         Dictionary<TopicIdPartition, int> partitions = [];
         foreach (var topic in topics)
         {
@@ -122,7 +125,7 @@ internal sealed class ConsumerReplay(GroupTable table)
                 partitions[new(topic.TopicId, topic.Partitions[i])] = epochs is not null && i < epochs.Count ? epochs[i] : memberEpoch;
             }
         }
-        return partitions;
+        return ConsumerMember.AreSame(partitions, before) ? before : partitions;
     }
 
     /// <summary>A group that only holds offsets becomes a consumer group by its first record; any other classic group stays what it

@@ -12,17 +12,27 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// <param name="Owned">What the member says that it has; null when it did not say.</param>
 internal sealed record Reconciliation(
     ConsumerMember Member, int TargetEpoch, IReadOnlySet<TopicIdPartition> Target, Func<TopicIdPartition, bool> SubscribedTopics,
-    bool SubscriptionChanged, Func<TopicIdPartition, string?> OwnerOf, IReadOnlySet<TopicIdPartition>? Owned)
+    bool SubscriptionChanged, Func<TopicIdPartition, string?> OwnerOf, IEnumerable<TopicIdPartition>? Owned)
 {
     /// <summary>Null: the member is in a state that nobody knows and has to join again.</summary>
     public ConsumerMember? Next() => Member.State switch
     {
-        MemberState.Stable when Member.Epoch != TargetEpoch => TowardsTarget(Member.Epoch),
+        MemberState.Stable when Member.Epoch != TargetEpoch => HasItsTarget() ? At(TargetEpoch) : TowardsTarget(Member.Epoch),
         MemberState.Stable => SubscriptionChanged ? WithoutUnsubscribed() : Member,
-        MemberState.UnrevokedPartitions when StillOwns(Member.PendingRevocation.Keys) => SubscriptionChanged ? WithoutUnsubscribed() : Member,
+        MemberState.UnrevokedPartitions when StillOwns(Member.PendingRevocation) => SubscriptionChanged ? WithoutUnsubscribed() : Member,
         MemberState.UnrevokedPartitions or MemberState.UnreleasedPartitions => TowardsTarget(Member.Epoch),
-        _ => Owned is { Count: 0 } ? TowardsTarget(TargetEpoch) : null,
+        _ => Owned?.Any() == false ? TowardsTarget(TargetEpoch) : null,
     };
+
+    /// <summary>So it is for most members in most rebalances: their epoch alone changes.</summary>
+    private bool HasItsTarget()
+    {
+        foreach (var partition in Target)
+        {
+            if (!Member.Assigned.ContainsKey(partition) || !SubscribedTopics(partition)) return false;
+        }
+        return Member.Assigned.Count == Target.Count && Member.PendingRevocation.Count == 0;
+    }
 
     private ConsumerMember TowardsTarget(int epochWhileRevoking)
     {
@@ -33,7 +43,7 @@ internal sealed record Reconciliation(
             if (Target.Contains(partition) && SubscribedTopics(partition)) kept[partition] = since;
             else revoked[partition] = since;
         }
-        if (revoked.Count > 0 && StillOwns(revoked.Keys)) return Revoking(epochWhileRevoking, kept, revoked);
+        if (revoked.Count > 0 && StillOwns(revoked)) return Revoking(epochWhileRevoking, kept, revoked);
 
         var waits = false;
         foreach (var partition in Target)
@@ -57,7 +67,7 @@ internal sealed record Reconciliation(
         if (left.Count == 0) return Member;
         var kept = Member.Assigned.Where(p => SubscribedTopics(p.Key)).ToDictionary();
         var revoked = Member.PendingRevocation.Concat(left).ToDictionary();
-        return StillOwns(revoked.Keys) ? Revoking(Member.Epoch, kept, revoked) : At(Member.Epoch) with { Assigned = kept };
+        return StillOwns(revoked) ? Revoking(Member.Epoch, kept, revoked) : At(Member.Epoch) with { Assigned = kept };
     }
 
     private ConsumerMember Revoking(int epoch, Dictionary<TopicIdPartition, int> kept, Dictionary<TopicIdPartition, int> revoked) =>
@@ -66,5 +76,5 @@ internal sealed record Reconciliation(
     private ConsumerMember At(int epoch) => Member with { PreviousEpoch = Member.Epoch, Epoch = epoch };
 
     /// <summary>A member that does not say what it has, has everything.</summary>
-    private bool StillOwns(IEnumerable<TopicIdPartition> partitions) => Owned is null || partitions.Any(Owned.Contains);
+    private bool StillOwns(IReadOnlyDictionary<TopicIdPartition, int> partitions) => Owned is null || Owned.Any(partitions.ContainsKey);
 }

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Ottla.Broker.Coordination.Shards;
 
 /// <summary>Decisions of one turn of the loop that share one append. Owned by the shard's loop.</summary>
@@ -12,13 +14,14 @@ internal sealed class AppendBatch(long bytesMax, int life)
 {
     private readonly List<EncodedDecision> _parts = [];
     private readonly List<RawRecord> _records = [];
-    private readonly HashSet<string> _keys = [];
+    // of all parts but the first, which is mostly alone
+    private HashSet<string>? _furtherKeys;
     private bool _ofAllKeys;
     private long _bytes;
 
     public int Life => life;
 
-    public IReadOnlyList<EncodedDecision> Parts => _parts;
+    public ReadOnlySpan<EncodedDecision> Parts => CollectionsMarshal.AsSpan(_parts);
 
     public IReadOnlyList<RawRecord> Records => _records;
 
@@ -30,7 +33,7 @@ internal sealed class AppendBatch(long bytesMax, int life)
     public bool IsFull => _records.Count >= Limits.RecordsPerAppendMax || _bytes >= bytesMax || _parts.Count >= Limits.StepsPerAppendMax;
 
     /// <summary>Whether a step on this key (null: on all keys) has to wait for this batch.</summary>
-    public bool Concerns(string? key) => key is null ? !IsEmpty : _ofAllKeys || _keys.Contains(key);
+    public bool Concerns(string? key) => !IsEmpty && (key is null || _ofAllKeys || _parts[0].Key == key || _furtherKeys?.Contains(key) == true);
 
     /// <summary>Takes the decision in, unless it does not fit beside the others.</summary>
     public bool TryAdd(EncodedDecision part)
@@ -39,8 +42,8 @@ internal sealed class AppendBatch(long bytesMax, int life)
         if (!IsEmpty && (IsFull || Concerns(part.Key) || _bytes + part.Bytes > bytesMax)) return false;
         _parts.Add(part);
         Transaction = part.Decision.Transaction;
-        if (part.Key is not null) _keys.Add(part.Key);
-        else _ofAllKeys = true;
+        if (part.Key is null) _ofAllKeys = true;
+        else if (_parts.Count > 1) (_furtherKeys ??= []).Add(part.Key);
         _bytes += part.Bytes;
         _records.AddRange(part.Records);
         return true;

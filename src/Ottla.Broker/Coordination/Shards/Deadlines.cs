@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Ottla.Broker.Coordination.Shards;
 
 /// <summary>What a deadline is for.</summary>
@@ -65,12 +67,13 @@ internal sealed class Deadlines
 
     public void Set(DeadlineKey key, long dueMs)
     {
-        if (_entries.TryGetValue(key, out var entry) && entry.QueuedMs <= dueMs)
+        ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(_entries, key, out var isSet);
+        if (isSet && entry.QueuedMs <= dueMs)
         {
-            _entries[key] = entry with { DueMs = dueMs };
+            entry = entry with { DueMs = dueMs };
             return;
         }
-        _entries[key] = new Entry(dueMs, dueMs);
+        entry = new Entry(dueMs, dueMs);
         _queue.Enqueue(key, dueMs);
         Sweep();
     }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Shards;
@@ -33,13 +34,13 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// <summary>Something goes into the log.</summary>
     public bool Writes => _records is not null || Transaction?.End is not null;
 
-    public IReadOnlyList<(CoordinatorRecord Record, bool Replay)> Records => _records ?? [];
+    public IReadOnlyList<(CoordinatorRecord Record, bool Replay)> Records => OrNone(_records);
 
-    public IReadOnlyList<(Reply Reply, object Response)> Answers => _answers ?? [];
+    public IReadOnlyList<(Reply Reply, object Response)> Answers => OrNone(_answers);
 
-    public IReadOnlyList<Action<ErrorCode, Decision>> Followers => _whenAppended ?? [];
+    public IReadOnlyList<Action<ErrorCode, Decision>> Followers => OrNone(_whenAppended);
 
-    public IReadOnlyList<Action> Consequences => _whenCommitted ?? [];
+    public IReadOnlyList<Action> Consequences => OrNone(_whenCommitted);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
     public void Append(CoordinatorRecord record) => (_records ??= []).Add((record, true));
@@ -63,7 +64,7 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// <summary>Its records are committed: the answers leave.</summary>
     public void Send()
     {
-        foreach (var (reply, response) in Answers) reply.Send(response);
+        foreach (var (reply, response) in CollectionsMarshal.AsSpan(_answers)) reply.Send(response);
     }
 
     /// <summary>It was not taken, or nobody knows: every answer turns into its refusal.</summary>
@@ -71,6 +72,9 @@ internal sealed class Decision(long nowMs, long clockMs)
     {
         foreach (var (reply, _) in Answers) reply.Refuse(error);
     }
+
+    /// <summary>`list ?? []` would make a list each time.</summary>
+    private static IReadOnlyList<T> OrNone<T>(List<T>? list) => list is null ? Array.Empty<T>() : list;
 }
 
 /// <summary>The answer that a request waits for: given once, later calls are ignored.</summary>

@@ -38,7 +38,7 @@ internal sealed record EncodedDecision(string? Key, Decision Decision, int First
             records.Add(written);
             bytes += size;
         }
-        foreach (var part in done ?? []) parts.Enqueue(part);
+        done?.ForEach(parts.Enqueue);
         parts.Enqueue(new EncodedDecision(key, decision, first, records, bytes, IsLast: true));
     }
 

@@ -138,7 +138,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         _life++;
         while (_waiting.TryDequeue(out var step)) step.Reply?.Refuse(ErrorCode.NotCoordinator);
         _followers.Clear();
-        foreach (var part in _underWay?.Parts ?? []) part.Decision.Refuse(ErrorCode.NotCoordinator);
+        foreach (var part in _underWay is null ? [] : _underWay.Parts) part.Decision.Refuse(ErrorCode.NotCoordinator);
         while (_encoded.TryDequeue(out var part)) part.Decision.Refuse(ErrorCode.NotCoordinator);
         _uncommitted.RefuseAll(ErrorCode.NotCoordinator);
         _whenCommitted.Clear();
@@ -296,8 +296,9 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
             offset += part.Records.Count;
         }
         Watch(result.Committed);
-        foreach (var part in batch.Parts.Where(static p => p.IsLast))
+        foreach (var part in batch.Parts)
         {
+            if (!part.IsLast) continue;
             AnswerWhenCommitted(part.Decision, result.Committed);
             Follow(part.Key, part.Decision, ErrorCode.None);
         }
