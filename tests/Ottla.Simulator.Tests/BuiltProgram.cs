@@ -5,10 +5,14 @@ namespace Ottla.Simulator.Tests;
 /// <summary>A program that was built with these tests, run to its end.</summary>
 internal sealed record BuiltProgram(int ExitCode, string Output)
 {
-    public static async Task<BuiltProgram> Run(string file, params string[] args)
+    public static Task<BuiltProgram> Run(string file, params string[] args) => Run([], file, args);
+
+    public static async Task<BuiltProgram> Run(Dictionary<string, string> environment, string file, params string[] args)
     {
         var program = Path.Combine(AppContext.BaseDirectory, file);
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [program, .. args]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var start = new ProcessStartInfo("dotnet", [program, .. args]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        foreach (var (name, value) in environment) start.Environment[name] = value;
+        using var process = Process.Start(start)!;
         var errors = process.StandardError.ReadToEndAsync();
         var output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();

@@ -14,6 +14,16 @@ public sealed class SeedTests
         Assert.NotEqual(runs[0], others[1]);
     }
 
+    [Fact]
+    public async Task The_trace_is_the_same_with_other_processors_in_another_time_zone_and_language()
+    {
+        string[] seeds = ["--seeds", "7..8", "--seconds", "20"];
+        var small = await SimulatorProgram.Run(new() { ["DOTNET_PROCESSOR_COUNT"] = "1", ["TZ"] = "UTC", ["DOTNET_EnableAVX2"] = "0" }, seeds);
+        var large = await SimulatorProgram.Run(new() { ["DOTNET_PROCESSOR_COUNT"] = "128", ["TZ"] = "Asia/Kathmandu", ["LC_ALL"] = "tr_TR.UTF-8" }, seeds);
+        Assert.Equal(2, small.Runs.Count());
+        Assert.Equal(small.Runs, large.Runs);
+    }
+
     /// <summary>A seed keeps its kinds of faults while the code changes, but not their moments.</summary>
     [Theory]
     [InlineData(35)]

@@ -6,9 +6,11 @@ internal sealed record SimulatorProgram(int ExitCode, string Output)
     /// <summary>What it says of each run, one line each.</summary>
     public IEnumerable<string> Runs => Output.Split('\n').Where(line => line.StartsWith("seed ", StringComparison.Ordinal));
 
-    public static async Task<SimulatorProgram> Run(params string[] args)
+    public static Task<SimulatorProgram> Run(params string[] args) => Run([], args);
+
+    public static async Task<SimulatorProgram> Run(Dictionary<string, string> environment, params string[] args)
     {
-        var run = await BuiltProgram.Run("ottla-sim.dll", args);
+        var run = await BuiltProgram.Run(environment, "ottla-sim.dll", args);
         return new SimulatorProgram(run.ExitCode, run.Output);
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Handlers;
@@ -6,6 +5,7 @@ using Ottla.Broker.Net;
 using Ottla.Metadata.Service;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Broker.Cluster;
 
@@ -27,7 +27,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
     /// </remarks>
     private static readonly TimeSpan NotYet = TimeSpan.FromMilliseconds(40);
 
-    private readonly ConcurrentDictionary<string, Task> _atWork = new(StringComparer.Ordinal);
+    private readonly SharedTable<string, Task> _atWork = new(StringComparer.Ordinal);
     private readonly SparseLog _refused = new(time, TimeSpan.FromSeconds(30));
 
     /// <summary>A client asked about a topic that is not there; does not wait.</summary>

@@ -1,9 +1,9 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Coordination.Groups;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Coordination;
@@ -20,7 +20,7 @@ public sealed partial class GroupCoordinator(
 {
     public const string OffsetsTopic = "__consumer_offsets";
 
-    private readonly ConcurrentDictionary<int, ShardHost<GroupShard>> _shards = [];
+    private readonly SharedTable<int, ShardHost<GroupShard>> _shards = [];
     private readonly StepFaults _faults = new(OffsetsTopic, time, logger);
     private readonly ShardOptions _options = new(OffsetsTopic, "groups", settings.OffsetsCommitTimeoutMs, settings.AppendLingerMs, ShardOptions.NewGarbage(time));
     private volatile bool _isStopped;

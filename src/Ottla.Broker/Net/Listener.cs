@@ -1,9 +1,9 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Quotas;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Net;
@@ -35,7 +35,7 @@ internal sealed partial class Listener : IDisposable
     private readonly BadInput _badInput;
     private readonly SparseLog _refused;
     private readonly CancellationToken _stopping;
-    private readonly ConcurrentDictionary<long, (Connection Connection, Task Serving)> _connections = new();
+    private readonly SharedTable<long, (Connection Connection, Task Serving)> _connections = new();
     private readonly ITimer _sweep;
     private readonly Action<Exception> _fault;
     private Task _accepting = Task.CompletedTask;

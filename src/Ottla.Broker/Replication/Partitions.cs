@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Recording;
@@ -7,6 +6,7 @@ using Ottla.Configuration.Effective;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Broker.Replication;
 
@@ -27,8 +27,8 @@ internal sealed partial class Partitions(
     /// <summary>Logs that the disk refuses again before a try is given up: thousands of them cost little while it is full.</summary>
     private const int RefusalsMax = 100;
 
-    private readonly ConcurrentDictionary<string, HostedTopic> _byName = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<Uuid, HostedTopic> _byId = new();
+    private readonly SharedTable<string, HostedTopic> _byName = new(StringComparer.Ordinal);
+    private readonly SharedTable<Uuid, HostedTopic> _byId = new();
     // those tried last stand at the end; true: no directory that is offline can have the log, for the partition was made without it
     private readonly OrderedDictionary<TopicPartition, bool> _withoutLog = [];
     private readonly List<TopicPartition> _untold = [];

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Ottla.Network.Links;
+using Ottla.Runtime;
 
 namespace Ottla.Client.Metrics;
 
@@ -12,7 +12,7 @@ internal sealed class ClientTraffic(string kind, TimeProvider time)
     /// <summary>How Kafka's clients name servers that they know by address alone.</summary>
     public const int Bootstrap = -1;
 
-    private readonly ConcurrentDictionary<int, NodeTraffic> _nodes = new();
+    private readonly SharedTable<int, NodeTraffic> _nodes = new();
     private readonly Series _opened = new(time);
     private readonly Series _closed = new(time);
     private readonly Series _sent = new(time);

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Client.Metrics;
 
@@ -12,8 +12,8 @@ internal sealed class ConsumerFigures(TimeProvider time)
     private const string Group = "consumer-coordinator-metrics";
     private const string Polls = "consumer-metrics";
 
-    private readonly ConcurrentDictionary<string, (Series Bytes, Series Records)> _topics = new();
-    private readonly ConcurrentDictionary<TopicPartition, long> _lags = new();
+    private readonly SharedTable<string, (Series Bytes, Series Records)> _topics = new();
+    private readonly SharedTable<TopicPartition, long> _lags = new();
     private readonly Series _bytes = new(time);
     private readonly Series _records = new(time);
     private readonly Series _fetchedMs = new(time);

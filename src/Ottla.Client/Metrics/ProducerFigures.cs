@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using Ottla.Client.Producing;
+using Ottla.Runtime;
 
 namespace Ottla.Client.Metrics;
 
@@ -9,7 +9,7 @@ internal sealed class ProducerFigures(TimeProvider time)
 {
     private const string Group = "producer-metrics";
 
-    private readonly ConcurrentDictionary<string, TopicFigures> _topics = new();
+    private readonly SharedTable<string, TopicFigures> _topics = new();
     private readonly TopicFigures _all = new(time);
     private readonly Series _queuedMs = new(time);
     private readonly Series _batchBytes = new(time);

@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Configuration.Catalogs;
 using Ottla.Console.Http;
 using Ottla.Network;
 using Ottla.Network.Pages;
+using Ottla.Runtime;
 
 namespace Ottla.Console.Clusters;
 
@@ -22,7 +22,7 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     /// <summary>How long an address, or that there is none, is believed.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<int, (NodeAddress? Address, long At)> _found = new();
+    private readonly SharedTable<int, (NodeAddress? Address, long At)> _found = new();
 
     /// <summary>The body of an answer.</summary>
     /// <param name="broker">Whom to ask; its host is where a listener on all addresses is reached.</param>

@@ -1,6 +1,5 @@
-using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Log.Directories;
 
@@ -9,9 +8,9 @@ namespace Ottla.Log.Directories;
 /// holds up.</remarks>
 internal sealed class HostedLogs
 {
-    private readonly ConcurrentDictionary<TopicPartition, HostedLog> _logs = new(new ByName());
-    private readonly ConcurrentDictionary<(Uuid TopicId, int Partition), HostedLog> _byId = new();
-    private readonly ConcurrentDictionary<TopicPartition, LogDirectory> _offline = new();
+    private readonly SharedTable<TopicPartition, HostedLog> _logs = new(new StablePartitionHash());
+    private readonly SharedTable<(Uuid TopicId, int Partition), HostedLog> _byId = new();
+    private readonly SharedTable<TopicPartition, LogDirectory> _offline = new();
 
     public int Count => _logs.Count;
 
@@ -61,13 +60,5 @@ internal sealed class HostedLogs
         _offline[hosted.Partition] = hosted.Directory;
         _logs.TryRemove(KeyValuePair.Create(hosted.Partition, hosted));
         _byId.TryRemove((hosted.TopicId, hosted.Partition.Partition), out _);
-    }
-
-    /// <summary>.NET's own hashes of strings are others in each process, and so would be the order of whatever is written of all logs, such as checkpoints.</summary>
-    private sealed class ByName : IEqualityComparer<TopicPartition>
-    {
-        public bool Equals(TopicPartition one, TopicPartition other) => one == other;
-
-        public int GetHashCode(TopicPartition partition) => (int)Crc32C.Compute(MemoryMarshal.AsBytes(partition.Topic.AsSpan())) + partition.Partition;
     }
 }

@@ -1,7 +1,7 @@
-using System.Collections.Concurrent;
 using Ottla.Log.Compaction;
 using Ottla.Log.Durability;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
@@ -40,7 +40,7 @@ public sealed class LogDirectories
     private readonly EventLoop _disk;
 
     /// <summary>Where logs are to be made that somebody asked for before their partitions came.</summary>
-    private readonly ConcurrentDictionary<TopicPartition, LogDirectory> _preferred = new();
+    private readonly SharedTable<TopicPartition, LogDirectory> _preferred = new();
 
     /// <summary>Looks at the directories' marks of a clean stop, and at nothing else yet.</summary>
     /// <param name="context">The disk, the clock, the handles. Its deletions are not used: each directory has its own.</param>

@@ -1,7 +1,7 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 
 namespace Ottla.Log.Directories;
 
@@ -19,7 +19,7 @@ internal sealed class LogMoving(HostedDirectories hosted, DirectoryCheckpoints c
     /// <summary>Records that may be missing when the writer is kept out for the rest.</summary>
     private const int LastCopyBytesMax = 4 * CopyBytes;
 
-    private readonly ConcurrentDictionary<TopicPartition, HostedLog> _moving = new();
+    private readonly SharedTable<TopicPartition, HostedLog> _moving = new(new StablePartitionHash());
     private readonly ByteBudget _budget = new(hosted.Context.Time, hosted.Options.MoveWindow);
     private long _bytesPerSecondMax = ByteBudget.Unlimited;
 

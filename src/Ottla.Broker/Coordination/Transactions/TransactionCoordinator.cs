@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Coordination.Consumer.Patterns;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions.Markers;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Coordination.Transactions;
@@ -36,7 +36,7 @@ internal sealed class TransactionCoordinator(
 
     private const int CompleteRetryMsMax = 1_000;
 
-    private readonly ConcurrentDictionary<int, ShardHost<TransactionShard>> _shards = [];
+    private readonly SharedTable<int, ShardHost<TransactionShard>> _shards = [];
     private readonly StepFaults _faults = new(StateTopic, time, logger);
     private readonly ShardOptions _options = new(StateTopic, "transactional ids", rules.CommitTimeoutMs, Garbage: ShardOptions.NewGarbage(time));
     private volatile bool _isStopped;

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Metrics.Recording;
@@ -10,7 +10,7 @@ namespace Ottla.Broker.Metrics.Recording;
 internal sealed class RequestMeter(TimeProvider time)
 {
     private readonly Striped<ApiTimes?[]> _times = new(static () => new ApiTimes?[(int)RequestKind.Count]);
-    private readonly ConcurrentDictionary<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
+    private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
 
     private readonly int[] _waiting = new int[(int)RequestKind.Count];
 

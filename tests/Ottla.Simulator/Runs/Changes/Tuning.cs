@@ -11,7 +11,8 @@ internal sealed class Tuning(AdminClient admin, Promises promises, string topic)
 {
     private static readonly (string Name, string[] Values)[] _ofTopic =
     [
-        ("segment.ms", ["2000", "20000"]), ("compression.type", ["producer", "uncompressed", "gzip", "lz4", "zstd"]), ("min.insync.replicas", ["1", "2"]),
+        // not lz4 and zstd: they are the system's, whose versions give other bytes
+        ("segment.ms", ["2000", "20000"]), ("compression.type", ["producer", "uncompressed", "gzip", "snappy"]), ("min.insync.replicas", ["1", "2"]),
         ("index.interval.bytes", ["0", "4096"]), ("message.timestamp.type", ["CreateTime", "LogAppendTime"]),
     ];
 
