@@ -128,6 +128,8 @@ internal sealed class LogLoading(HostedDirectories hosted)
                 directory.Context, path, name.Partition, null, settings(name.Partition),
                 new KnownOfLog(logStart.Value, recoveryPoint.Value, isClean, cleanedUpTo.Value, closed));
             if (log.TopicId.IsZero && log.LogEndOffset == Offset.Zero && RemoveLeftover(path)) return null;
+            // once the log has grown past it again, the old point would vouch for what was never flushed
+            if (recoveryPoint > log.LogEndOffset) directory.HasLoweredRecoveryPoints = true;
             return new(new(log, directory), name, Offset.Max(log.LogStartOffset, Offset.Min(highWatermark, log.LogEndOffset)), Offset.Min(cleanedUpTo, log.LogEndOffset));
         }
         catch (IOException fault)

@@ -183,6 +183,17 @@ public sealed class StartAndStopTests
     }
 
     [Fact]
+    public void A_recovery_point_behind_the_end_of_its_log_is_written_anew_at_the_first_turn()
+    {
+        const string Checkpoint = "/a/recovery-point-offset-checkpoint";
+        _node.Options = _node.Options with { InitialDelayMs = 30_000 };
+        _node.Log(_node.Start(), 0, "/a").Log.AppendOne(Batches.Of("one"));
+        _node.Disk.Replace(Checkpoint, OffsetCheckpoint.Format([new(P(0), new(900))]));
+        _node.Start().Tick();
+        Assert.DoesNotContain("900", _node.Text(Checkpoint), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_directory_that_could_not_be_closed_is_recovered_and_the_other_is_not()
     {
         var before = _node.Start();
