@@ -227,11 +227,10 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         }
     }
 
-    private bool ReadEpochs(LeaderEpochCache epochs)
+    private void ReadEpochs(LeaderEpochCache epochs)
     {
-        if (!HasEpochFile || epochs.Load(context, Folder) is not { } problem) return true;
+        if (!HasEpochFile || epochs.Load(context, Folder) is not { } problem) return;
         LogMessages.FileSetAside(context.Logger, Folder.Path, LeaderEpochCheckpoint.FileName, problem);
-        return false;
     }
 
     private LeaderEpochCache LoadEpochs()
@@ -240,13 +239,11 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         {
             if (_epochs is { } other) return other;
             var epochs = new LeaderEpochCache();
-            if (HasEpochFile)
-            {
-                if (!ReadEpochs(epochs)) epochs.TakeFrom(Segments, Start);
-                epochs.TruncateFromEnd(new(End));
-                epochs.TruncateFromStart(new(Start));
-            }
-
+            ReadEpochs(epochs);
+            // also where the file is empty or gone: a follower that names no epoch is never told that its log has diverged
+            if (epochs.Entries is []) epochs.TakeFrom(Segments, Start);
+            epochs.TruncateFromEnd(new(End));
+            epochs.TruncateFromStart(new(Start));
             Volatile.Write(ref _epochs, epochs);
             return epochs;
         }

@@ -81,6 +81,18 @@ public sealed class LeaderEpochTests
         Assert.Equal((new LeaderEpoch(3), new Offset(12)), _fixture.Open(clean: true, recoveryPoint: 20).EndOffsetFor(new(3)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Epochs_come_from_the_batches_where_their_file_is_empty(bool clean)
+    {
+        var log = _fixture.Create();
+        for (var i = 0; i < 20; i++) log.AppendOne(Batches.Of("a"), epoch: i < 12 ? 3 : 4);
+        log.Close();
+        _fixture.Overwrite("leader-epoch-checkpoint", []);
+        Assert.Equal([new(new(3), new(0)), new(new(4), new(12))], _fixture.Open(clean: clean, recoveryPoint: 20).EpochStarts);
+    }
+
     [Fact]
     public void A_last_epoch_that_a_disk_has_made_another_is_repaired_for_good()
     {
