@@ -55,7 +55,7 @@ public sealed class PartitionLog
     /// <summary>Records that a crash of the machine could lose.</summary>
     public long UnflushedMessages => LogEndOffset - RecoveryPoint;
 
-    internal Offset RecoveryPointForCheckpoint => new(_log.Durability.ForCheckpoint(_log));
+    internal Offset RecoveryPointForCheckpoint => new(_log.Durability.NoteCheckpointed(_log.Durability.ForCheckpoint(_log)));
 
     /// <summary>Bytes of all segments' batches.</summary>
     public long SizeInBytes

@@ -33,6 +33,9 @@ internal static class SegmentRolling
         log.Durability.NoteNewNames();
         if ((active.Parts & SegmentParts.Log) == 0) active.Create();
         active.Seal();
+        log.Durability.FlushIfVouchedFor(log, baseOffset);
+        // once more, for a flush takes the note away
+        log.Durability.NoteNewNames();
         if (log.Settings.Compact && log.Durability.RecoveryPoint < log.End) active.NoteEnd();
         var next = new Segment(log.Context, log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None);
         try

@@ -20,6 +20,7 @@ internal sealed class LogDurability(long nowMs)
     private DirtyMark _folder;
     private DirtyMark _topicId;
     private long _recoveryPoint;
+    private long _checkpointed;
     private long _lastFlushMs = nowMs;
     private int _generation;
     private volatile bool _hasFailed;
@@ -86,6 +87,20 @@ internal sealed class LogDurability(long nowMs)
 
     /// <summary>The records below are gone, or the whole volume was flushed by somebody else: nothing is left to be lost.</summary>
     public void RaiseTo(LogState log, long offset) => RaiseTo(log, offset, Volatile.Read(ref _generation));
+
+    /// <summary>The checkpoint may name this point from now on, whatever becomes of the log.</summary>
+    public long NoteCheckpointed(long point)
+    {
+        lock (_lock) _checkpointed = Math.Max(_checkpointed, point);
+        return point;
+    }
+
+    /// <summary>Writer: a new segment is about to begin. Where the checkpoint points to it or beyond, recovery will not look at the one that ends, though an earlier
+    /// recovery has built its indexes anew, or it was truncated and written again.</summary>
+    public void FlushIfVouchedFor(LogState log, long nextBaseOffset)
+    {
+        if (nextBaseOffset <= Volatile.Read(ref _checkpointed) && (RecoveryPoint < log.End || !log.Active.HasDurableIndexes)) Flush(log, log.End, @sealed: true);
+    }
 
     /// <summary>A new segment begins. Where the recovery point is its first offset, recovery would not look at the one before.</summary>
     public void NoteRolled(LogState log)

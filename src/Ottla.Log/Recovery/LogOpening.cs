@@ -34,6 +34,7 @@ internal static class LogOpening
         var found = isKnown ? known.Closed!.Contents : DirectoryContents.Read(log.Context, log.Folder.Path);
         log.HasDirectory = true;
         log.HasEpochFile = found.HasEpochs;
+        log.Durability.NoteCheckpointed(known.RecoveryPoint);
         if (isKnown) log.TopicId = known.Closed!.TopicId;
         else TakeTopicId(log, found, topicId);
 

@@ -13,6 +13,34 @@ public sealed class RecoveryTests
 
     private readonly LogFixture _fixture = new();
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_segment_that_ends_where_the_checkpoint_points_is_on_the_disk_before_the_next_begins(bool isTruncated)
+    {
+        string[] files = ["00000000000000000000.log", "00000000000000000000.txnindex"];
+        for (var seed = 0; seed < 20; seed++)
+        {
+            var fixture = new LogFixture(canCrash: true);
+            fixture.Settings = fixture.Settings with { SegmentBytes = 200 };
+            var log = fixture.Create();
+            log.AppendOne(Batches.InTransaction(7, 0, 0, "aborted"));
+            log.AppendMarker(Batches.Marker(commits: false, 7, 0));
+            log.Close();
+            log = fixture.Open(clean: isTruncated, recoveryPoint: 2);
+            if (isTruncated)
+            {
+                log.TruncateTo(new(1));
+                log.AppendMarker(Batches.Marker(commits: false, 7, 0));
+            }
+
+            log.AppendOne(Batches.Of("in the next segment"));
+            var right = files.Select(fixture.Bytes).ToList();
+            fixture.Disk.Crash(new Random(seed));
+            Assert.Equal(right, files.Select(fixture.Bytes));
+        }
+    }
+
     [Fact]
     public void Indexes_that_are_built_anew_below_the_recovery_point_outlive_a_loss_of_power()
     {
