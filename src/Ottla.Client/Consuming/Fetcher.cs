@@ -14,6 +14,9 @@ namespace Ottla.Client.Consuming;
 internal readonly record struct FetchOutcome(PartitionState State, Offset Asked, ErrorCode Error, FetchResponse.PartitionData? Data, bool IsMoved = false,
     Exception? Fault = null, SharedAnswer? Answer = null)
 {
+    /// <summary>What was known of the cluster when a broker that has answered was asked.</summary>
+    public ClusterMetadata? Known { get; init; }
+
     /// <summary>The broker's log does not hold what was read before that offset: it was cut there and goes on with other records.</summary>
     public bool IsCut => Data is { DivergingEpoch.EndOffset: >= 0 };
 }
@@ -44,7 +47,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         foreach (var state in assigned)
         {
             if (state.Position is null || state.Paused || state.Fetching || state.Ahead is not null) continue;
-            if (metadata.Partition(state.Partition) is not { HasLeader: true } known)
+            if (state.Backoff is { Passed: false } || metadata.Partition(state.Partition) is not { HasLeader: true } known)
             {
                 leaderless = true;
                 continue;
@@ -82,7 +85,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             if (!fetch.IsCompleted) continue;
             _underWay.Remove(broker);
             // it is completed, and never fails
-            outcomes.AddRange(fetch.Result.Select(ChooseReplica));
+            outcomes.AddRange(fetch.Result.Select(ChooseReplica).Select(DoubtDeposed));
         }
 
         return outcomes;
@@ -98,6 +101,22 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         if (outcome is { Error: ErrorCode.None, IsCut: false } || outcome.Fault is not null || state.Near is null) return outcome;
         state.Near = null;
         return outcome with { Error = ErrorCode.None, Data = null };
+    }
+
+    /// <summary>A leader that is cut off lacks what the group has read at its successor, which is no reason to reset the position (KIP-320). The
+    /// successor is looked for, for `metadata.max.age.ms` at most: an epoch that was committed may be another cluster's.</summary>
+    private FetchOutcome DoubtDeposed(FetchOutcome outcome)
+    {
+        var state = outcome.State;
+        if (outcome.Known is not { } known) return outcome;
+        var (topicId, epoch) = (known.Topic(state.Partition.Topic)!.Id, known.Partition(state.Partition)!.LeaderEpoch);
+        if (outcome.Error == ErrorCode.None) (state.TopicId, state.Doubt) = (topicId, null);
+        var isDeposed = epoch != LeaderEpoch.None && epoch < state.FetchEpoch && (state.TopicId ?? topicId) == topicId;
+        if (outcome.Error != ErrorCode.OffsetOutOfRange || !isDeposed) return outcome;
+        var doubt = state.Doubt ??= Deadline.In(cluster.Platform.Time, cluster.Options.MetadataMaxAgeMs);
+        if (doubt.Passed) return outcome;
+        state.Backoff = Deadline.In(cluster.Platform.Time, cluster.Options.RetryBackoffMs);
+        return outcome with { Error = ErrorCode.UnknownLeaderEpoch };
     }
 
     private async Task<List<FetchOutcome>> Fetch(int broker, List<PartitionState> states, ClusterMetadata metadata, CancellationToken closed)
@@ -128,7 +147,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                 {
                     var partition = new TopicPartition(name ?? "", p.PartitionIndex);
                     if (asked.Remove(partition, out var one))
-                        outcomes.Add(new FetchOutcome(one.State, one.Position, p.ErrorCode, p, IsMoved(partition, p, answer, metadata), Answer: shared));
+                        outcomes.Add(new FetchOutcome(one.State, one.Position, p.ErrorCode, p, IsMoved(partition, p, answer, metadata), Answer: shared) { Known = metadata });
                 }
             }
 

@@ -16,6 +16,15 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     /// below it is noticed by it (KIP-320).</summary>
     public LeaderEpoch Epoch { get; set; } = LeaderEpoch.None;
 
+    /// <summary>The topic whose epoch that is, once a fetch has been answered: one that is made anew counts from the beginning.</summary>
+    public Uuid? TopicId { get; set; }
+
+    /// <summary>Until when a leader of an older epoch than that is not believed; null while none has refused the position.</summary>
+    public Deadline? Doubt { get; set; }
+
+    /// <summary>It is not fetched before then, after an error that asking again at once would only repeat.</summary>
+    public Deadline? Backoff { get; set; }
+
     /// <summary>Where to begin, when the cluster must be asked what offset that is; null asks the group, then the reset policy.</summary>
     public StartAt? Start { get; set; } = start;
 

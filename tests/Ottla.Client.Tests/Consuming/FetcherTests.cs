@@ -5,6 +5,7 @@ using Ottla.Client.Tests.Clusters;
 using Ottla.Network.Tests;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Client.Tests.Consuming;
 
@@ -21,5 +22,39 @@ public sealed class FetcherTests
         var fetcher = new Fetcher(cluster, new ConsumerOptions(), new ConsumerFigures(time));
         Assert.True(fetcher.Start([new PartitionState(new("t", 0), StartAt.At(Offset.Zero))], TestContext.Current.CancellationToken));
         Assert.Empty(fetcher.UnderWay);
+    }
+
+    /// <summary>The leader's epoch is 5.</summary>
+    [Theory]
+    [InlineData(6, false, ErrorCode.UnknownLeaderEpoch)]
+    [InlineData(5, false, ErrorCode.OffsetOutOfRange)]
+    [InlineData(6, true, ErrorCode.OffsetOutOfRange)]
+    public async Task A_leader_that_is_older_than_the_position_does_not_reset_it_for_a_while(int epoch, bool isOfFormerTopic, ErrorCode told)
+    {
+        var time = new ManualTime();
+        using var cluster = await Refusing(ErrorCode.OffsetOutOfRange, time);
+        var fetcher = new Fetcher(cluster, new ConsumerOptions(), new ConsumerFigures(time));
+        var state = new PartitionState(new("t", 0), StartAt.At(new Offset(9))) { Epoch = new(epoch), TopicId = isOfFormerTopic ? new Uuid(1, 1) : null };
+        Assert.Equal([told], await Fetch(fetcher, state));
+        time.Advance(cluster.Options.MetadataMaxAgeMs + 1);
+        Assert.Equal([ErrorCode.OffsetOutOfRange], await Fetch(fetcher, state));
+    }
+
+    private static async Task<Cluster> Refusing(ErrorCode error, ManualTime time)
+    {
+        var scripted = new ScriptedCluster((_, _) => new FetchResponse
+        {
+            Responses = [new() { TopicId = ScriptedCluster.TopicId, Partitions = [new() { ErrorCode = error, Records = Records.Empty }] }],
+        });
+        var cluster = new Cluster(new() { BootstrapServers = [new("scripted", 1)] }, new(scripted, time, new Random(1)));
+        await cluster.Refresh(["t"], autoCreate: false, TestContext.Current.CancellationToken);
+        return cluster;
+    }
+
+    private static async Task<IEnumerable<ErrorCode>> Fetch(Fetcher fetcher, PartitionState state)
+    {
+        fetcher.Start([state], TestContext.Current.CancellationToken);
+        await Task.WhenAll(fetcher.UnderWay);
+        return fetcher.Collect().Select(outcome => outcome.Error);
     }
 }
