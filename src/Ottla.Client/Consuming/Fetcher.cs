@@ -88,6 +88,13 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             outcomes.AddRange(fetch.Result.Select(ChooseReplica).Select(DoubtDeposed));
         }
 
+        foreach (var outcome in outcomes)
+        {
+            // a broker refuses at once, and would as fast as it is asked
+            if (outcome is { Data: not null, IsMoved: false } && outcome.Error.IsRetriable())
+                outcome.State.Backoff = Deadline.In(cluster.Platform.Time, cluster.Options.RetryBackoffMs);
+        }
+
         return outcomes;
     }
 
@@ -114,9 +121,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         var isDeposed = epoch != LeaderEpoch.None && epoch < state.FetchEpoch && (state.TopicId ?? topicId) == topicId;
         if (outcome.Error != ErrorCode.OffsetOutOfRange || !isDeposed) return outcome;
         var doubt = state.Doubt ??= Deadline.In(cluster.Platform.Time, cluster.Options.MetadataMaxAgeMs);
-        if (doubt.Passed) return outcome;
-        state.Backoff = Deadline.In(cluster.Platform.Time, cluster.Options.RetryBackoffMs);
-        return outcome with { Error = ErrorCode.UnknownLeaderEpoch };
+        return doubt.Passed ? outcome : outcome with { Error = ErrorCode.UnknownLeaderEpoch };
     }
 
     private async Task<List<FetchOutcome>> Fetch(int broker, List<PartitionState> states, ClusterMetadata metadata, CancellationToken closed)

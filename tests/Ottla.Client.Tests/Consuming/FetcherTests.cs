@@ -40,6 +40,19 @@ public sealed class FetcherTests
         Assert.Equal([ErrorCode.OffsetOutOfRange], await Fetch(fetcher, state));
     }
 
+    [Fact]
+    public async Task A_partition_that_was_refused_is_asked_for_again_after_the_retry_backoff()
+    {
+        var time = new ManualTime();
+        using var cluster = await Refusing(ErrorCode.NotLeaderOrFollower, time);
+        var fetcher = new Fetcher(cluster, new ConsumerOptions(), new ConsumerFigures(time));
+        var state = new PartitionState(new("t", 0), StartAt.At(Offset.Zero));
+        Assert.Single(await Fetch(fetcher, state));
+        Assert.Empty(await Fetch(fetcher, state));
+        time.Advance(cluster.Options.RetryBackoffMs + 1);
+        Assert.Single(await Fetch(fetcher, state));
+    }
+
     private static async Task<Cluster> Refusing(ErrorCode error, ManualTime time)
     {
         var scripted = new ScriptedCluster((_, _) => new FetchResponse
