@@ -68,7 +68,6 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
         private string _by = "";
         private int _copiesWanted;
         private bool _hasRisen;
-        private bool _isFromDisk;
 
         /// <returns>Whether that was new.</returns>
         public bool Learn(int partitionEpoch, ReadOnlySpan<int> isr)
@@ -85,8 +84,7 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
             var isNews = Learn(registration.PartitionEpoch, registration.Isr) | (partition.InSync is { } inSync && Learn(inSync.PartitionEpoch, inSync.Isr));
             isChanged = isNews || replica.End != end || replica.SeenAt != look - 1 || partition.IsLeader;
             var (epoch, before) = replica.Led;
-            var began = replica.Began.Run == node.Process!.Name ? replica.Began : (node.Process.Name, partition.HighWatermark.Value.Value);
-            replica = new(look, end, default, began);
+            replica = new(look, end, default);
             if (!partition.IsLeader) return null;
             var mark = partition.HighWatermark.Value.Value;
             replica.Led = (registration.LeaderEpoch.Value, mark);
@@ -95,7 +93,6 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
                 return $"the high watermark of {name} at {node.Process!.Name} went back from {before} to {mark} in leader epoch {epoch}";
             if (mark <= _committed) return null;
             (_committed, _by, _hasRisen) = (mark, node.Process!.Name, true);
-            _isFromDisk = mark <= replica.Began.HighWatermark;
             _copiesWanted = Math.Min(partition.Topic.Policy.MinInsyncReplicas, registration.Replicas.Length);
             return null;
         }
@@ -116,13 +113,15 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
             var copies = 0;
             for (var i = 0; i < _replicas.Length; i++)
             {
-                // of one that is starting nobody knows yet; nor what it fetched while it stopped, from a leader that stopped, too
-                var isUnknown = (nodes[i].IsUp || _isFromDisk) && !IsSeen(i, looks, nodes);
-                if (isUnknown || _replicas[i].End >= _committed) copies++;
+                // of one that is starting nobody knows yet
+                var isStarting = nodes[i].IsUp && !IsSeen(i, looks, nodes);
+                if (isStarting || _replicas[i].End >= _committed || HadAtStop(nodes[i])) copies++;
             }
 
             return copies >= _copiesWanted ? null : $"{_by} calls {name} committed up to {_committed}, which {copies} replicas have; {_copiesWanted} should";
         }
+
+        private bool HadAtStop(ClusterNode node) => node.LogsAtStop.Any(log => log.Partition == name && log.LogEndOffset.Value >= _committed);
 
         /// <summary>Whether a node runs and has the replica.</summary>
         private bool IsSeen(int node, long[] looks, IReadOnlyList<ClusterNode> nodes) => nodes[node].Server is not null && _replicas[node].SeenAt == looks[node];
@@ -131,6 +130,5 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
     /// <param name="SeenAt">The look that saw it last.</param>
     /// <param name="End">Of its log.</param>
     /// <param name="Led">Epoch and high watermark where it leads; an epoch of 0 with nothing committed where it does not.</param>
-    /// <param name="Began">The node's process, and the high watermark with which that was first seen.</param>
-    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led, (string? Run, long HighWatermark) Began);
+    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led);
 }

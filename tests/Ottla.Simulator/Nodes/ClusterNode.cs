@@ -1,6 +1,7 @@
 using Ottla.Broker;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
+using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Formatting;
 using Ottla.Protocol.Primitives;
@@ -70,6 +71,9 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
 
     /// <summary>The node that runs, once it has started.</summary>
     public BrokerServer? Server { get; private set; }
+
+    /// <summary>From the beginning of a stop until the node has started again. No judge looks at one that stops, yet its logs grow.</summary>
+    public IReadOnlyList<PartitionLog> LogsAtStop { get; private set; } = [];
 
     /// <summary>How far the machine's clock is wrong.</summary>
     public TimeSpan Skew { get; set; }
@@ -213,6 +217,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
     {
         if (Server is not { } server || Process is not { IsDead: false } process) return;
         universe.Trace.Add(universe.Now, "stops", process.Name);
+        LogsAtStop = [.. server.Partitions.All.Select(partition => partition.Log).OfType<PartitionLog>()];
         Server = null;
         var stopped = new TaskCompletionSource<Task>();
         universe.After(0, process, () => stopped.SetResult(server.DisposeAsync().AsTask()));
@@ -257,7 +262,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
         {
             var server = await BrokerServer.Start(Settings(), host).ConfigureAwait(false);
             if (process.IsDead) return;
-            Server = server;
+            (Server, LogsAtStop) = (server, []);
             universe.Trace.Add(universe.Now, "is up", process.Name);
         }
 #pragma warning disable CA1031 // whatever keeps a node from starting is a finding
