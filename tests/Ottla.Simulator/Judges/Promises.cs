@@ -8,8 +8,9 @@ namespace Ottla.Simulator.Judges;
 
 /// <summary>What somebody changed in the cluster, as its answers say; it has to be so in the end.</summary>
 /// <remarks>
-/// An answer counts where it came at once while no node stood still. After any other, the request may lie somewhere, and be obeyed later than what was asked behind it, as
-/// with Kafka; nobody knows then what to expect of that thing. A refusal may be the answer to the second try of what was obeyed at the first.
+/// An answer counts where it came at once while no node stood still or died. After any other, the request may lie somewhere, and be obeyed later than what was
+/// asked behind it, as with Kafka; nobody knows then what to expect of that thing.
+/// A refusal may be the answer to the second try of what was obeyed at the first.
 /// </remarks>
 internal sealed class Promises(Universe universe, Cluster cluster)
 {
@@ -30,7 +31,10 @@ internal sealed class Promises(Universe universe, Cluster cluster)
     {
         var begunAt = universe.Now;
         var areAllAwake = cluster.Nodes.All(node => node.Process is not { IsFrozen: true });
+        var running = cluster.Nodes.Select(node => node.Process).Where(process => process is { IsDead: false }).ToList();
         var error = await Answer(change).ConfigureAwait(false);
+        // what a node had forwarded when it died may still be on its way
+        if (running.Exists(process => process!.IsDead)) _doubtful.Add(what);
         universe.Trace.Add(universe.Now, "is told", "operator", $"{what} {value}: {error}");
         if (error == ErrorCode.None) Count++;
         if (!areAllAwake || universe.Now - begunAt > AtOnceTicks || error is ErrorCode.RequestTimedOut or ErrorCode.UnknownServerError) _doubtful.Add(what);
