@@ -38,7 +38,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     public IReadOnlyCollection<Task> UnderWay => _underWay.Values;
 
     /// <summary>Starts a fetch at every broker that is not busy, for the partitions that have room in store. Returns whether one has no
-    /// leader that could be asked.</summary>
+    /// leader that could be asked, or waits after a refusal.</summary>
     public bool Start(IEnumerable<PartitionState> assigned, CancellationToken closed)
     {
         var leaderless = false;

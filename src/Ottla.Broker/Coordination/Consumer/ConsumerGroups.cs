@@ -161,7 +161,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
     /// <summary>From version 1 on members choose their ids themselves.</summary>
     private string NewId(string wanted) => wanted.Length > 0 ? wanted : Uuid.Random(table.Random).ToString();
 
-    /// <summary>Gone through only where the member has something to give up.</summary>
+    /// <summary>What the member says that it has; lazy, for most heartbeats never look at it.</summary>
     private static IEnumerable<TopicIdPartition>? Owned(ConsumerGroupHeartbeatRequest request) =>
         request.TopicPartitions?.SelectMany(static topic => topic.Partitions, static (topic, partition) => new TopicIdPartition(topic.TopicId, partition));
 
