@@ -14,6 +14,6 @@ internal sealed class OffsetCommit(GroupCoordinator groups) : IHandler<OffsetCom
 {
     public static VersionRange Versions => new(2, 10);
 
-    public async ValueTask<OffsetCommitResponse?> Handle(OffsetCommitRequest request, RequestContext context) =>
-        await groups.CommitOffsets(request, context.ForCoordinators()).ConfigureAwait(false);
+    public ValueTask<OffsetCommitResponse?> Handle(OffsetCommitRequest request, RequestContext context) =>
+        new(groups.CommitOffsets(request, context.ForCoordinators())!);
 }

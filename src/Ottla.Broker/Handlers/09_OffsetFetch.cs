@@ -14,6 +14,6 @@ internal sealed class OffsetFetch(GroupCoordinator groups) : IHandler<OffsetFetc
 {
     public static VersionRange Versions => new(1, 10);
 
-    public async ValueTask<OffsetFetchResponse?> Handle(OffsetFetchRequest request, RequestContext context) =>
-        await groups.FetchOffsets(request, context.ForCoordinators()).ConfigureAwait(false);
+    public ValueTask<OffsetFetchResponse?> Handle(OffsetFetchRequest request, RequestContext context) =>
+        new(groups.FetchOffsets(request, context.ForCoordinators())!);
 }

@@ -11,6 +11,6 @@ internal sealed class Heartbeat(GroupCoordinator groups) : IHandler<HeartbeatReq
 {
     public static VersionRange Versions => new(0, 4);
 
-    public async ValueTask<HeartbeatResponse?> Handle(HeartbeatRequest request, RequestContext context) =>
-        await groups.Heartbeat(request, context.ForCoordinators()).ConfigureAwait(false);
+    public ValueTask<HeartbeatResponse?> Handle(HeartbeatRequest request, RequestContext context) =>
+        new(groups.Heartbeat(request, context.ForCoordinators())!);
 }

@@ -12,6 +12,6 @@ internal sealed class ConsumerGroupHeartbeat(GroupCoordinator groups) : IHandler
 {
     public static VersionRange Versions => new(0, 1);
 
-    public async ValueTask<ConsumerGroupHeartbeatResponse?> Handle(ConsumerGroupHeartbeatRequest request, RequestContext context) =>
-        await groups.ConsumerHeartbeat(request, context.ForCoordinators()).ConfigureAwait(false);
+    public ValueTask<ConsumerGroupHeartbeatResponse?> Handle(ConsumerGroupHeartbeatRequest request, RequestContext context) =>
+        new(groups.ConsumerHeartbeat(request, context.ForCoordinators())!);
 }

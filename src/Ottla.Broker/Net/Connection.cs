@@ -76,6 +76,7 @@ internal sealed partial class Connection(
                     if (context.Stopping.IsCancellationRequested) break;
                 }
 
+                if (frames.IsDrained && !frames.Took(await frames.Receive().ConfigureAwait(false))) break;
                 if (await frames.Next().ConfigureAwait(false) is not { } frame) break;
                 _state = State.AtWork;
                 await Answer(frame, answers).ConfigureAwait(false);

@@ -48,6 +48,9 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         }
     }
 
+    /// <summary>Whether no byte of the next frame has come.</summary>
+    public bool IsDrained => _start == _end;
+
     string IUpload.From => stream.RemoteHost;
 
     long IUpload.Expected => Volatile.Read(ref _expected);
@@ -81,10 +84,20 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 if (LengthBytes + length > SmallBytes) return await NextLarge(length).ConfigureAwait(false);
             }
 
-            var count = await stream.Receive(SmallRoom()).ConfigureAwait(false);
-            if (count == 0) return null;
-            _end += count;
+            if (!Took(await Receive().ConfigureAwait(false))) return null;
         }
+    }
+
+    /// <summary>Waits for more bytes, whose count goes to <see cref="Took"/>. Who does so before <see cref="Next"/> while the reader is drained
+    /// spares that its wait, and what waiting allocates, for nearly every request.</summary>
+    /// <exception cref="IOException">The connection broke.</exception>
+    public ValueTask<int> Receive() => stream.Receive(SmallRoom());
+
+    /// <returns>False once the peer has closed.</returns>
+    public bool Took(int count)
+    {
+        _end += count;
+        return count > 0;
     }
 
     /// <summary>Nobody borrows the frame any more. Any thread, while the connection waits for the frame's request; a second call does

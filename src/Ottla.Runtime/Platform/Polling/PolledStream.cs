@@ -1,5 +1,5 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Threading.Tasks.Sources;
 using Microsoft.Win32.SafeHandles;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
@@ -11,9 +11,10 @@ namespace Ottla.Runtime.Platform.Polling;
 /// <remarks>
 /// A receive that is less than its buffer has emptied the socket, so the next one waits for the poller without asking the system again
 /// (epoll(7)); only where the peer has closed is it asked each time.
-/// Whoever waits goes on on the poller's thread.
+/// Whoever waits goes on on the poller's thread. What a receive awaits is the stream itself: an asynchronous method would leave an object for
+/// each wait, which lives as long as the peer is silent, and so long enough to be moved by the collector.
 /// </remarks>
-internal sealed class PolledStream : IByteStream, IPolled
+internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
 {
     /// <summary>Ranges below this are copied: one send with the header costs less than a second call of the system.</summary>
     private const int CopyBelowBytes = 4 << 10;
@@ -23,6 +24,9 @@ internal sealed class PolledStream : IByteStream, IPolled
     private readonly Readiness _reading = new();
     private readonly Readiness _writing = new();
     private readonly long _id;
+    private readonly Action _receive;
+    private ManualResetValueTaskSourceCore<int> _arrival;
+    private Memory<byte> _room;
     private volatile Turn? _turn;
     private volatile CancellationTokenSource? _peerGone;
     private volatile bool _peerClosed;
@@ -33,6 +37,7 @@ internal sealed class PolledStream : IByteStream, IPolled
     public PolledStream(Descriptor socket, Poller poller, string remoteHost, int remotePort)
     {
         (_socket, _poller, RemoteHost, RemotePort) = (socket, poller, remoteHost, remotePort);
+        _receive = ReceiveOrWait;
         _id = poller.Add(this, socket);
     }
 
@@ -56,18 +61,12 @@ internal sealed class PolledStream : IByteStream, IPolled
         }
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<int> Receive(Memory<byte> buffer)
+    public ValueTask<int> Receive(Memory<byte> buffer)
     {
-        while (true)
-        {
-            if (!_reading.IsReady) await _reading.Wait().ConfigureAwait(false);
-            _reading.Begin();
-            var count = TryReceive(buffer.Span);
-            if (count < 0) continue;
-            if (count == buffer.Length || count == 0 || _peerClosed) _reading.Keep();
-            return count;
-        }
+        _arrival.Reset();
+        _room = buffer;
+        ReceiveOrWait();
+        return new(this, _arrival.Version);
     }
 
     /// <summary>Waits until a connection that is under way has come about or not; gives the system's error, 0 where it has.</summary>
@@ -125,6 +124,37 @@ internal sealed class PolledStream : IByteStream, IPolled
         _peerGone?.Cancel();
         _reading.Signal();
         _writing.Signal();
+    }
+
+    int IValueTaskSource<int>.GetResult(short token) => _arrival.GetResult(token);
+
+    ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _arrival.GetStatus(token);
+
+    void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _arrival.OnCompleted(continuation, state, token, flags);
+
+    private void ReceiveOrWait()
+    {
+        var count = -1;
+        try
+        {
+            while (count < 0)
+            {
+                if (!_reading.IsReadyElse(_receive)) return;
+                _reading.Begin();
+                count = TryReceive(_room.Span);
+            }
+        }
+        catch (IOException fault)
+        {
+            _room = default;
+            _arrival.SetException(fault);
+            return;
+        }
+
+        if (count == _room.Length || count == 0 || _peerClosed) _reading.Keep();
+        _room = default;
+        _arrival.SetResult(count);
     }
 
     private async ValueTask SendRest(ReadOnlyMemory<byte> bytes, bool more)

@@ -14,10 +14,12 @@ internal sealed class Readiness : IValueTaskSource
     private const int Ready = 1;
     private const int Awaited = 2;
 
+    private readonly Action _complete;
     private ManualResetValueTaskSourceCore<bool> _signal;
+    private Action? _waiter;
     private int _state;
 
-    public bool IsReady => Volatile.Read(ref _state) == Ready;
+    public Readiness() => _complete = () => _signal.SetResult(true);
 
     /// <summary>Before a call of the system: what comes from now on is news.</summary>
     public void Begin() => Interlocked.Exchange(ref _state, Unknown);
@@ -25,16 +27,23 @@ internal sealed class Readiness : IValueTaskSource
     /// <summary>The call of the system may have left something: the next one need not wait.</summary>
     public void Keep() => Interlocked.Exchange(ref _state, Ready);
 
+    /// <summary>Whether an event came since <see cref="Begin"/>; where none did, the next one calls the waiter.</summary>
+    public bool IsReadyElse(Action waiter)
+    {
+        _waiter = waiter;
+        return Interlocked.CompareExchange(ref _state, Awaited, Unknown) != Unknown;
+    }
+
     /// <summary>Completes at the next event, or at once if one came since <see cref="Begin"/>.</summary>
     public ValueTask Wait()
     {
         _signal.Reset();
-        return Interlocked.CompareExchange(ref _state, Awaited, Unknown) == Unknown ? new(this, _signal.Version) : default;
+        return IsReadyElse(_complete) ? default : new(this, _signal.Version);
     }
 
     public void Signal()
     {
-        if (Interlocked.Exchange(ref _state, Ready) == Awaited) _signal.SetResult(true);
+        if (Interlocked.Exchange(ref _state, Ready) == Awaited) _waiter!();
     }
 
     void IValueTaskSource.GetResult(short token) => _signal.GetResult(token);
