@@ -8,9 +8,10 @@ namespace Ottla.Broker.Cluster;
 /// <summary>The topics of the newest image, as the group coordinator wants to see them.</summary>
 internal sealed class TopicCatalog(PublishedMetadata cluster) : ITopicCatalog
 {
-    private readonly Lock _seen = new();
-    private TopicsImage? _topics;
-    private long _version;
+    private readonly Lock _seeing = new();
+    private volatile Seen? _seen;
+
+    private sealed record Seen(TopicsImage Topics, long Version);
 
     public IEnumerable<string> Names => cluster.Image.Topics.ByName.Keys;
 
@@ -19,41 +20,35 @@ internal sealed class TopicCatalog(PublishedMetadata cluster) : ITopicCatalog
     {
         get
         {
-            var image = cluster.Image;
-            lock (_seen)
+            if (_seen is { } seen && ReferenceEquals(seen.Topics, cluster.Image.Topics)) return seen.Version;
+            lock (_seeing)
             {
-                if (!ReferenceEquals(_topics, image.Topics)) (_topics, _version) = (image.Topics, image.Provenance.EndOffset.Value);
-                return _version;
+                var image = cluster.Image;
+                if (!ReferenceEquals(_seen?.Topics, image.Topics)) _seen = new(image.Topics, image.Provenance.EndOffset.Value);
+                return _seen!.Version;
             }
         }
     }
 
-    public bool TryGet(string name, [NotNullWhen(true)] out TopicInfo? topic)
-    {
-        var image = cluster.Image;
-        return Told(image.Topics.Find(name), image.Cluster, out topic);
-    }
+    public bool TryGet(string name, [NotNullWhen(true)] out TopicInfo? topic) => Told(cluster.Image.Topics.Find(name), out topic);
 
-    public bool TryGet(Uuid id, [NotNullWhen(true)] out TopicInfo? topic)
-    {
-        var image = cluster.Image;
-        return Told(image.Topics.Find(id), image.Cluster, out topic);
-    }
-
-    private static bool Told(TopicImage? found, ClusterImage nodes, [NotNullWhen(true)] out TopicInfo? topic)
-    {
-        topic = found is null ? null : new TopicInfo(found.Id, found.Name, found.PartitionCount, RacksOf(found, nodes));
-        return topic is not null;
-    }
+    public bool TryGet(Uuid id, [NotNullWhen(true)] out TopicInfo? topic) => Told(cluster.Image.Topics.Find(id), out topic);
 
     /// <summary>One entry for each replica whose broker has a rack, as Kafka counts them: a rack stands twice where two of its brokers have
     /// a replica.</summary>
-    private static IReadOnlyList<string>[]? RacksOf(TopicImage topic, ClusterImage nodes)
+    public IReadOnlyList<string>[]? RacksOf(TopicInfo topic)
     {
-        if (!nodes.Brokers.Values.Any(broker => broker.Rack is not null)) return null;
-        var racks = new IReadOnlyList<string>[topic.PartitionCount];
+        var image = cluster.Image;
+        if (image.Topics.Find(topic.Id) is not { } found || !image.Cluster.Brokers.Values.Any(broker => broker.Rack is not null)) return null;
+        var racks = new IReadOnlyList<string>[topic.Partitions];
         for (var number = 0; number < racks.Length; number++)
-            racks[number] = [.. topic.Partition(number)?.Replicas.Select(id => nodes.Broker(new(id))?.Rack).OfType<string>() ?? []];
+            racks[number] = [.. found.Partition(number)?.Replicas.Select(id => image.Cluster.Broker(new(id))?.Rack).OfType<string>() ?? []];
         return racks;
+    }
+
+    private static bool Told(TopicImage? found, [NotNullWhen(true)] out TopicInfo? topic)
+    {
+        topic = found is null ? null : new TopicInfo(found.Id, found.Name, found.PartitionCount);
+        return topic is not null;
     }
 }

@@ -7,4 +7,5 @@ namespace Ottla.Broker.Coordination;
 /// <param name="ClientHost">Address of the connection as Kafka prints it: `/127.0.0.1`.</param>
 /// <param name="ApiVersion">Version of the request.</param>
 /// <param name="Api">Which request it is, for the log.</param>
-public readonly record struct Caller(string ClientId, string ClientHost, short ApiVersion, ApiKey Api = default);
+/// <param name="IsOneOfMany">Requests of other connections wait for the thread that brings this one.</param>
+public readonly record struct Caller(string ClientId, string ClientHost, short ApiVersion, ApiKey Api = default, bool IsOneOfMany = false);

@@ -1,3 +1,4 @@
+using Ottla.Broker.Coordination.Consumer;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -6,10 +7,14 @@ namespace Ottla.Broker.Coordination;
 public sealed partial class GroupCoordinator
 {
     /// <summary>ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848).</summary>
+    /// <remarks>A heartbeat that comes alone is decided on its connection's thread. Those that come in a crowd are left to the shard's: they
+    /// share appends there, while the next ones are read.</remarks>
     public Task<ConsumerGroupHeartbeatResponse> ConsumerHeartbeat(ConsumerGroupHeartbeatRequest request, Caller context) =>
         OfGroup<ConsumerGroupHeartbeatResponse>(request.GroupId, context, static error => new() { ErrorCode = error },
             (shard, reply, decision) => shard.Consumer.Heartbeat(request, context, reply, decision),
-            shard => shard.Consumer.ConcernsOneMember(request, time.GetUtcNow().ToUnixTimeMilliseconds()));
+            isShort: context.IsOneOfMany ? null : shard => shard.Consumer.ConcernsOneMember(request, time.GetUtcNow().ToUnixTimeMilliseconds()),
+            // who joins or leaves may take another one's place, or end the group
+            member: request.MemberEpoch > ConsumerMember.JoinEpoch ? request.MemberId : null);
 
     /// <summary>ConsumerGroupDescribe, versions 0 and 1. The handler fills in the authorized operations.</summary>
     public async Task<ConsumerGroupDescribeResponse> DescribeConsumerGroups(ConsumerGroupDescribeRequest request, Caller context) => new()

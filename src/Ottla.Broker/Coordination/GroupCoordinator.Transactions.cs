@@ -38,7 +38,7 @@ public sealed partial class GroupCoordinator
     public async Task<ErrorCode> EndTransaction(int partition, TransactionalWrite marker)
     {
         if (!_shards.TryGetValue(partition, out var host)) return ErrorCode.NotLeaderOrFollower;
-        var written = await host.Submit<Written>(null, default, static error => new(error), (_, reply, decision) =>
+        var written = await host.Submit<Written>(Subject.All, default, static error => new(error), (_, reply, decision) =>
         {
             decision.Transaction = marker;
             decision.Answer(reply, Written.WithoutError);

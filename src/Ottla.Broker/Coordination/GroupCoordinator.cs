@@ -75,13 +75,14 @@ public sealed partial class GroupCoordinator(
     }
 
     /// <summary>Runs a step on the shard of a group.</summary>
-    private Task<T> OfGroup<T>(string groupId, Caller caller, Func<ErrorCode, T> refusal, Action<GroupShard, Reply<T>, Decision> step, Func<GroupShard, bool>? isShort = null)
+    private Task<T> OfGroup<T>(
+        string groupId, Caller caller, Func<ErrorCode, T> refusal, Action<GroupShard, Reply<T>, Decision> step, Func<GroupShard, bool>? isShort = null, string? member = null)
         where T : class =>
         _shards.TryGetValue(PartitionOf(groupId), out var host)
-            ? host.Submit(groupId, caller, refusal, step, isShort)
+            ? host.Submit(new(groupId, member), caller, refusal, step, isShort)
             : Task.FromResult(refusal(ErrorCode.NotCoordinator));
 
     private Task<T[]> OfAllShards<T>(Caller caller, Func<GroupShard, Decision, T> step, Func<ErrorCode, T> refusal) where T : class =>
         Task.WhenAll(Shards.Select(host =>
-            host.Submit<T>(null, caller, refusal, (shard, reply, decision) => decision.Answer(reply, step(shard, decision)))));
+            host.Submit<T>(Subject.All, caller, refusal, (shard, reply, decision) => decision.Answer(reply, step(shard, decision)))));
 }

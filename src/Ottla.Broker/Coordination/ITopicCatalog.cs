@@ -10,6 +10,9 @@ public interface ITopicCatalog
 
     bool TryGet(Uuid id, [NotNullWhen(true)] out TopicInfo? topic);
 
+    /// <summary>By partition of the topic: the racks of the brokers that have a replica of it. Null: no broker has a rack.</summary>
+    IReadOnlyList<string>[]? RacksOf(TopicInfo topic);
+
     /// <summary>Names of all topics, for subscriptions by regular expression.</summary>
     IEnumerable<string> Names { get; }
 
@@ -18,5 +21,4 @@ public interface ITopicCatalog
 }
 
 /// <summary>A topic that exists.</summary>
-/// <param name="Racks">By partition: the racks of the brokers that have a replica of it. Null: no broker has a rack.</param>
-public sealed record TopicInfo(Uuid Id, string Name, int Partitions, IReadOnlyList<IReadOnlyList<string>>? Racks = null);
+public sealed record TopicInfo(Uuid Id, string Name, int Partitions);

@@ -15,6 +15,7 @@ namespace Ottla.Broker.Net;
 internal sealed class RequestContext : IDisposable
 {
     private CancellationTokenSource? _ending;
+    private string? _printedHost;
 
     public required string ListenerName { get; init; }
 
@@ -107,7 +108,7 @@ internal sealed class RequestContext : IDisposable
 
     /// <summary>What coordinators want to know of it; a host is written with a slash before it, as Java prints addresses and tools show
     /// them.</summary>
-    public Caller ForCoordinators() => new(ClientId ?? "", "/" + ClientHost, ApiVersion, ApiKey);
+    public Caller ForCoordinators() => new(ClientId ?? "", _printedHost ??= "/" + ClientHost, ApiVersion, ApiKey, IsOneOfMany: Turn is not null);
 
     /// <summary>The connection has ended.</summary>
     public void Dispose()

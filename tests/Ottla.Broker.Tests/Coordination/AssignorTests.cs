@@ -9,20 +9,18 @@ namespace Ottla.Broker.Tests.Coordination;
 
 public sealed class AssignorTests
 {
-    private static readonly HashSet<TopicIdPartition> Nothing = [];
-
     private static TopicInfo Topic(int number, int partitions) => new(new Uuid(1, (ulong)number + 1), "t" + number, partitions);
 
-    private static AssignmentQuestion Question(Dictionary<string, HashSet<TopicIdPartition>>? current, TopicInfo[] topics, params (string Id, int[] Topics)[] members) => new(
-        [.. members.Select(m => new AssignedMember(m.Id, null, m.Topics.Select(t => "t" + t).ToHashSet(), current?.GetValueOrDefault(m.Id) ?? Nothing))],
-        topics.ToDictionary(t => t.Name));
+    private static AssignmentQuestion Question(Dictionary<string, PartitionSet>? current, TopicInfo[] topics, params (string Id, int[] Topics)[] members) => new(
+        [.. members.Select(m => new AssignedMember(m.Id, null, [.. m.Topics.Select(t => "t" + t)], current?.GetValueOrDefault(m.Id) ?? []))],
+        topics.Where((_, t) => members.Any(m => m.Topics.Contains(t))).ToDictionary(t => t.Name));
 
     [Fact]
     public void Range_gives_members_ranges_that_meet_across_topics()
     {
         var answer = new ServerRangeAssignor().Assign(Question(null, [Topic(0, 3), Topic(1, 3)], ("a", [0, 1]), ("b", [0, 1])));
-        Assert.Equal([0, 1, 0, 1], answer["a"].Order().Select(p => p.Partition));
-        Assert.Equal([2, 2], answer["b"].Order().Select(p => p.Partition));
+        Assert.Equal([0, 1, 0, 1], answer["a"].Select(p => p.Partition));
+        Assert.Equal([2, 2], answer["b"].Select(p => p.Partition));
     }
 
     [Fact]
@@ -31,14 +29,14 @@ public sealed class AssignorTests
         TopicInfo[] topics = [Topic(0, 6)];
         var one = new ServerUniformAssignor().Assign(Question(null, topics, ("a", [0]), ("b", [0])));
         var two = new ServerUniformAssignor().Assign(Question(one, topics, ("a", [0]), ("b", [0]), ("c", [0])));
-        Assert.All(["a", "b"], id => Assert.Subset(one[id], two[id]));
+        Assert.All(["a", "b"], id => Assert.Empty(two[id].Except(one[id])));
         Assert.All(two.Values, partitions => Assert.Equal(2, partitions.Count));
     }
 
     [Fact]
     public void Uniform_moves_partitions_to_a_member_that_reads_only_some_topics()
     {
-        var current = new Dictionary<string, HashSet<TopicIdPartition>> { ["a"] = [.. Enumerable.Range(0, 4).Select(p => new TopicIdPartition(Topic(0, 4).Id, p))] };
+        var current = new Dictionary<string, PartitionSet> { ["a"] = [.. Enumerable.Range(0, 4).Select(p => new TopicIdPartition(Topic(0, 4).Id, p))] };
         var answer = new ServerUniformAssignor().Assign(Question(current, [Topic(0, 4), Topic(1, 1)], ("a", [0, 1]), ("b", [0])));
         Assert.Equal((3, 2), (answer["a"].Count, answer["b"].Count));
     }
@@ -55,12 +53,12 @@ public sealed class AssignorTests
                 var first = assignor.Assign(Question(null, topics, members));
                 var again = assignor.Assign(Question(first, topics, members));
                 if (!IsSound(first, topics, members) || !IsSound(again, topics, members)) return false;
-                if (members.Any(m => !first[m.Item1].SetEquals(again[m.Item1]))) return false;
+                if (members.Any(m => !first[m.Item1].IsSameAs(again[m.Item1]))) return false;
             }
             return true;
         }).QuickCheckThrowOnFailure();
 
-        static bool IsSound(Dictionary<string, HashSet<TopicIdPartition>> answer, TopicInfo[] topics, (string Id, int[] Topics)[] members)
+        static bool IsSound(Dictionary<string, PartitionSet> answer, TopicInfo[] topics, (string Id, int[] Topics)[] members)
         {
             var expected = topics.Where((_, t) => members.Any(m => m.Topics.Contains(t))).Sum(t => t.Partitions);
             return answer.Values.Sum(p => p.Count) == expected && answer.Values.SelectMany(p => p).Distinct().Count() == expected

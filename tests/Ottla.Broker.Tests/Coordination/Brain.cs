@@ -41,7 +41,7 @@ internal sealed class Brain
     {
         var decision = new Decision(NowMs, NowMs);
         step(decision);
-        var error = decision.Records.Count == 0 ? ErrorCode.None : AppendErrors.ForClients(AppendError);
+        var error = decision.Records.IsEmpty ? ErrorCode.None : AppendErrors.ForClients(AppendError);
         if (error == ErrorCode.None)
         {
             foreach (var (record, replay) in decision.Records)

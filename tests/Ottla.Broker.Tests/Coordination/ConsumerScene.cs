@@ -46,7 +46,7 @@ internal static class ConsumerScene
     }
 
     public static string[] Assigned(this Brain brain, string member, string group = C) =>
-        [.. ((ConsumerGroup)brain.Shard.Groups[group]).Members[member].Assigned.Keys.Select(brain.Name).Order()];
+        [.. ((ConsumerGroup)brain.Shard.Groups[group]).Members[member].Assigned.Partitions.Select(brain.Name).Order()];
 
     public static ConsumerMember Member(this Brain brain, string member, string group = C) =>
         ((ConsumerGroup)brain.Shard.Groups[group]).Members[member];

@@ -4,6 +4,7 @@ using Ottla.Broker.Coordination;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Tests.Coordination;
@@ -36,10 +37,10 @@ internal sealed class CoordinatorScene : IAsyncDisposable
     public GroupCoordinator First { get; }
 
     /// <param name="isStopped">Whether it is stopped at the end; one whose loop has ended by a fault can't be.</param>
-    public GroupCoordinator Make(ITopicCatalog? topics = null, bool isStopped = true)
+    public GroupCoordinator Make(ITopicCatalog? topics = null, bool isStopped = true, ILoopScheduler? loops = null)
     {
         var settings = new GroupSettings { InitialRebalanceDelayMs = 0 };
-        var made = new GroupCoordinator(settings, Log, topics ?? Topics, Time, new Random(_made.Count + 1), Logged, Faults.Enqueue, PoolScheduler.Shared);
+        var made = new GroupCoordinator(settings, Log, topics ?? Topics, Time, new Random(_made.Count + 1), Logged, Faults.Enqueue, loops ?? PoolScheduler.Shared);
         if (isStopped) _made.Add(made);
         return made;
     }

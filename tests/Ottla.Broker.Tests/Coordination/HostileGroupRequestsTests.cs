@@ -175,6 +175,8 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
 
         public long Version => topics.Version;
 
+        public IReadOnlyList<string>[]? RacksOf(TopicInfo topic) => topics.RacksOf(topic);
+
         public bool TryGet(string name, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out TopicInfo? topic) =>
             name == "bomb" ? throw new InvalidOperationException("tick") : topics.TryGet(name, out topic);
 

@@ -50,6 +50,15 @@ internal sealed class MemoryCoordinatorLog : ICoordinatorLog
         }
     }
 
+    /// <summary>Key and value of each record, in hexadecimal.</summary>
+    public List<string> Written
+    {
+        get
+        {
+            lock (_lock) return _records.ConvertAll(static r => $"{Convert.ToHexString(r.Key.Span)} {(r.Value is { } value ? Convert.ToHexString(value.Span) : "-")}");
+        }
+    }
+
     public int BatchBytesMax(int partition) => BytesMax;
 
     public async ValueTask<LogAppend> Append(int partition, LeaderEpoch epoch, IReadOnlyList<RawRecord> records, TransactionalWrite? transaction = null)

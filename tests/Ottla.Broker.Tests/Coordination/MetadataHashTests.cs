@@ -62,6 +62,8 @@ public sealed class MetadataHashTests
 
         public long Version => 1;
 
+        public IReadOnlyList<string>[]? RacksOf(TopicInfo topic) => null;
+
         public bool TryGet(string name, out TopicInfo topic)
         {
             topic = only;

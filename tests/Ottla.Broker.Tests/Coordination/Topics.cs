@@ -13,6 +13,8 @@ internal sealed class Topics : ITopicCatalog
 
     public long Version { get; private set; }
 
+    public IReadOnlyList<string>[]? RacksOf(TopicInfo topic) => null;
+
     public TopicInfo Add(string name, int partitions)
     {
         Version++;

@@ -44,21 +44,20 @@ internal sealed class ConsumerDescriptions(GroupTable table)
                 ClientHost = m.ClientHost,
                 SubscribedTopicNames = [.. m.Topics],
                 SubscribedTopicRegex = m.Regex,
-                Assignment = Partitions(m.Assigned.Keys),
-                TargetAssignment = Partitions(group.Target.GetValueOrDefault(m.Id) ?? []),
+                Assignment = Partitions(m.Assigned.Partitions),
+                TargetAssignment = Partitions(group.TargetOf(m.Id)),
                 MemberType = m.Classic is null ? ConsumerMemberType : ClassicMemberType,
             }),
         ],
     };
 
     /// <summary>Topics that are gone have no name, so they are left out.</summary>
-    private ConsumerGroupDescribeResponse.Assignment Partitions(IEnumerable<TopicIdPartition> partitions)
+    private ConsumerGroupDescribeResponse.Assignment Partitions(PartitionSet partitions)
     {
         var described = new ConsumerGroupDescribeResponse.Assignment();
-        foreach (var topic in partitions.Order().GroupBy(static p => p.Topic))
+        foreach (var (topic, numbers) in partitions.ByTopic(ValueTuple.Create))
         {
-            if (!table.Topics.TryGet(topic.Key, out var info)) continue;
-            described.TopicPartitions.Add(new() { TopicId = info.Id, TopicName = info.Name, Partitions = [.. topic.Select(static p => p.Partition)] });
+            if (table.Topics.TryGet(topic, out var info)) described.TopicPartitions.Add(new() { TopicId = topic, TopicName = info.Name, Partitions = numbers });
         }
         return described;
     }

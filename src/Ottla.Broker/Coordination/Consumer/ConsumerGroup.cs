@@ -7,7 +7,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Consumer;
 
 /// <summary>Topics that a regular expression matched, and in which image of the metadata.</summary>
-internal sealed record ResolvedRegex(IReadOnlyList<string> Topics, long Version, long TimestampMs);
+/// <param name="Topics">Sorted, each once.</param>
+internal sealed record ResolvedRegex(string[] Topics, long Version, long TimestampMs);
 
 /// <summary>One consumer group (KIP-848): its epochs, members, target assignment and resolved regular expressions.</summary>
 /// <remarks>
@@ -45,7 +46,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     public IReadOnlyDictionary<string, ConsumerMember> Members => _members;
 
     /// <summary>What each member shall have.</summary>
-    public Dictionary<string, HashSet<TopicIdPartition>> Target { get; } = [];
+    public Dictionary<string, PartitionSet> Target { get; } = [];
 
     public Dictionary<string, ResolvedRegex> Regexes { get; } = [];
 
@@ -74,9 +75,11 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     /// <summary>Whether a member waits for a partition that another one has not given up yet.</summary>
     public bool WaitsForOthers(ConsumerMember member) => member.State == MemberState.UnreleasedPartitions
-        && Target.GetValueOrDefault(member.Id) is { } target && target.Any(p => !member.Assigned.ContainsKey(p) && _owners.ContainsKey(p));
+        && TargetOf(member.Id).Any(p => !member.Assigned.Contains(p) && _owners.ContainsKey(p));
 
-    public string? OwnerOf(TopicIdPartition partition) => _owners.GetValueOrDefault(partition);
+    public PartitionSet TargetOf(string memberId) => Target.TryGetValue(memberId, out var target) ? target : PartitionSet.None;
+
+    public string? OwnerOf(TopicIdPartition partition) => _owners.TryGetValue(partition, out var owner) ? owner : null;
 
     /// <summary>Puts a member in, in the place of an earlier one of that id.</summary>
     public void Put(ConsumerMember member)
@@ -87,8 +90,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         _members[member.Id] = member;
         if (member.InstanceId is not null) _staticMembers[member.InstanceId] = member.Id;
         // also where they are the same: in a compacted log another member may have had them in between
-        foreach (var (partition, _) in member.Assigned) _owners[partition] = member.Id;
-        foreach (var (partition, _) in member.PendingRevocation) _owners[partition] = member.Id;
+        foreach (var partition in member.Assigned.Partitions) _owners[partition] = member.Id;
+        foreach (var partition in member.PendingRevocation.Partitions) _owners[partition] = member.Id;
         if (isIndexed) return;
         foreach (var topic in member.Topics) _subscribers[topic] = _subscribers.GetValueOrDefault(topic) + 1;
     }
@@ -97,9 +100,9 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     {
         if (!_members.Remove(memberId, out var member)) return;
         if (member.InstanceId is not null && _staticMembers.GetValueOrDefault(member.InstanceId) == memberId) _staticMembers.Remove(member.InstanceId);
-        foreach (var partition in member.Assigned.Keys.Concat(member.PendingRevocation.Keys))
+        foreach (var partition in member.Assigned.Partitions.Concat(member.PendingRevocation.Partitions))
         {
-            if (_owners.GetValueOrDefault(partition) == memberId) _owners.Remove(partition);
+            if (OwnerOf(partition) == memberId) _owners.Remove(partition);
         }
         foreach (var topic in member.Topics)
         {
@@ -119,8 +122,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         return new CommitVerdict(ErrorCode.None, (topic, partition) =>
         {
             var at = new TopicIdPartition(topic, partition);
-            var owned = member.Assigned.TryGetValue(at, out var since) || member.PendingRevocation.TryGetValue(at, out since);
-            return owned && generationOrEpoch >= since ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
+            var since = member.Assigned.Since(at) ?? member.PendingRevocation.Since(at);
+            return generationOrEpoch >= since ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
         });
     }
 

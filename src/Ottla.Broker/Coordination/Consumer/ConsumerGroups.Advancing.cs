@@ -10,7 +10,7 @@ internal sealed partial class ConsumerGroups
 {
     /// <summary>What a member is to work towards, now that it has spoken.</summary>
     /// <param name="IsNews">It, or what its group's expressions match, is not what it was.</param>
-    private readonly record struct Aim(bool IsNews, IReadOnlyDictionary<string, ResolvedRegex> Regexes, int Epoch, IReadOnlySet<TopicIdPartition> Target);
+    private readonly record struct Aim(bool IsNews, Dictionary<string, ResolvedRegex> Regexes, int Epoch, PartitionSet Target);
 
     /// <summary>Takes the newest word of a member and moves it as far towards the target as it may go.</summary>
     /// <returns>The member as it shall be.</returns>
@@ -21,15 +21,15 @@ internal sealed partial class ConsumerGroups
         var isAsKnown = member.SaysTheSameAs(known) && (replaced is not null || group.Member(known.Id) is not null);
         if (!isAsKnown) decision.Append(ConsumerRecords.Member(group.Id, member));
         // nearly every heartbeat: nothing is new, and no other member need be looked at
-        var aim = isAsKnown && replaced is null && IsSettled(group, decision.NowMs)
-            ? new Aim(false, group.Regexes, group.AssignmentEpoch, group.Target.GetValueOrDefault(member.Id) ?? [])
-            : AimOf(speaker, member, decision);
+        var isRoutine = isAsKnown && replaced is null && IsSettled(group, decision.NowMs);
+        var aim = isRoutine ? new Aim(false, group.Regexes, group.AssignmentEpoch, group.TargetOf(member.Id)) : AimOf(speaker, member, decision);
 
         var advanced = member;
         if (aim.IsNews || !member.IsReconciledTo(aim.Epoch))
         {
             advanced = Reconciled(speaker, member, aim, owned);
             if (!advanced.IsAssignedAs(member)) decision.Append(ConsumerRecords.Current(group.Id, advanced));
+            decision.IsOfMemberAlone = isRoutine && advanced.HoldsTheSameAs(member);
             ScheduleRevocation(group.Id, advanced, member, decision);
         }
         if (member.Classic is null) CancelRejoin(group.Id, member.Id);
@@ -53,7 +53,9 @@ internal sealed partial class ConsumerGroups
     private bool IsSettled(ConsumerGroup group, long nowMs) =>
         group.ComparedVersion == table.Topics.Version
         && (group.AssignmentEpoch >= group.Epoch || IsTooEarlyToAssign(group, nowMs))
-        && (group.Regexes.Count == 0 || !group.Regexes.Values.Any(regex => IsDue(group, regex, nowMs)));
+        && (group.Regexes.Count == 0 || !IsAnyRegexDue(group, nowMs));
+
+    private bool IsAnyRegexDue(ConsumerGroup group, long nowMs) => group.Regexes.Values.Any(regex => IsDue(group, regex, nowMs));
 
     /// <summary>Looks at all members: whether the group's epoch grows, and whether it gets a new target.</summary>
     private Aim AimOf(Speaker speaker, ConsumerMember member, Decision decision)
@@ -72,7 +74,7 @@ internal sealed partial class ConsumerGroups
     {
         var isFull = request.RebalanceTimeoutMs != -1 && request.TopicPartitions is not null
             && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null);
-        var tells = request.MemberEpoch == ConsumerMember.JoinEpoch || isFull || !after.HasSamePartitionsAs(before);
+        var tells = request.MemberEpoch == ConsumerMember.JoinEpoch || isFull || !after.Assigned.Partitions.IsSameAs(before.Assigned.Partitions);
         return new ConsumerGroupHeartbeatResponse
         {
             MemberId = after.Id,
@@ -80,11 +82,8 @@ internal sealed partial class ConsumerGroups
             HeartbeatIntervalMs = Settings.Overrides(group)?.ConsumerHeartbeatIntervalMs ?? Settings.ConsumerHeartbeatIntervalMs,
             Assignment = !tells ? null : new()
             {
-                TopicPartitions = [.. after.Assigned.Keys.Order().GroupBy(static p => p.Topic).Select(static t => new ConsumerGroupHeartbeatResponse.TopicPartitions
-                {
-                    TopicId = t.Key,
-                    Partitions = [.. t.Select(static p => p.Partition)],
-                })],
+                TopicPartitions = after.Assigned.Partitions.ByTopic(static (topic, numbers) =>
+                    new ConsumerGroupHeartbeatResponse.TopicPartitions { TopicId = topic, Partitions = numbers }),
             },
         };
     }
@@ -109,7 +108,7 @@ internal sealed partial class ConsumerGroups
         CancelDeadlinesOnceGone(group.Id, oldId, decision);
         ConsumerRecords.AppendMemberTombstones(decision, group.Id, oldId);
         decision.Append(ConsumerRecords.Member(group.Id, replacement));
-        decision.Append(ConsumerRecords.Target(group.Id, replacement.Id, group.Target.GetValueOrDefault(oldId) ?? []));
+        decision.Append(ConsumerRecords.Target(group.Id, replacement.Id, group.TargetOf(oldId)));
         decision.Append(ConsumerRecords.Current(group.Id, replacement));
     }
 
@@ -168,40 +167,44 @@ internal sealed partial class ConsumerGroups
         return group.Epoch + 1;
     }
 
-    private long HashOf(IEnumerable<ConsumerMember> members, IReadOnlyDictionary<string, ResolvedRegex> regexes) =>
-        MetadataHash.Of(members.SelectMany(m => m.TopicsIn(regexes)).Distinct(), table.Topics);
+    private long HashOf(List<ConsumerMember> members, Dictionary<string, ResolvedRegex> regexes) => MetadataHash.Of(TopicsOf(members, regexes), table.Topics);
+
+    /// <summary>Names of the topics that any of the members reads.</summary>
+    private static HashSet<string> TopicsOf(List<ConsumerMember> members, Dictionary<string, ResolvedRegex> regexes)
+    {
+        HashSet<string> all = [];
+        foreach (var member in members)
+        {
+            foreach (var name in member.TopicsIn(regexes)) all.Add(name);
+        }
+        return all;
+    }
 
     /// <summary>The target of the newest epoch that has one: a new one if it may be computed now.</summary>
-    private (int Epoch, IReadOnlySet<TopicIdPartition> OfMember) TargetFor(ConsumerGroup group, ConsumerMember member, string? replaced,
+    private (int Epoch, PartitionSet OfMember) TargetFor(ConsumerGroup group, ConsumerMember member, string? replaced,
         List<ConsumerMember> members, Dictionary<string, ResolvedRegex> regexes, int epoch, Decision decision)
     {
         if (group.AssignmentEpoch >= epoch || IsTooEarlyToAssign(group, decision.NowMs))
             return (group.AssignmentEpoch, CurrentTarget(member.Id));
 
         Dictionary<string, TopicInfo> topics = [];
-        List<AssignedMember> asked = [];
-        foreach (var one in members.OrderBy(static m => m.InstanceId ?? m.Id, StringComparer.Ordinal))
+        foreach (var name in TopicsOf(members, regexes))
         {
-            var names = one.TopicsIn(regexes).ToHashSet();
-            asked.Add(new AssignedMember(one.Id, one.InstanceId, names, CurrentTarget(one.Id)));
-            foreach (var name in names)
-            {
-                if (table.Topics.TryGet(name, out var topic)) topics[name] = topic;
-            }
+            if (table.Topics.TryGet(name, out var topic)) topics[name] = topic;
         }
+        var asked = members.ConvertAll(one => new AssignedMember(one.Id, one.InstanceId, one.TopicsIn(regexes), CurrentTarget(one.Id)));
         var assignor = AssignorCatalog.Find(AssignorOf(members));
         Invariant.That(assignor is not null);
         var target = assignor.Assign(new AssignmentQuestion(asked, topics));
         foreach (var one in members)
         {
-            if (!group.Target.TryGetValue(one.Id, out var former) || !former.SetEquals(target[one.Id]))
+            if (!group.Target.TryGetValue(one.Id, out var former) || !former.IsSameAs(target[one.Id]))
                 decision.Append(ConsumerRecords.Target(group.Id, one.Id, target[one.Id]));
         }
         decision.Append(ConsumerRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
         return (epoch, target[member.Id]);
 
-        HashSet<TopicIdPartition> CurrentTarget(string id) =>
-            group.Target.GetValueOrDefault(id) ?? (id == member.Id && replaced is not null ? group.Target.GetValueOrDefault(replaced) : null) ?? [];
+        PartitionSet CurrentTarget(string id) => group.TargetOf(id == member.Id ? replaced ?? id : id);
     }
 
     private bool IsTooEarlyToAssign(ConsumerGroup group, long nowMs)

@@ -143,10 +143,9 @@ internal sealed partial class ConsumerGroups
     private byte[] AssignmentOf(ConsumerMember member, ReadOnlyMemory<byte> subscription)
     {
         var assignment = new ConsumerProtocolAssignment();
-        foreach (var topic in member.Assigned.Keys.Order().GroupBy(static p => p.Topic))
+        foreach (var (topic, numbers) in member.Assigned.Partitions.ByTopic(ValueTuple.Create))
         {
-            if (!table.Topics.TryGet(topic.Key, out var info)) continue;
-            assignment.AssignedPartitions.Add(new() { Topic = info.Name, Partitions = [.. topic.Select(static p => p.Partition)] });
+            if (table.Topics.TryGet(topic, out var info)) assignment.AssignedPartitions.Add(new() { Topic = info.Name, Partitions = numbers });
         }
         return Subscriptions.FormatAssignment(assignment, subscription.Span);
     }

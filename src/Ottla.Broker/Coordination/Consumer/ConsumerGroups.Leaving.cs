@@ -72,8 +72,8 @@ internal sealed partial class ConsumerGroups
         {
             Epoch = ConsumerMember.LeaveStaticEpoch,
             State = MemberState.Stable,
-            Assigned = member.Assigned.ToDictionary(static p => p.Key, static _ => 0),
-            PendingRevocation = ConsumerMember.None,
+            Assigned = Holdings.Of(member.Assigned.Partitions, 0),
+            PendingRevocation = Holdings.None,
         }));
     }
 

@@ -31,7 +31,7 @@ internal sealed partial class ConsumerGroups
         foreach (var member in former.Members.Values)
         {
             if (Subscriptions.Parse(member.Protocols[0].Metadata) is not { } subscription) return Refused(Malformed);
-            HashSet<TopicIdPartition> assigned = [];
+            PartitionSet assigned = [];
             if (member.Assignment.Length > 0)
             {
                 if (Subscriptions.ParseAssignment(member.Assignment) is not { } assignment) return Refused(Malformed);
@@ -50,10 +50,10 @@ internal sealed partial class ConsumerGroups
                 Classic = new ClassicSide(member.SessionTimeoutMs, member.Protocols),
                 Epoch = former.Generation,
                 PreviousEpoch = former.Generation,
-                Assigned = assigned.ToDictionary(static p => p, _ => former.Generation),
+                Assigned = Holdings.Of(assigned, former.Generation),
             });
         }
-        upgraded.MetadataHash = HashOf(upgraded.Members.Values, upgraded.Regexes);
+        upgraded.MetadataHash = HashOf([.. upgraded.Members.Values], upgraded.Regexes);
         group = upgraded;
         return HeartbeatRefusal.No;
 
@@ -78,11 +78,9 @@ internal sealed partial class ConsumerGroups
     }
 
     /// <summary>Whether all who stay speak the classic protocol, and may have their group back.</summary>
-    private bool MayDowngradeWithout(ConsumerGroup group, List<ConsumerMember> leaving)
-    {
-        var left = group.Members.Values.Where(m => !leaving.Contains(m)).ToList();
-        return MayDowngrade && left.Count > 0 && left.Count <= Settings.MaxSize && left.TrueForAll(static m => m.Classic is not null);
-    }
+    private bool MayDowngradeWithout(ConsumerGroup group, List<ConsumerMember> leaving) =>
+        MayDowngrade && group.Members.Count - leaving.Count is > 0 and var left && left <= Settings.MaxSize
+        && group.Members.Values.All(m => m.Classic is not null || leaving.Contains(m));
 
     /// <summary>Ends the consumer group; a classic one takes its place, in the generation of its epoch. It rebalances, unless all have what
     /// they shall have: a static member took over from the last one that spoke the consumer protocol.</summary>

@@ -144,7 +144,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
     {
         if (request.MemberEpoch == ConsumerMember.JoinEpoch || request.MemberEpoch == member.Epoch) return HeartbeatRefusal.No;
         var isBehindByAnAnswer = request.MemberEpoch == member.PreviousEpoch
-            && Owned(request) is { } owned && owned.All(member.Assigned.ContainsKey);
+            && Owned(request) is { } owned && owned.All(member.Assigned.Contains);
         if (request.MemberEpoch < member.Epoch && isBehindByAnAnswer) return HeartbeatRefusal.No;
         var how = request.MemberEpoch > member.Epoch ? "greater" : "smaller";
         return new(ErrorCode.FencedMemberEpoch,
@@ -154,8 +154,9 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
 
     private bool IsFull(ConsumerGroup group, out HeartbeatRefusal refusal)
     {
-        refusal = new(ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {Settings.ConsumerMaxSize} members.");
-        return group.Members.Count >= Settings.ConsumerMaxSize;
+        refusal = group.Members.Count < Settings.ConsumerMaxSize ? HeartbeatRefusal.No
+            : new(ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {Settings.ConsumerMaxSize} members.");
+        return refusal.Error != ErrorCode.None;
     }
 
     /// <summary>From version 1 on members choose their ids themselves.</summary>

@@ -40,8 +40,6 @@ internal sealed record ConsumerMember(string Id)
     /// <summary>Epoch with which a static member goes away for a while.</summary>
     public const int LeaveStaticEpoch = -2;
 
-    public static readonly IReadOnlyDictionary<TopicIdPartition, int> None = new Dictionary<TopicIdPartition, int>();
-
     public string? InstanceId { get; init; }
 
     public string? RackId { get; init; }
@@ -51,7 +49,7 @@ internal sealed record ConsumerMember(string Id)
     public string ClientHost { get; init; } = "";
 
     /// <summary>Sorted, each once.</summary>
-    public IReadOnlyList<string> Topics { get; init; } = [];
+    public string[] Topics { get; init; } = [];
 
     /// <summary>Empty: no regular expression.</summary>
     public string Regex { get; init; } = "";
@@ -69,39 +67,28 @@ internal sealed record ConsumerMember(string Id)
 
     public MemberState State { get; init; }
 
-    /// <summary>What the member has or may take, with the epoch in which it got each.</summary>
-    public IReadOnlyDictionary<TopicIdPartition, int> Assigned { get; init; } = None;
+    /// <summary>What the member has or may take.</summary>
+    public Holdings Assigned { get; init; } = Holdings.None;
 
     /// <summary>What the member shall give up, and nobody else may have before it says that it did.</summary>
-    public IReadOnlyDictionary<TopicIdPartition, int> PendingRevocation { get; init; } = None;
+    public Holdings PendingRevocation { get; init; } = Holdings.None;
 
     public bool IsReconciledTo(int targetEpoch) => State == MemberState.Stable && Epoch == targetEpoch;
 
-    /// <summary>Names of the topics that it reads, those that its regular expression matched included.</summary>
-    public IEnumerable<string> TopicsIn(IReadOnlyDictionary<string, ResolvedRegex> regexes) =>
-        Regex.Length > 0 && regexes.TryGetValue(Regex, out var resolved) ? Topics.Union(resolved.Topics) : Topics;
+    /// <summary>Names of the topics that it reads, those that its regular expression matched included; sorted, each once.</summary>
+    public string[] TopicsIn(Dictionary<string, ResolvedRegex> regexes) =>
+        Regex.Length == 0 || !regexes.TryGetValue(Regex, out var resolved) ? Topics
+        : Topics.Length == 0 ? resolved.Topics
+        : [.. Topics.Union(resolved.Topics).Order(StringComparer.Ordinal)];
 
     /// <summary>Whether the two say the same about the member itself; its assignment is another matter.</summary>
     public bool SaysTheSameAs(ConsumerMember other) =>
         Id == other.Id && InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId && ClientHost == other.ClientHost
         && RebalanceTimeoutMs == other.RebalanceTimeoutMs && ServerAssignor == other.ServerAssignor && Regex == other.Regex
-        && (ReferenceEquals(Topics, other.Topics) || Topics.SequenceEqual(other.Topics))
+        && Topics.AsSpan().SequenceEqual(other.Topics)
         && (Classic is null ? other.Classic is null : other.Classic is not null && Classic.SaysTheSameAs(other.Classic));
 
-    public bool IsAssignedAs(ConsumerMember other) =>
-        Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && State == other.State
-        && AreSame(Assigned, other.Assigned) && AreSame(PendingRevocation, other.PendingRevocation);
+    public bool IsAssignedAs(ConsumerMember other) => Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && State == other.State && HoldsTheSameAs(other);
 
-    public bool HasSamePartitionsAs(ConsumerMember other) =>
-        ReferenceEquals(Assigned, other.Assigned) || (Assigned.Count == other.Assigned.Count && Assigned.Keys.All(other.Assigned.ContainsKey));
-
-    /// <summary>The same partitions since the same epochs.</summary>
-    public static bool AreSame(IReadOnlyDictionary<TopicIdPartition, int> left, IReadOnlyDictionary<TopicIdPartition, int> right)
-    {
-        foreach (var (partition, since) in left)
-        {
-            if (!right.TryGetValue(partition, out var epoch) || epoch != since) return false;
-        }
-        return left.Count == right.Count;
-    }
+    public bool HoldsTheSameAs(ConsumerMember other) => Assigned.IsSameAs(other.Assigned) && PendingRevocation.IsSameAs(other.PendingRevocation);
 }

@@ -42,18 +42,12 @@ internal static class ConsumerRecords
 
     public static CoordinatorRecord TargetTombstone(string group) => new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group }, null);
 
-    public static CoordinatorRecord Target(string group, string member, IEnumerable<TopicIdPartition> partitions) => new(
+    public static CoordinatorRecord Target(string group, string member, PartitionSet partitions) => new(
         new ConsumerGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member },
         new ConsumerGroupTargetAssignmentMemberValue
         {
-            TopicPartitions =
-            [
-                .. partitions.Order().GroupBy(static p => p.Topic).Select(static t => new ConsumerGroupTargetAssignmentMemberValue.TopicPartition
-                {
-                    TopicId = t.Key,
-                    Partitions = [.. t.Select(static p => p.Partition)],
-                }),
-            ],
+            TopicPartitions = partitions.ByTopic(static (topic, numbers) =>
+                new ConsumerGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic, Partitions = numbers }),
         });
 
     public static CoordinatorRecord Current(string group, ConsumerMember member) => new(
@@ -94,17 +88,15 @@ internal static class ConsumerRecords
     public static CoordinatorRecord MemberTombstone(string group, string member) =>
         new(new ConsumerGroupMemberMetadataKey { GroupId = group, MemberId = member }, null);
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(IReadOnlyDictionary<TopicIdPartition, int> partitions)
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(Holdings holdings)
     {
-        List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics = [];
-        if (partitions.Count == 0) return topics;
-        TopicIdPartition[] ordered = [.. partitions.Keys];
-        Array.Sort(ordered);
-        foreach (var partition in ordered)
+        var topics = holdings.Partitions.ByTopic(static (topic, numbers) =>
+            new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = topic, Partitions = numbers });
+        var epochs = holdings.Epochs;
+        foreach (var topic in topics)
         {
-            if (topics.Count == 0 || topics[^1].TopicId != partition.Topic) topics.Add(new() { TopicId = partition.Topic, AssignmentEpochs = [] });
-            topics[^1].Partitions.Add(partition.Partition);
-            topics[^1].AssignmentEpochs!.Add(partitions[partition]);
+            topic.AssignmentEpochs = [.. epochs[..topic.Partitions.Count]];
+            epochs = epochs[topic.Partitions.Count..];
         }
         return topics;
     }

@@ -75,8 +75,8 @@ internal sealed class ConsumerReplay(GroupTable table)
                 Epoch = ConsumerMember.LeaveEpoch,
                 PreviousEpoch = ConsumerMember.LeaveEpoch,
                 State = MemberState.Stable,
-                Assigned = ConsumerMember.None,
-                PendingRevocation = ConsumerMember.None,
+                Assigned = Holdings.None,
+                PendingRevocation = Holdings.None,
             });
             return;
         }
@@ -100,7 +100,7 @@ internal sealed class ConsumerReplay(GroupTable table)
             return;
         }
         if (TryGetOrMake(key.GroupId, out var group))
-            group.Regexes[key.RegularExpression] = new ResolvedRegex(value.Topics, value.Version, value.Timestamp);
+            group.Regexes[key.RegularExpression] = new ResolvedRegex([.. value.Topics.Distinct().Order(StringComparer.Ordinal)], value.Version, value.Timestamp);
     }
 
     private static ClassicSide? Classic(ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData? value)
@@ -112,20 +112,21 @@ internal sealed class ConsumerReplay(GroupTable table)
 
     /// <summary>Coordinators before 4.4 did not write in which epoch a partition was given: then the member's own counts.</summary>
     /// <remarks>Gives what was there before where that is the same, so that a rebalance leaves little for the collector to move.</remarks>
-    private static IReadOnlyDictionary<TopicIdPartition, int> Partitions(
-        List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics, int memberEpoch, IReadOnlyDictionary<TopicIdPartition, int> before)
+    private static Holdings Partitions(List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics, int memberEpoch, Holdings before)
     {
-        if (topics.Count == 0) return ConsumerMember.None;
-        Dictionary<TopicIdPartition, int> partitions = [];
+        if (topics.Count == 0) return Holdings.None;
+        List<TopicIdPartition> partitions = [];
+        List<int> epochs = [];
         foreach (var topic in topics)
         {
             for (var i = 0; i < topic.Partitions.Count; i++)
             {
-                var epochs = topic.AssignmentEpochs;
-                partitions[new(topic.TopicId, topic.Partitions[i])] = epochs is not null && i < epochs.Count ? epochs[i] : memberEpoch;
+                partitions.Add(new(topic.TopicId, topic.Partitions[i]));
+                epochs.Add(i < topic.AssignmentEpochs?.Count ? topic.AssignmentEpochs[i] : memberEpoch);
             }
         }
-        return ConsumerMember.AreSame(partitions, before) ? before : partitions;
+        var holdings = Holdings.Of(partitions, epochs);
+        return holdings.IsSameAs(before) ? before : holdings;
     }
 
     /// <summary>A group that only holds offsets becomes a consumer group by its first record; any other classic group stays what it

@@ -19,12 +19,12 @@ internal static class MetadataHash
         var bytes = new ArrayBufferWriter<byte>();
         foreach (var name in topics.Order(StringComparer.Ordinal))
         {
-            if (catalog.TryGet(name, out var topic)) Write(bytes, OfTopic(topic));
+            if (catalog.TryGet(name, out var topic)) Write(bytes, OfTopic(topic, catalog.RacksOf(topic)));
         }
         return bytes.WrittenCount == 0 ? 0 : unchecked((long)Xxh3.Hash(bytes.WrittenSpan));
     }
 
-    private static ulong OfTopic(TopicInfo topic)
+    private static ulong OfTopic(TopicInfo topic, IReadOnlyList<string>[]? racks)
     {
         var bytes = new ArrayBufferWriter<byte>();
         bytes.Write([Facts]);
@@ -35,7 +35,8 @@ internal static class MetadataHash
         for (var partition = 0; partition < topic.Partitions; partition++)
         {
             Write(bytes, partition);
-            foreach (var rack in topic.Racks?[partition].Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>())
+            if (racks is null) continue;
+            foreach (var rack in racks[partition].Order(StringComparer.Ordinal))
             {
                 Write(bytes, rack.Length);
                 Write(bytes, rack);

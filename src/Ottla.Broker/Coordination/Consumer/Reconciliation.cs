@@ -11,7 +11,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// <param name="OwnerOf">Who has a partition or has yet to give it up; null for nobody.</param>
 /// <param name="Owned">What the member says that it has; null when it did not say.</param>
 internal sealed record Reconciliation(
-    ConsumerMember Member, int TargetEpoch, IReadOnlySet<TopicIdPartition> Target, Func<TopicIdPartition, bool> SubscribedTopics,
+    ConsumerMember Member, int TargetEpoch, PartitionSet Target, Func<TopicIdPartition, bool> SubscribedTopics,
     bool SubscriptionChanged, Func<TopicIdPartition, string?> OwnerOf, IEnumerable<TopicIdPartition>? Owned)
 {
     /// <summary>Null: the member is in a state that nobody knows and has to join again.</summary>
@@ -27,54 +27,51 @@ internal sealed record Reconciliation(
     /// <summary>So it is for most members in most rebalances: their epoch alone changes.</summary>
     private bool HasItsTarget()
     {
+        if (!Member.Assigned.Partitions.IsSameAs(Target) || Member.PendingRevocation.Count > 0) return false;
         foreach (var partition in Target)
         {
-            if (!Member.Assigned.ContainsKey(partition) || !SubscribedTopics(partition)) return false;
+            if (!SubscribedTopics(partition)) return false;
         }
-        return Member.Assigned.Count == Target.Count && Member.PendingRevocation.Count == 0;
+        return true;
     }
 
     private ConsumerMember TowardsTarget(int epochWhileRevoking)
     {
-        Dictionary<TopicIdPartition, int> kept = [];
-        Dictionary<TopicIdPartition, int> revoked = [];
-        foreach (var (partition, since) in Member.Assigned)
-        {
-            if (Target.Contains(partition) && SubscribedTopics(partition)) kept[partition] = since;
-            else revoked[partition] = since;
-        }
+        var kept = Member.Assigned.Where(p => Target.Contains(p) && SubscribedTopics(p));
+        var revoked = Member.Assigned.Where(p => !kept.Contains(p));
         if (revoked.Count > 0 && StillOwns(revoked)) return Revoking(epochWhileRevoking, kept, revoked);
 
         var waits = false;
+        List<TopicIdPartition> taken = [];
         foreach (var partition in Target)
         {
-            if (kept.ContainsKey(partition) || !SubscribedTopics(partition)) continue;
+            if (kept.Contains(partition) || !SubscribedTopics(partition)) continue;
             if (OwnerOf(partition) is { } owner && owner != Member.Id) waits = true;
-            else kept[partition] = TargetEpoch;
+            else taken.Add(partition);
         }
         return At(TargetEpoch) with
         {
             State = waits ? MemberState.UnreleasedPartitions : MemberState.Stable,
-            Assigned = kept,
-            PendingRevocation = ConsumerMember.None,
+            Assigned = kept.And(Holdings.Of([.. taken], TargetEpoch)),
+            PendingRevocation = Holdings.None,
         };
     }
 
     /// <summary>The target is not there yet, but partitions of topics that the member has left can go.</summary>
     private ConsumerMember WithoutUnsubscribed()
     {
-        var left = Member.Assigned.Where(p => !SubscribedTopics(p.Key)).ToList();
+        var left = Member.Assigned.Where(p => !SubscribedTopics(p));
         if (left.Count == 0) return Member;
-        var kept = Member.Assigned.Where(p => SubscribedTopics(p.Key)).ToDictionary();
-        var revoked = Member.PendingRevocation.Concat(left).ToDictionary();
+        var kept = Member.Assigned.Where(SubscribedTopics);
+        var revoked = Member.PendingRevocation.And(left);
         return StillOwns(revoked) ? Revoking(Member.Epoch, kept, revoked) : At(Member.Epoch) with { Assigned = kept };
     }
 
-    private ConsumerMember Revoking(int epoch, Dictionary<TopicIdPartition, int> kept, Dictionary<TopicIdPartition, int> revoked) =>
+    private ConsumerMember Revoking(int epoch, Holdings kept, Holdings revoked) =>
         At(epoch) with { State = MemberState.UnrevokedPartitions, Assigned = kept, PendingRevocation = revoked };
 
     private ConsumerMember At(int epoch) => Member with { PreviousEpoch = Member.Epoch, Epoch = epoch };
 
     /// <summary>A member that does not say what it has, has everything.</summary>
-    private bool StillOwns(IReadOnlyDictionary<TopicIdPartition, int> partitions) => Owned is null || Owned.Any(partitions.ContainsKey);
+    private bool StillOwns(Holdings partitions) => Owned is null || Owned.Any(partitions.Contains);
 }

@@ -8,8 +8,6 @@ internal static class TopicRegex
     public static ResolvedRegex Resolve(TopicPattern pattern, ITopicCatalog topics, long nowMs)
     {
         var version = topics.Version;
-        List<string> matched = [.. topics.Names.Where(pattern.Matches)];
-        matched.Sort(StringComparer.Ordinal);
-        return new ResolvedRegex(matched, version, nowMs);
+        return new ResolvedRegex([.. topics.Names.Where(pattern.Matches).Order(StringComparer.Ordinal)], version, nowMs);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class GroupTable(GroupSettings settings, Deadlines deadlines, IT
 
     public bool TryGet<T>(string id, [NotNullWhen(true)] out T? group) where T : Group
     {
-        group = _groups.GetValueOrDefault(id) as T;
+        group = _groups.TryGetValue(id, out var found) ? found as T : null;
         return group is not null;
     }
 

@@ -28,27 +28,31 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// expire.</summary>
     public bool MaySplit { get; set; }
 
+    /// <summary>The records change nothing that a step of another member of the key looks at, so that step need not wait until they are
+    /// replayed (<see cref="Subject"/>).</summary>
+    public bool IsOfMemberAlone { get; set; }
+
     /// <summary>The transaction that all records belong to, or that a marker without records ends; null for others.</summary>
     public TransactionalWrite? Transaction { get; set; }
 
     /// <summary>Something goes into the log.</summary>
     public bool Writes => _records is not null || Transaction?.End is not null;
 
-    public IReadOnlyList<(CoordinatorRecord Record, bool Replay)> Records => OrNone(_records);
+    public ReadOnlySpan<(CoordinatorRecord Record, bool Replay)> Records => CollectionsMarshal.AsSpan(_records);
 
-    public IReadOnlyList<(Reply Reply, object Response)> Answers => OrNone(_answers);
+    public ReadOnlySpan<(Reply Reply, object Response)> Answers => CollectionsMarshal.AsSpan(_answers);
 
-    public IReadOnlyList<Action<ErrorCode, Decision>> Followers => OrNone(_whenAppended);
+    public ReadOnlySpan<Action<ErrorCode, Decision>> Followers => CollectionsMarshal.AsSpan(_whenAppended);
 
-    public IReadOnlyList<Action> Consequences => OrNone(_whenCommitted);
+    public ReadOnlySpan<Action> Consequences => CollectionsMarshal.AsSpan(_whenCommitted);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
-    public void Append(CoordinatorRecord record) => (_records ??= []).Add((record, true));
+    public void Append(CoordinatorRecord record) => (_records ??= new(1)).Add((record, true));
 
     /// <summary>Appends a record that says what the state already is. Members of a classic group come and go without records (they survive
     /// a failover as of the last generation only), so replaying the group's record into the living group would lose who waits for an
     /// answer.</summary>
-    public void AppendWithoutReplay(CoordinatorRecord record) => (_records ??= []).Add((record, false));
+    public void AppendWithoutReplay(CoordinatorRecord record) => (_records ??= new(1)).Add((record, false));
 
     /// <summary>Runs after the append, with the error that clients are told or <see cref="ErrorCode.None"/>, and a decision of its
     /// own.</summary>
@@ -59,12 +63,12 @@ internal sealed class Decision(long nowMs, long clockMs)
     public void WhenCommitted(Action step) => (_whenCommitted ??= []).Add(step);
 
     /// <summary>Answers a request, this one or one that has waited, once this decision's records are committed.</summary>
-    public void Answer<T>(Reply<T> reply, T response) where T : class => (_answers ??= []).Add((reply, response));
+    public void Answer<T>(Reply<T> reply, T response) where T : class => (_answers ??= new(1)).Add((reply, response));
 
     /// <summary>Its records are committed: the answers leave.</summary>
     public void Send()
     {
-        foreach (var (reply, response) in CollectionsMarshal.AsSpan(_answers)) reply.Send(response);
+        foreach (var (reply, response) in Answers) reply.Send(response);
     }
 
     /// <summary>It was not taken, or nobody knows: every answer turns into its refusal.</summary>
@@ -72,9 +76,6 @@ internal sealed class Decision(long nowMs, long clockMs)
     {
         foreach (var (reply, _) in Answers) reply.Refuse(error);
     }
-
-    /// <summary>`list ?? []` would make a list each time.</summary>
-    private static IReadOnlyList<T> OrNone<T>(List<T>? list) => list is null ? Array.Empty<T>() : list;
 }
 
 /// <summary>The answer that a request waits for: given once, later calls are ignored.</summary>

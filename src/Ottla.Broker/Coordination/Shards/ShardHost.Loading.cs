@@ -97,8 +97,8 @@ internal sealed partial class ShardHost<TShard>
         if (_recordsRead > 0) ShardMessages.Loaded(_logger, _options.Topic, _partition, _shard.Summary, _recordsRead, ClockMs - _loadingSinceMs);
         _options.Garbage?.Add(_recordsRead);
         Watch(committed);
-        foreach (var key in _shard.Keys) _followers.Enqueue(new Step(key, decision => _shard.Loaded(key, decision)));
-        _followers.Enqueue(new Step("", _shard.Loaded));
+        foreach (var key in _shard.Keys) _followers.Enqueue(new Step(new(key), decision => _shard.Loaded(key, decision)));
+        _followers.Enqueue(new Step(new(""), _shard.Loaded));
         foreach (var step in _whenLoaded) EnqueueForEachKey(step);
         _whenLoaded.Clear();
         Drain();

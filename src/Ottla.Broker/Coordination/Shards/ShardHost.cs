@@ -62,11 +62,11 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         Resigned,
     }
 
-    /// <param name="Key">What the step is about; null when it is about all of them.</param>
+    /// <param name="Subject">What the step is about.</param>
     /// <param name="Run">The step.</param>
     /// <param name="Reply">Of the request whose step it is; null for what fell due, or follows on something else.</param>
     /// <param name="Caller">Whose request it is.</param>
-    private readonly record struct Step(string? Key, Action<Decision> Run, Reply? Reply = null, Caller? Caller = null);
+    private readonly record struct Step(Subject Subject, Action<Decision> Run, Reply? Reply = null, Caller? Caller = null);
 
     public LeaderEpoch Epoch => _epoch;
 
@@ -77,13 +77,13 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
     private long ClockMs => (long)_time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>Runs a step of the brain and gives its answer, once that may leave.</summary>
-    /// <param name="key">What the step is about; null when it is about all of them.</param>
+    /// <param name="subject">What the step is about.</param>
     /// <param name="caller">Who asks.</param>
     /// <param name="refusal">The answer that says nothing but an error.</param>
     /// <param name="step">What to do.</param>
     /// <param name="isShort">Whether the step is sure to be short, so that the connection's own thread may take it while the shard has
     /// nothing else to do; null for steps that gain by sharing an append.</param>
-    public Task<T> Submit<T>(string? key, Caller caller, Func<ErrorCode, T> refusal, Action<TShard, Reply<T>, Decision> step, Func<TShard, bool>? isShort = null)
+    public Task<T> Submit<T>(Subject subject, Caller caller, Func<ErrorCode, T> refusal, Action<TShard, Reply<T>, Decision> step, Func<TShard, bool>? isShort = null)
         where T : class
     {
         var reply = new Reply<T>(refusal);
@@ -98,7 +98,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
                 reply.Refuse(_state == State.Loading ? ErrorCode.CoordinatorLoadInProgress : ErrorCode.NotCoordinator);
                 return;
             }
-            _waiting.Enqueue(new Step(key, decision => step(_shard, reply, decision), reply, caller));
+            _waiting.Enqueue(new Step(subject, decision => step(_shard, reply, decision), reply, caller));
             if (_waiting.Count == 1 && !_draining && _linger is null && isShort?.Invoke(_shard) == true) Drain();
             else DrainSoon();
         }
@@ -156,18 +156,18 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         {
             if (!deadline.IsOfAllKeys)
             {
-                _waiting.Enqueue(new Step(deadline.Key, decision => _shard.Fire(deadline, decision)));
+                _waiting.Enqueue(new Step(new(deadline.Key), decision => _shard.Fire(deadline, decision)));
                 continue;
             }
-            foreach (var key in _shard.ConcernedBy(deadline.Kind, NowMs)) _waiting.Enqueue(new Step(key, decision => _shard.Sweep(deadline.Kind, key, decision)));
-            _waiting.Enqueue(new Step("", decision => _shard.Schedule(deadline.Kind, decision)));
+            foreach (var key in _shard.ConcernedBy(deadline.Kind, NowMs)) _waiting.Enqueue(new Step(new(key), decision => _shard.Sweep(deadline.Kind, key, decision)));
+            _waiting.Enqueue(new Step(new(""), decision => _shard.Schedule(deadline.Kind, decision)));
         }
         Drain();
     });
 
     private void EnqueueForEachKey(Action<string, TShard, Decision> step)
     {
-        foreach (var key in _shard.Keys) _waiting.Enqueue(new Step(key, decision => step(key, _shard, decision)));
+        foreach (var key in _shard.Keys) _waiting.Enqueue(new Step(new(key), decision => step(key, _shard, decision)));
         DrainSoon();
     }
 
@@ -210,7 +210,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
                 _encoded.Dequeue();
             }
             var steps = _followers.Count > 0 ? _followers : _waiting;
-            if (!steps.TryPeek(out var step) || batch.Concerns(step.Key) || batch.IsFull) return batch;
+            if (!steps.TryPeek(out var step) || batch.Concerns(step.Subject) || batch.IsFull) return batch;
             steps.Dequeue();
             Decide(step, bytesMax);
         }
@@ -229,28 +229,28 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _faults.Report(_partition, step.Key, step.Caller, fault);
+            _faults.Report(_partition, step.Subject.Key, step.Caller, fault);
             step.Reply?.Refuse(ErrorCode.UnknownServerError);
             decision.Refuse(ErrorCode.UnknownServerError);
-            if (step.Key is { } key) _shard.Abandon(key);
+            if (step.Subject.Key is { } key) _shard.Abandon(key);
             return;
         }
         if (!decision.Writes)
         {
-            Invariant.That(decision.Followers.Count == 0);
+            Invariant.That(decision.Followers.IsEmpty);
             AnswerWhenCommitted(decision, _lastCommitted);
             return;
         }
         try
         {
-            EncodedDecision.Encode(step.Key, decision, _shard.Write, bytesMax, _encoded);
+            EncodedDecision.Encode(step.Subject, decision, _shard.Write, bytesMax, _encoded);
         }
 #pragma warning disable CA1031 // likewise: what can't be written is refused, as an append might be
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _faults.Report(_partition, step.Key, step.Caller, fault);
-            Refuse(step.Key, decision, ErrorCode.UnknownServerError);
+            _faults.Report(_partition, step.Subject.Key, step.Caller, fault);
+            Refuse(step.Subject.Key, decision, ErrorCode.UnknownServerError);
         }
     }
 
@@ -300,7 +300,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         {
             if (!part.IsLast) continue;
             AnswerWhenCommitted(part.Decision, result.Committed);
-            Follow(part.Key, part.Decision, ErrorCode.None);
+            Follow(part.Subject.Key, part.Decision, ErrorCode.None);
         }
     }
 
@@ -314,7 +314,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
         {
             // what is left of a decision of several parts goes with this one
             while (!part.IsLast && _encoded.TryPeek(out var rest) && ReferenceEquals(rest.Decision, part.Decision)) _encoded.Dequeue();
-            Refuse(part.Key, part.Decision, AppendErrors.ForClients(error));
+            Refuse(part.Subject.Key, part.Decision, AppendErrors.ForClients(error));
         }
         // the coordinator is told so, too, and then comes back in another epoch or not at all
         if (error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch) Fail();
@@ -328,7 +328,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
 
     private void Follow(string? key, Decision decision, ErrorCode error)
     {
-        foreach (var follower in decision.Followers) _followers.Enqueue(new Step(key, next => follower(error, next)));
+        foreach (var follower in decision.Followers) _followers.Enqueue(new Step(new(key), next => follower(error, next)));
     }
 
     /// <summary>Lets the answers leave, and does what is to be done elsewhere, once the records are committed. Whoever waits for an answer
@@ -341,7 +341,7 @@ internal sealed partial class ShardHost<TShard> where TShard : class, IShard
             foreach (var step in decision.Consequences) step();
             return;
         }
-        if (decision.Answers.Count > 0) _uncommitted.Add(decision, committed, decision.ClockMs + _options.CommitTimeoutMs);
+        if (!decision.Answers.IsEmpty) _uncommitted.Add(decision, committed, decision.ClockMs + _options.CommitTimeoutMs);
         foreach (var step in decision.Consequences) _whenCommitted.Enqueue((committed, step));
     }
 

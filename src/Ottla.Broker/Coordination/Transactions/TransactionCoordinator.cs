@@ -119,7 +119,7 @@ internal sealed class TransactionCoordinator(
         if (unknown.Count > 0 && unknown.Count == request.StateFilters.Distinct(StringComparer.Ordinal).Count())
             return new ListTransactionsResponse { UnknownStateFilters = unknown };
         var lists = await Task.WhenAll(Shards.Select(host => host.Submit<ListTransactionsResponse>(
-            null, caller, static error => new() { ErrorCode = error },
+            Subject.All, caller, static error => new() { ErrorCode = error },
             (shard, reply, decision) => decision.Answer(reply, new() { TransactionStates = shard.Listing.List(request, Parsed(pattern), decision.NowMs) })))).ConfigureAwait(false);
         var error = lists.Select(static list => list.ErrorCode).FirstOrDefault(static error => error is not (ErrorCode.None or ErrorCode.NotCoordinator));
         return error != ErrorCode.None
@@ -134,7 +134,7 @@ internal sealed class TransactionCoordinator(
         for (var pauseMs = CompleteRetryMs; !_isStopped; pauseMs = Math.Min(CompleteRetryMsMax, 2 * pauseMs))
         {
             if (!_shards.TryGetValue(order.StatePartition, out var host) || host.Epoch != order.CoordinatorEpoch) return;
-            var completed = await host.Submit<Completed>(order.Id, default, static error => new(error), (shard, reply, decision) =>
+            var completed = await host.Submit<Completed>(new(order.Id), default, static error => new(error), (shard, reply, decision) =>
             {
                 shard.Ends.Complete(order, decision);
                 decision.Answer(reply, Completed.Done);
@@ -179,7 +179,7 @@ internal sealed class TransactionCoordinator(
     {
         if (id.Length == 0) return Task.FromResult(refusal(ErrorCode.InvalidRequest));
         return _shards.TryGetValue(PartitionOf(id), out var host)
-            ? host.Submit(id, caller, refusal, step)
+            ? host.Submit(new(id), caller, refusal, step)
             : Task.FromResult(refusal(ErrorCode.NotCoordinator));
     }
 }

@@ -8,20 +8,35 @@ internal interface IServerAssignor
 
     /// <summary>Every member of the question has an entry; a partition stands in one of them at most, and only with members that subscribe
     /// to its topic.</summary>
-    Dictionary<string, HashSet<TopicIdPartition>> Assign(AssignmentQuestion question);
+    Dictionary<string, PartitionSet> Assign(AssignmentQuestion question);
 }
 
-/// <param name="Members">In the order in which the assignors take them: static ones keep their place over restarts.</param>
-/// <param name="Topics">Subscribed topics that exist.</param>
-internal sealed record AssignmentQuestion(IReadOnlyList<AssignedMember> Members, IReadOnlyDictionary<string, TopicInfo> Topics)
+/// <param name="members">In any order.</param>
+/// <param name="topics">Topics that exist and that a member reads, by their names.</param>
+internal sealed class AssignmentQuestion(IEnumerable<AssignedMember> members, Dictionary<string, TopicInfo> topics)
 {
+    /// <summary>In the order in which the assignors take them: static ones keep their place over restarts.</summary>
+    public AssignedMember[] Members { get; } = InOrder([.. members]);
+
+    public Dictionary<string, TopicInfo> Topics => topics;
+
     /// <summary>Whether all members subscribe to the same topics.</summary>
-    public bool IsHomogeneous => Members.Count == 0 || Members.All(m => m.Topics.SetEquals(Members[0].Topics));
+    public bool IsHomogeneous => Array.TrueForAll(Members, m => m.Topics.AsSpan().SequenceEqual(Members[0].Topics));
+
+    private static AssignedMember[] InOrder(AssignedMember[] members)
+    {
+        Array.Sort(members, static (one, other) =>
+            string.CompareOrdinal(one.InstanceId ?? one.Id, other.InstanceId ?? other.Id) is not 0 and var order ? order : string.CompareOrdinal(one.Id, other.Id));
+        return members;
+    }
 }
 
-/// <param name="Topics">Names of topics that the member reads.</param>
+/// <param name="Topics">Names of topics that the member reads; sorted, each once.</param>
 /// <param name="Current">What the last target gave it: worth keeping.</param>
-internal sealed record AssignedMember(string Id, string? InstanceId, IReadOnlySet<string> Topics, IReadOnlySet<TopicIdPartition> Current);
+internal sealed record AssignedMember(string Id, string? InstanceId, string[] Topics, PartitionSet Current)
+{
+    public bool Reads(string topic) => Array.BinarySearch(Topics, topic, StringComparer.Ordinal) >= 0;
+}
 
 internal static class AssignorCatalog
 {

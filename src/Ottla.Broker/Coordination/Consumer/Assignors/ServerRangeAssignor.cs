@@ -6,13 +6,12 @@ internal sealed class ServerRangeAssignor : IServerAssignor
 {
     public string Name => "range";
 
-    public Dictionary<string, HashSet<TopicIdPartition>> Assign(AssignmentQuestion question)
+    public Dictionary<string, PartitionSet> Assign(AssignmentQuestion question)
     {
-        var assignment = question.Members.ToDictionary(static m => m.Id, static _ => new HashSet<TopicIdPartition>());
-        var ordered = question.Members.OrderBy(static m => m.InstanceId ?? m.Id, StringComparer.Ordinal).ToList();
+        var assignment = question.Members.ToDictionary(static m => m.Id, static _ => new List<TopicIdPartition>());
         foreach (var topic in question.Topics.Values)
         {
-            var readers = ordered.Where(m => m.Topics.Contains(topic.Name)).ToList();
+            var readers = question.Members.Where(m => m.Reads(topic.Name)).ToList();
             if (readers.Count == 0) continue;
             var (each, extra) = Math.DivRem(topic.Partitions, readers.Count);
             var next = 0;
@@ -22,6 +21,6 @@ internal sealed class ServerRangeAssignor : IServerAssignor
                 for (; next < end; next++) assignment[readers[i].Id].Add(new TopicIdPartition(topic.Id, next));
             }
         }
-        return assignment;
+        return assignment.ToDictionary(static a => a.Key, static a => PartitionSet.Of([.. a.Value]));
     }
 }

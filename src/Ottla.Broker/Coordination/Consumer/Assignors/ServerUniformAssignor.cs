@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Ottla.Broker.Coordination.Consumer.Assignors;
 
 /// <summary>Balances partitions over all topics and moves as few as it can.</summary>
@@ -10,54 +12,66 @@ internal sealed class ServerUniformAssignor : IServerAssignor
 {
     public string Name => "uniform";
 
-    public Dictionary<string, HashSet<TopicIdPartition>> Assign(AssignmentQuestion question)
+    public Dictionary<string, PartitionSet> Assign(AssignmentQuestion question)
+    {
+        if (question.Members.Length == 0) return [];
+        List<TopicIdPartition> all = [];
+        foreach (var topic in question.Topics.Values)
+        {
+            for (var partition = 0; partition < topic.Partitions; partition++) all.Add(new(topic.Id, partition));
+        }
+        return question.IsHomogeneous ? Share(question.Members, [.. all]) : Balance(question, [.. all]);
+    }
+
+    private static Dictionary<string, PartitionSet> Share(AssignedMember[] members, PartitionSet all)
+    {
+        var (least, extra) = Math.DivRem(all.Count, members.Length);
+        var isKept = new bool[all.Count];
+        var shares = Array.ConvertAll(members, Kept);
+        var assignment = new Dictionary<string, PartitionSet>(members.Length);
+        var next = 0;
+        foreach (var share in shares)
+        {
+            while (share.Count < least) share.Add(NextFree());
+        }
+        for (var i = 0; i < members.Length; i++)
+        {
+            if (shares[i].Count == least && extra-- > 0) shares[i].Add(NextFree());
+            assignment[members[i].Id] = PartitionSet.Of(CollectionsMarshal.AsSpan(shares[i]));
+        }
+        return assignment;
+
+        List<TopicIdPartition> Kept(AssignedMember member)
+        {
+            var share = new List<TopicIdPartition>(least + 1);
+            foreach (var partition in member.Current)
+            {
+                if (share.Count > least || (share.Count == least && extra == 0)) break;
+                if (all.IndexOf(partition) is not (>= 0 and var at) || isKept[at]) continue;
+                isKept[at] = true;
+                share.Add(partition);
+                if (share.Count > least) extra--;
+            }
+            return share;
+        }
+
+        TopicIdPartition NextFree()
+        {
+            while (isKept[next]) next++;
+            return all[next++];
+        }
+    }
+
+    private static Dictionary<string, PartitionSet> Balance(AssignmentQuestion question, HashSet<TopicIdPartition> free)
     {
         var assignment = question.Members.ToDictionary(static m => m.Id, static _ => new HashSet<TopicIdPartition>());
-        if (question.Members.Count == 0) return assignment;
         var nameOf = question.Topics.Values.ToDictionary(static t => t.Id, static t => t.Name);
-        var free = question.Topics.Values.Where(t => question.Members.Any(m => m.Topics.Contains(t.Name)))
-            .SelectMany(static t => Enumerable.Range(0, t.Partitions).Select(p => new TopicIdPartition(t.Id, p))).ToHashSet();
-        if (question.IsHomogeneous) Share(question, free, assignment);
-        else Balance(question, free, nameOf, assignment);
-        return assignment;
-    }
-
-    private static void Share(AssignmentQuestion question, HashSet<TopicIdPartition> free, Dictionary<string, HashSet<TopicIdPartition>> assignment)
-    {
-        var (least, extra) = Math.DivRem(free.Count, question.Members.Count);
-        foreach (var member in question.Members)
-        {
-            foreach (var partition in member.Current.Order())
-            {
-                var mine = assignment[member.Id];
-                if (mine.Count > least || (mine.Count == least && extra == 0)) break;
-                if (!free.Remove(partition)) continue;
-                mine.Add(partition);
-                if (mine.Count > least) extra--;
-            }
-        }
-        var rest = new Queue<TopicIdPartition>(free.Order());
-        foreach (var member in question.Members)
-        {
-            var mine = assignment[member.Id];
-            while (mine.Count < least) mine.Add(rest.Dequeue());
-        }
-        foreach (var member in question.Members)
-        {
-            if (rest.Count == 0) break;
-            if (assignment[member.Id].Count == least) assignment[member.Id].Add(rest.Dequeue());
-        }
-    }
-
-    private static void Balance(AssignmentQuestion question, HashSet<TopicIdPartition> free,
-        Dictionary<Protocol.Primitives.Uuid, string> nameOf, Dictionary<string, HashSet<TopicIdPartition>> assignment)
-    {
-        var readers = nameOf.ToDictionary(static t => t.Key, t => question.Members.Where(m => m.Topics.Contains(t.Value)).Select(static m => m.Id).ToList());
+        var readers = nameOf.ToDictionary(static t => t.Key, t => question.Members.Where(m => m.Reads(t.Value)).Select(static m => m.Id).ToList());
         foreach (var member in question.Members)
         {
             foreach (var partition in member.Current)
             {
-                if (nameOf.TryGetValue(partition.Topic, out var name) && member.Topics.Contains(name) && free.Remove(partition))
+                if (nameOf.TryGetValue(partition.Topic, out var name) && member.Reads(name) && free.Remove(partition))
                     assignment[member.Id].Add(partition);
             }
         }
@@ -67,6 +81,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         while (MoveOne(assignment, readers))
         {
         }
+        return assignment.ToDictionary(static a => a.Key, static a => PartitionSet.Of([.. a.Value]));
     }
 
     private static bool MoveOne(

@@ -1,0 +1,67 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Consumer;
+
+/// <summary>Partitions in their order, each once. Never changed.</summary>
+/// <remarks>One sorted array: most members have a handful, and records and answers name them topic by topic.</remarks>
+[CollectionBuilder(typeof(PartitionSet), nameof(Of))]
+internal sealed class PartitionSet : IEnumerable<TopicIdPartition>
+{
+    public static readonly PartitionSet None = new([]);
+
+    private readonly TopicIdPartition[] _partitions;
+
+    private PartitionSet(TopicIdPartition[] partitions) => _partitions = partitions;
+
+    public int Count => _partitions.Length;
+
+    public TopicIdPartition this[int index] => _partitions[index];
+
+    /// <param name="partitions">In any order; what stands twice counts once.</param>
+    public static PartitionSet Of(ReadOnlySpan<TopicIdPartition> partitions)
+    {
+        if (partitions.IsEmpty) return None;
+        var sorted = partitions.ToArray();
+        if (Rises(sorted)) return new(sorted);
+        Array.Sort(sorted);
+        return new(Rises(sorted) ? sorted : [.. sorted.Distinct()]);
+    }
+
+    /// <summary>Its place in the order; negative where it is not there.</summary>
+    public int IndexOf(TopicIdPartition partition) => _partitions.AsSpan().BinarySearch(partition);
+
+    public bool Contains(TopicIdPartition partition) => IndexOf(partition) >= 0;
+
+    public bool IsSameAs(PartitionSet other) => ReferenceEquals(this, other) || _partitions.AsSpan().SequenceEqual(other._partitions);
+
+    /// <summary>As records and answers list them: one entry for each topic, made of its id and the numbers of its partitions.</summary>
+    public List<T> ByTopic<T>(Func<Uuid, List<int>, T> entry)
+    {
+        List<T> topics = [];
+        for (var at = 0; at < _partitions.Length;)
+        {
+            var topic = _partitions[at].Topic;
+            List<int> numbers = [];
+            for (; at < _partitions.Length && _partitions[at].Topic == topic; at++) numbers.Add(_partitions[at].Partition);
+            topics.Add(entry(topic, numbers));
+        }
+        return topics;
+    }
+
+    public ReadOnlySpan<TopicIdPartition>.Enumerator GetEnumerator() => new ReadOnlySpan<TopicIdPartition>(_partitions).GetEnumerator();
+
+    IEnumerator<TopicIdPartition> IEnumerable<TopicIdPartition>.GetEnumerator() => _partitions.AsEnumerable().GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => _partitions.GetEnumerator();
+
+    private static bool Rises(TopicIdPartition[] partitions)
+    {
+        for (var i = 1; i < partitions.Length; i++)
+        {
+            if (partitions[i - 1].CompareTo(partitions[i]) >= 0) return false;
+        }
+        return true;
+    }
+}
