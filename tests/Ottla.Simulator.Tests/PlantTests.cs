@@ -49,6 +49,7 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsForgotten")]
     [InlineData("CleanerPassesOpenTransaction", 77)]
     [InlineData("CleanerKeepsAborted")]
+    [InlineData("TurnMixesPartitions")]
     public async Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null)
     {
         string[] only = faults is null ? [] : ["--faults", faults];

@@ -5,8 +5,8 @@ using Ottla.Histories.Clients.Transfers;
 
 namespace Ottla.Histories.Clients;
 
-/// <summary>All clients of a run: one that writes to each partition, one that reads it, a group that shares them, transactions that copy some to another
-/// topic, and one that is never ended.</summary>
+/// <summary>All clients of a run: one that writes to each partition and a second one to the last, one that reads each, a group that shares them, transactions
+/// that copy some to another topic, and one that is never ended.</summary>
 internal sealed class Workload
 {
     /// <summary>Partitions that are copied: the first by a client that knows transactions of version 2, the next by an old one.</summary>
@@ -33,7 +33,7 @@ internal sealed class Workload
     {
         (_history, _topic, _copies) = (history, topic, copies);
         var numbers = Enumerable.Range(0, partitions).ToList();
-        _writers = [.. numbers.Select(partition => new Writer(world, history, topic, partition, partition))];
+        _writers = [.. numbers.Select(partition => new Writer(world, history, topic, partition, partition)), new Writer(world, history, topic, partitions - 1, partitions)];
         _readers = [.. numbers.Select(partition => new Reader(world, topic, partition))];
         _transfers =
         [
@@ -48,13 +48,13 @@ internal sealed class Workload
 
     /// <summary>All that is written and read.</summary>
     public IEnumerable<TopicPartition> Partitions =>
-        Enumerable.Range(0, _writers.Count).Select(partition => new TopicPartition(_topic, partition))
+        Enumerable.Range(0, _readers.Count).Select(partition => new TopicPartition(_topic, partition))
             .Concat(Enumerable.Range(0, Copied).Select(partition => new TopicPartition(_copies, partition)));
 
     public GroupHistory Group { get; } = new("accounting");
 
     /// <summary>Records that were acknowledged in each partition.</summary>
-    public IReadOnlyList<long> Progress => [.. _writers.Select((_, partition) => (long)_history.Of(_topic, partition).Count)];
+    public IReadOnlyList<long> Progress => [.. _readers.Select((_, partition) => (long)_history.Of(_topic, partition).Count)];
 
     public bool HasWritten => _writing.TrueForAll(task => task.IsCompleted);
 

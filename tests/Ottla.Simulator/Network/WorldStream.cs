@@ -45,7 +45,10 @@ internal sealed class WorldStream : IByteStream
 
     public int RemotePort { get; }
 
-    public Turn? Turn => null;
+    /// <summary>Who tells of what comes; null where that is told at once.</summary>
+    public WorldPoller? Poller { get; set; }
+
+    public Turn? Turn => Poller?.Turn;
 
     public CancellationToken PeerClosed => _peerClosed.Token;
 
@@ -156,7 +159,9 @@ internal sealed class WorldStream : IByteStream
         }
 
         _received.Enqueue(piece);
-        if (_receiving is not null) Owner.Do(HandOver);
+        if (_receiving is null) return;
+        if (Poller is null) Owner.Do(HandOver);
+        else Poller.Add(HandOver);
     }
 
     private void ResetPeer()

@@ -4,11 +4,12 @@ using Ottla.Simulator.World;
 namespace Ottla.Simulator.Network;
 
 /// <summary>The network as one process sees it.</summary>
-internal sealed class WorldTransport(WorldNetwork network, Process process) : ITransport
+/// <param name="poller">Serves the connections that it accepts; null where it is never busy.</param>
+internal sealed class WorldTransport(WorldNetwork network, Process process, WorldPoller? poller = null) : ITransport
 {
     public IServerSocket Listen(string host, int port, int backlog)
     {
-        var socket = new WorldServerSocket(network, process, port == 0 ? network.NextPort() : port);
+        var socket = new WorldServerSocket(network, process, port == 0 ? network.NextPort() : port, poller);
         network.Add(socket);
         return socket;
     }
@@ -39,7 +40,7 @@ internal sealed class WorldTransport(WorldNetwork network, Process process) : IT
 }
 
 /// <summary>A listening socket. Whoever comes waits in line until it is accepted.</summary>
-internal sealed class WorldServerSocket(WorldNetwork network, Process owner, int port) : IServerSocket
+internal sealed class WorldServerSocket(WorldNetwork network, Process owner, int port, WorldPoller? poller) : IServerSocket
 {
     private readonly Queue<WorldStream> _line = new();
     private TaskCompletionSource<IByteStream?>? _accepting;
@@ -51,6 +52,7 @@ internal sealed class WorldServerSocket(WorldNetwork network, Process owner, int
 
     public void Welcome(WorldStream stream)
     {
+        stream.Poller = poller;
         _line.Enqueue(stream);
         network.Universe.After(0, owner, Serve);
     }

@@ -32,6 +32,9 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
     public const string ClusterId = "abcdefghijklmnopqrstuv";
     public const int ClientPort = 9092;
 
+    /// <summary>Runs of a node that find several requests at a time (<see cref="WorldPoller"/>).</summary>
+    private const int BusyOneOf = 3;
+
     /// <summary>`replica.lag.time.max.ms`: shorter than Kafka's, so that more comes of an hour.</summary>
     public const int LagMsMax = 3_000;
 
@@ -185,8 +188,9 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
         var process = Process = new Process(Host, $"{Host}#{++_runs}");
         universe.Trace.Add(universe.Now, "starts", process.Name);
         var files = new FaultyFileSystem(plant == Plant.None ? Disk : new LyingDisk(Disk, plant), call => Before(process, call));
+        var transport = new WorldTransport(network, process, universe.Random.Next(BusyOneOf) == 0 ? new WorldPoller(universe, process) : null);
         var host = new BrokerHost(
-            files, new WorldTransport(network, process), new WorldClock(universe, process, () => Skew), new Random(universe.Random.Next()), new WorldLogs(universe, process),
+            files, transport, new WorldClock(universe, process, () => Skew), new Random(universe.Random.Next()), new WorldLogs(universe, process),
             fault => Ended(process, fault))
         {
             Loops = new WorldLoops(universe, process, () => IsDiskSlow),

@@ -16,6 +16,9 @@ internal sealed class WorldLoops(Universe universe, Process process, Func<bool> 
     private const long FlushTicksMax = 5 * Universe.TicksPerMs;
     private const int Slowness = 100;
 
+    /// <summary>Else each short step finds its loop at work.</summary>
+    public bool LendsThreads { get; } = universe.Random.Next(2) == 0;
+
     public void Schedule(EventLoop loop)
     {
         var isFlush = loop.Name.EndsWith("flush", StringComparison.Ordinal) || loop.Name.EndsWith("flushes", StringComparison.Ordinal);
