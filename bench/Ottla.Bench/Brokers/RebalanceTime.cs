@@ -90,6 +90,8 @@ internal static class RebalanceTime
         }
 
         Tell("consumer protocol", ms, broker.Cpu - cpu);
+        // a join takes three heartbeats of each member and a leave one, so the median of all lies on the edge between the two
+        Say($"  of these, one joins: median {Median(ms.Where((_, round) => round % 2 == 0)):F1} ms; one leaves: {Median(ms.Where((_, round) => round % 2 != 0)):F1} ms");
 
         void Settle(Member[] present, int partitions)
         {
@@ -114,11 +116,10 @@ internal static class RebalanceTime
         return bytes;
     }
 
-    private static void Tell(string name, List<double> ms, TimeSpan cpu)
-    {
-        ms.Sort();
-        Say($"{name}, {Members} members: median {ms[ms.Count / 2]:F1} ms, longest {ms[^1]:F1} ms; server CPU {cpu.TotalMilliseconds / ms.Count:F1} ms each");
-    }
+    private static void Tell(string name, List<double> ms, TimeSpan cpu) =>
+        Say($"{name}, {Members} members: median {Median(ms):F1} ms, longest {ms.Max():F1} ms; server CPU {cpu.TotalMilliseconds / ms.Count:F1} ms each");
+
+    private static double Median(IEnumerable<double> values) => values.Order().ElementAt(values.Count() / 2);
 
     /// <summary>One member of the consumer protocol, which gives up at once what it is told to.</summary>
     private sealed class Member(string group, string topic)
