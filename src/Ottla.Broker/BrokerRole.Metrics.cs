@@ -20,6 +20,7 @@ internal sealed partial class BrokerRole
             new ReplicaMetrics(_partitions, _isrMoves, _sessions, Served.Expirations, _transactionMsMax, _host.Time),
             new FetcherMetrics(_fetchers, settings.Metrics.PartitionsMax),
             new LogMetrics(_logs, flushes, () => _assignments.Waiting, _host.Time),
+            new QuotaMetrics(Quotas),
             new TransactionMetrics(_transactions, _host.Time),
             new GroupMetrics(_groups, new EndOffsets(_partitions, _cluster, _offsetLinks, _host.Time), settings.Metrics.GroupOffsetsMax),
             new PartitionMetrics(_partitions, settings.Metrics.PartitionsMax),

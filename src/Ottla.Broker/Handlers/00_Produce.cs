@@ -283,6 +283,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
 
     private static ProduceResponse.PartitionProduceResponse Refused(in BatchVerdict verdict, Partition partition)
     {
+        partition.Topic.Traffic.Refused(verdict);
         var refused = Refused(verdict.Error, verdict.Message);
         if (verdict.RecordErrors.Count == 0) return refused;
         refused.LogStartOffset = partition.Log?.LogStartOffset.Value ?? -1;

@@ -115,7 +115,7 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
     private static bool MayHave(IEnumerable<(FetchEntry Entry, FetchResponse.PartitionData Answer)> found, RequestContext context)
     {
         var (isAllowed, throttleMs) = context.Quotas!.Fetches(context.Principal.Name, context.ClientId, found.Sum(part => (long)part.Answer.Records.Length));
-        context.Throttle(throttleMs);
+        context.Throttle(QuotaKind.Fetch, throttleMs);
         if (isAllowed) return true;
         foreach (var (entry, answer) in found)
         {

@@ -28,7 +28,8 @@ internal sealed class AnswerQueue(IByteStream stream, RequestMemory memory, Acti
     public bool IsEmpty => _writer.Length == 0;
 
     /// <summary>Writes an answer behind the others; whatever it throws, those are as they were.</summary>
-    public void Add(int correlationId, bool flexibleHeader, short version, IMessage response)
+    /// <returns>Its bytes on the wire.</returns>
+    public int Add(int correlationId, bool flexibleHeader, short version, IMessage response)
     {
         var mark = _writer.Mark;
         var before = _writer.TotalLength;
@@ -38,6 +39,7 @@ internal sealed class AnswerQueue(IByteStream stream, RequestMemory memory, Acti
             ResponseHeader.Write(_writer, correlationId, flexibleHeader);
             response.Write(_writer, version);
             _writer.PatchInt32(mark.Length, checked(_writer.TotalLength - before - sizeof(int)));
+            return _writer.TotalLength - before;
         }
         catch
         {

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.Metrics.Recording;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Primitives;
@@ -26,6 +27,10 @@ internal sealed partial class Connection(
     private volatile State _state;
     private long _movedSeen = -1;
     private long _idleSince;
+    private long _requests;
+    private long _bytesIn;
+    private long _responses;
+    private long _bytesOut;
 
     private enum State
     {
@@ -36,6 +41,15 @@ internal sealed partial class Connection(
     }
 
     public string ClientHost => context.ClientHost;
+
+    /// <inheritdoc cref="RequestContext.Software"/>
+    public (string Name, string Version) Software => context.Software;
+
+    /// <summary>So far. Any thread.</summary>
+    public WireTraffic Traffic => new(Volatile.Read(ref _requests), Volatile.Read(ref _bytesIn), Volatile.Read(ref _responses), Volatile.Read(ref _bytesOut));
+
+    /// <summary>The quota for which nothing is read of the client now; null where he is not held back.</summary>
+    public QuotaKind? MutedBy => _state == State.Muted ? context.ThrottledBy : null;
 
     /// <summary>The API of the request at work; null where there is none.</summary>
     public ApiKey? AtWork => _state == State.AtWork ? context.ApiKey : null;
@@ -138,6 +152,8 @@ internal sealed partial class Connection(
     private async ValueTask Answer(ReadOnlyMemory<byte> frame, AnswerQueue answers)
     {
         context.Begin(frame.Length);
+        _requests++;
+        _bytesIn += sizeof(int) + frame.Length;
         var begun = context.Quotas?.Has(QuotaKind.RequestTime) == true ? time.GetTimestamp() : 0;
         var endpoint = Read(frame, out var header);
         if (endpoint is null)
@@ -164,7 +180,7 @@ internal sealed partial class Connection(
         }
 
         // also who wants no answer (acks=0) is held back
-        if (begun != 0 && !context.IsOfNode) context.Throttle(context.Quotas!.Worked(context.Principal.Name, context.ClientId, worked));
+        if (begun != 0 && !context.IsOfNode) context.Throttle(QuotaKind.RequestTime, context.Quotas!.Worked(context.Principal.Name, context.ClientId, worked));
         if (response is not null)
         {
             TellThrottle(response);
@@ -179,7 +195,7 @@ internal sealed partial class Connection(
     private void TellThrottle(IMessage response)
     {
         if (response is not IThrottledResponse throttled) return;
-        context.Throttle(throttled.ThrottleTimeMs);
+        context.Throttle(QuotaKind.Mutations, throttled.ThrottleTimeMs);
         if (context.ThrottleMs > 0) throttled.ThrottleTimeMs = context.ThrottleMs;
     }
 
@@ -206,8 +222,11 @@ internal sealed partial class Connection(
         return endpoint;
     }
 
-    private static void Add(AnswerQueue answers, in RequestHeader header, IMessage response) =>
-        answers.Add(header.CorrelationId, HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0, header.ApiVersion, response);
+    private void Add(AnswerQueue answers, in RequestHeader header, IMessage response)
+    {
+        _bytesOut += answers.Add(header.CorrelationId, HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0, header.ApiVersion, response);
+        _responses++;
+    }
 
     private void Add(AnswerQueue answers, in RequestHeader header, Endpoint endpoint, IMessage response)
     {

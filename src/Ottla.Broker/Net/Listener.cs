@@ -38,6 +38,8 @@ internal sealed partial class Listener : IDisposable
     private readonly SharedTable<long, (Connection Connection, Task Serving)> _connections = new();
     private readonly ITimer _sweep;
     private readonly Action<Exception> _fault;
+    private readonly Lock _ending = new();
+    private WireTraffic _ofEnded;
     private Task _accepting = Task.CompletedTask;
     private long _number;
     private int _held;
@@ -66,6 +68,18 @@ internal sealed partial class Listener : IDisposable
 
     /// <summary>Connections that are open.</summary>
     public int Connections => _connections.Count;
+
+    /// <summary>The same, one by one.</summary>
+    public IEnumerable<Connection> Open => _connections.Values.Select(static served => served.Connection);
+
+    /// <summary>Of all connections since the start.</summary>
+    public WireTraffic Traffic
+    {
+        get
+        {
+            lock (_ending) return Open.Aggregate(_ofEnded, static (sum, connection) => sum + connection.Traffic);
+        }
+    }
 
     /// <summary>Connections that were let in since the start.</summary>
     public long Accepted => Volatile.Read(ref _number);
@@ -190,7 +204,16 @@ internal sealed partial class Listener : IDisposable
         }
         finally
         {
-            _admission.Leave(_name, connection.ClientHost);
+            Forget(number, connection);
+        }
+    }
+
+    private void Forget(long number, Connection connection)
+    {
+        _admission.Leave(_name, connection.ClientHost);
+        lock (_ending)
+        {
+            _ofEnded += connection.Traffic;
             _connections.TryRemove(number, out _);
         }
     }

@@ -54,6 +54,9 @@ internal sealed class RequestContext : IDisposable
     /// meanwhile.</summary>
     public int ThrottleMs { get; private set; }
 
+    /// <summary>The quota that holds him back longest, where one does.</summary>
+    public QuotaKind ThrottledBy { get; private set; }
+
     /// <summary>The request is a node's, for the cluster's own work, which no quota holds back.</summary>
     public bool IsOfNode { get; set; }
 
@@ -86,11 +89,14 @@ internal sealed class RequestContext : IDisposable
     /// <summary>The request has brought records, which are taken into account whatever became of them.</summary>
     public void HasProduced()
     {
-        if (Quotas?.Has(QuotaKind.Produce) == true) Throttle(Quotas.Produced(Principal.Name, ClientId, FrameBytes));
+        if (Quotas?.Has(QuotaKind.Produce) == true) Throttle(QuotaKind.Produce, Quotas.Produced(Principal.Name, ClientId, FrameBytes));
     }
 
     /// <summary>Holds the client back for so long at least.</summary>
-    public void Throttle(int ms) => ThrottleMs = Math.Max(ThrottleMs, ms);
+    public void Throttle(QuotaKind kind, int ms)
+    {
+        if (ms > ThrottleMs) (ThrottleMs, ThrottledBy) = (ms, kind);
+    }
 
     /// <summary>Waits for an answer that others bring about, as long as there is a client to give it to and a node to give it.</summary>
     public async ValueTask<T> Await<T>(Task<T> answer, Func<T> givenUp)

@@ -33,7 +33,7 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
 
     /// <summary>Takes the time that a request kept a thread; nobody is held back for longer than a sample lasts.</summary>
     public int Worked(string user, string? clientId, TimeSpan work) => Find(QuotaKind.RequestTime, user, clientId, out var limit) is { } meter
-        ? (int)Math.Min(window.SampleMs, meter.Record(work.TotalSeconds * 100, limit, NowMs))
+        ? meter.Record(work.TotalSeconds * 100, limit, NowMs, Math.Min(window.SampleMs, int.MaxValue))
         : 0;
 
     /// <summary>Takes bytes that a client is about to be sent, or says that he can't have them yet.</summary>
@@ -57,6 +57,19 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
         return isTaken ? 0 : (int)Math.Min(window.SampleMs, throttleMs);
     }
 
+    /// <summary>Of all who are limited and were here lately.</summary>
+    public List<QuotaUse> Uses()
+    {
+        var now = NowMs;
+        List<((QuotaKind Kind, QuotaSubject Subject) Key, QuotaMeter Meter)> meters;
+        lock (_gate) meters = _meters.InUse(now);
+        return meters.ConvertAll(one =>
+        {
+            var (perSecond, throttleMs) = one.Meter.Read(now);
+            return new QuotaUse(one.Key.Kind, one.Key.Subject, perSecond, throttleMs);
+        });
+    }
+
     private QuotaMeter? Find(QuotaKind kind, string user, string? clientId, out double perSecond)
     {
         perSecond = 0;
@@ -65,3 +78,6 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
         lock (_gate) return _meters.Of((kind, limit.Subject), NowMs);
     }
 }
+
+/// <summary>What those who share a limit have used within its window, in the limit's unit, and the average of their throttle times.</summary>
+internal readonly record struct QuotaUse(QuotaKind Kind, QuotaSubject Subject, double PerSecond, double ThrottleMs);

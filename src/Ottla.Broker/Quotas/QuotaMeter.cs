@@ -8,15 +8,16 @@ internal sealed class QuotaMeter(QuotaWindow window)
 {
     private readonly Lock _gate = new();
     private readonly SampledRate _rate = new(window);
+    private (SampledRate Ms, SampledRate Times)? _throttles;
 
     /// <summary>Takes what was used.</summary>
     /// <returns>Ms until the rate is the limit, if nothing more comes; 0 where it is not above.</returns>
-    public int Record(double amount, double limit, long nowMs)
+    public int Record(double amount, double limit, long nowMs, long throttleMsMax = int.MaxValue)
     {
         lock (_gate)
         {
             _rate.Record(amount, nowMs);
-            return ThrottleMs(limit, nowMs);
+            return Throttle(limit, nowMs, throttleMsMax);
         }
     }
 
@@ -30,16 +31,28 @@ internal sealed class QuotaMeter(QuotaWindow window)
         {
             var isFirst = _rate.PerSecond(nowMs) <= 0;
             _rate.Record(amount, nowMs);
-            var throttleMs = ThrottleMs(limit, nowMs);
+            var throttleMs = Throttle(limit, nowMs);
             if (throttleMs == 0 || isFirst) return (true, throttleMs);
             _rate.Record(-amount, nowMs);
             return (false, throttleMs);
         }
     }
 
-    private int ThrottleMs(double limit, long nowMs)
+    /// <summary>Units a second, and the average of the throttle times, within the window.</summary>
+    public (double PerSecond, double ThrottleMs) Read(long nowMs)
+    {
+        lock (_gate)
+            return (_rate.PerSecond(nowMs), _throttles is var (ms, times) && times.PerSecond(nowMs) is > 0 and var often ? ms.PerSecond(nowMs) / often : 0);
+    }
+
+    private int Throttle(double limit, long nowMs, long throttleMsMax = int.MaxValue)
     {
         var rate = _rate.PerSecond(nowMs, out var elapsedMs);
-        return rate <= limit ? 0 : (int)Math.Min(int.MaxValue, Math.Round((rate - limit) / limit * elapsedMs));
+        if (rate <= limit) return 0;
+        var throttleMs = (int)Math.Min(throttleMsMax, Math.Round((rate - limit) / limit * elapsedMs));
+        var (ms, times) = _throttles ??= (new(window), new(window));
+        ms.Record(throttleMs, nowMs);
+        times.Record(1, nowMs);
+        return throttleMs;
     }
 }

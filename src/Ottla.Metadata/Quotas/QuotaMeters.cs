@@ -19,6 +19,10 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
 
     public int Count => _meters.Count;
 
+    /// <summary>Those that have had a request lately.</summary>
+    public List<(TKey Key, TMeter Meter)> InUse(long nowMs) =>
+        [.. _meters.Where(one => nowMs - one.Value.UsedMs < lastsMs).Select(static one => (one.Key, one.Value.Meter))];
+
     public TMeter Of(TKey key, long nowMs)
     {
         if (_meters.TryGetValue(key, out var known))

@@ -52,6 +52,12 @@ public readonly struct BatchVerdict
     /// </summary>
     public bool NeedsTimestamp { get; internal init; }
 
+    /// <summary>It is refused for its offsets, its count of records or its sequence, or because it is a control batch.</summary>
+    public bool IsMisnumbered { get; internal init; }
+
+    /// <summary>Records that are refused because they have no key, and the topic is compacted.</summary>
+    public int KeylessRecords { get; internal init; }
+
     public bool IsValid => Error == ErrorCode.None;
 
     private readonly List<RecordError>? _recordErrors;

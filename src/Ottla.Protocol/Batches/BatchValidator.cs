@@ -58,10 +58,10 @@ public static class BatchValidator
         var crc = BatchHeader.ComputeCrc(batch);
         if (crc != header.Crc) return Corrupt($"The checksum of the record batch is {header.Crc}, that of its bytes {crc}.");
         if (header.LastOffsetDelta < 0 || header.RecordCount <= 0 || header.LastOffsetDelta != header.RecordCount - 1L)
-            return Invalid($"A count of {header.RecordCount} records does not go with a last offset delta of {header.LastOffsetDelta}.");
-        if (header.IsControl) return Invalid("Clients may not write control records.");
+            return Misnumbered($"A count of {header.RecordCount} records does not go with a last offset delta of {header.LastOffsetDelta}.");
+        if (header.IsControl) return Misnumbered("Clients may not write control records.");
         if (header.HasProducerId && header.BaseSequence < 0)
-            return Invalid($"Producer {header.ProducerId} sent the base sequence {header.BaseSequence}.");
+            return Misnumbered($"Producer {header.ProducerId} sent the base sequence {header.BaseSequence}.");
         return null;
     }
 
@@ -121,7 +121,7 @@ public static class BatchValidator
 
     private static BatchVerdict Judge(in BatchHeader header, in BatchRules rules, long nowMs, in RecordWalk walk)
     {
-        if (walk.Problem is { } problem) return Invalid(problem);
+        if (walk.Problem is { } problem) return walk.IsMisnumbered ? Misnumbered(problem) : Invalid(problem);
         if (walk.Errors is { } errors)
         {
             return new BatchVerdict(errors)
@@ -130,6 +130,7 @@ public static class BatchValidator
                 Message = walk.HasBadTimestamp ? "One or more records have been rejected due to invalid timestamp"
                     : $"One or more records have been rejected due to {walk.ErrorCount} record errors; the first: {errors[0].Message}",
                 Header = header,
+                KeylessRecords = walk.KeylessRecords,
             };
         }
 
@@ -145,6 +146,8 @@ public static class BatchValidator
     }
 
     private static BatchVerdict Invalid(string message) => BatchVerdict.Refuse(ErrorCode.InvalidRecord, message);
+
+    private static BatchVerdict Misnumbered(string message) => Invalid(message) with { IsMisnumbered = true };
 
     private static BatchVerdict Corrupt(string message) => BatchVerdict.Refuse(ErrorCode.CorruptMessage, message);
 

@@ -37,6 +37,11 @@ internal struct RecordWalk
 
     public bool HasBadTimestamp { get; private set; }
 
+    /// <summary>The <see cref="Problem"/> is an offset.</summary>
+    public bool IsMisnumbered { get; private set; }
+
+    public int KeylessRecords { get; private set; }
+
     public void Run<TCursor>(ref TCursor cursor)
         where TCursor : struct, IRecordCursor, allows ref struct
     {
@@ -51,6 +56,7 @@ internal struct RecordWalk
             if (offsetDelta != index)
             {
                 Problem = $"Record {index} of {_count} has the offset delta {offsetDelta}.";
+                IsMisnumbered = true;
                 return;
             }
 
@@ -99,6 +105,7 @@ internal struct RecordWalk
 
         if (_keysRequired && !hasKey)
         {
+            KeylessRecords++;
             Refuse(index, "Compacted topic cannot accept message without key");
         }
         else if ((timestamp < _earliest || timestamp > _latest) && timestamp != BatchHeader.NoTimestamp)

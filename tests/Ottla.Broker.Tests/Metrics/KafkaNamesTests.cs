@@ -13,6 +13,7 @@ public sealed partial class KafkaNamesTests
     {
         var listed = Listed();
         await using var node = await TestNode.Start();
+        using var stays = await node.Connect();
         await BusyNode.Serve(node);
         var served = (await node.Metrics()).Keys.Select(NameOf).Where(IsOfKafka).ToHashSet();
         Assert.Empty(listed.Where(entry => entry.Value == Served && !served.Contains(entry.Key)).Select(entry => $"{entry.Key} is listed as served, and is not"));

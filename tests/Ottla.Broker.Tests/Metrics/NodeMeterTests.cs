@@ -10,6 +10,7 @@ public sealed class NodeMeterTests
     public async Task A_listener_of_net_reads_the_same_figures_as_prometheus()
     {
         await using var node = await TestNode.Start();
+        using var stays = await node.Connect();
         await BusyNode.Serve(node);
         var expected = await node.Metrics();
         using var meter = new NodeMeter(node.Figures);

@@ -28,6 +28,41 @@ public sealed class NodeMetricsTests
     }
 
     [Fact]
+    public async Task A_listener_tells_who_is_there_and_keeps_what_went_through_connections_that_ended()
+    {
+        const string Sockets = "kafka_server_socket_server_metrics_", Listener = "listener=\"PLAINTEXT\"";
+        await using var node = await TestNode.Start();
+        using (var client = await node.Connect())
+        {
+            await client.Ask<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "rdkafka", ClientSoftwareVersion = "2.1" }, 4);
+            var topic = await client.CreateTopic("events");
+            await client.Produce(topic, Batch.OfBytes(100_000));
+            await client.Fetch(topic, 0);
+            await client.Fetch(topic, 0);
+            Assert.Equal(1, (await node.Metrics())[$"{Sockets}connections{{clientSoftwareName=\"rdkafka\",clientSoftwareVersion=\"2.1\",{Listener}}}"]);
+        }
+
+        var metrics = await Patience.Until(node.Metrics, now => now[$"{Sockets}connection_count{{{Listener}}}"] == 0);
+        Assert.Equal((5, 5), (metrics[$"{Sockets}request_total{{{Listener}}}"], metrics[$"{Sockets}response_total{{{Listener}}}"]));
+        Assert.InRange(metrics[$"{Sockets}incoming_byte_total{{{Listener}}}"], 100_000, 101_000);
+        Assert.InRange(metrics[$"{Sockets}outgoing_byte_total{{{Listener}}}"], 200_000, 205_000);
+    }
+
+    [Fact]
+    public async Task Records_without_keys_and_batches_with_wrong_numbers_are_counted_apart()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        using var keyless = new BatchBuilder(new BatchOptions());
+        for (var i = 0; i < 3; i++) keyless.Append(Batch.TimestampMs, NullableBytes.Null, "a"u8);
+        await client.Produce(await client.CreateTopic("table", 1, ("cleanup.policy", "compact")), new Records(keyless.Build()));
+        await client.Produce(await client.CreateTopic("events"), Batch.From(producerId: 7, sequence: -5, "a", "b"));
+        var metrics = await node.Metrics();
+        Assert.Equal(3, metrics["kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total"]);
+        Assert.Equal(1, metrics["kafka_server_brokertopicmetrics_invalidoffsetorsequencerecords_total"]);
+    }
+
+    [Fact]
     public async Task The_lag_of_a_group_is_told_by_partition()
     {
         await using var node = await TestNode.Start();

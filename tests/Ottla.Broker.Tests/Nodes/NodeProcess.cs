@@ -35,6 +35,9 @@ internal sealed class NodeProcess : IDisposable
         ]);
     }
 
+    /// <summary>Of its environment, beside those of this process.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
     /// <summary>Whether what fails now fails because of that.</summary>
     public bool IsKilled { get; private set; }
 
@@ -83,6 +86,7 @@ internal sealed class NodeProcess : IDisposable
     {
         var program = Path.Combine(AppContext.BaseDirectory, "ottla.dll");
         var process = new Process { StartInfo = new ProcessStartInfo("dotnet", [program, .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true } };
+        foreach (var (name, value) in Variables) process.StartInfo.Environment[name] = value;
         process.OutputDataReceived += (_, line) => _lines.Enqueue(line.Data);
         process.ErrorDataReceived += (_, line) => _lines.Enqueue(line.Data);
         process.Start();

@@ -26,6 +26,17 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
+    public void What_a_client_uses_and_how_long_he_waits_is_told_until_the_window_has_passed()
+    {
+        var quotas = Quotas("producer_byte_rate", 10);
+        Assert.Equal([0, 10_000, 30_000], [quotas.Produced("u", "app", 50), quotas.Produced("u", "app", 150), quotas.Produced("u", "app", 200)]);
+        var use = Assert.Single(quotas.Uses());
+        Assert.Equal((QuotaKind.Produce, new QuotaSubject(null, "app"), 40, 20_000), (use.Kind, use.Subject, use.PerSecond, Math.Round(use.ThrottleMs)));
+        _time.Advance(TimeSpan.FromSeconds(11));
+        Assert.Empty(quotas.Uses());
+    }
+
+    [Fact]
     public void Work_holds_back_for_a_sample_at_most() =>
         Assert.Equal(1_000, Quotas("request_percentage", 1).Worked("u", "app", TimeSpan.FromSeconds(5)));
 
@@ -78,6 +89,10 @@ public sealed class ClientQuotasTests
         var held = await second.Ask<FetchResponse>(TopicClient.FetchOf(topic, 0, waitMs: 60_000), 18);
         Assert.InRange(held.ThrottleTimeMs, 10_000, int.MaxValue);
         Assert.Empty(held.Responses);
+
+        var metrics = await Patience.Until(node.Metrics, now => (now["kafka_server_produce_queue_size"], now["kafka_server_fetch_queue_size"]) == (1, 2));
+        var ofProducer = metrics.Single(series => series.Key.StartsWith("kafka_server_quota_throttle_time{resource=\"Produce\",", StringComparison.Ordinal));
+        Assert.Equal(produced.ThrottleTimeMs, Math.Round(ofProducer.Value));
 
         await Alter(admin, ("producer_byte_rate", null), ("consumer_byte_rate", null));
         using var third = await node.Connect();

@@ -1,3 +1,4 @@
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Metering;
 
@@ -29,6 +30,14 @@ internal sealed class TopicTraffic
             or ErrorCode.CorruptMessage or ErrorCode.KafkaStorageError)) Interlocked.Increment(ref counts.FailedProduceRequests);
         if (error == ErrorCode.MessageTooLarge) Interlocked.Add(ref counts.BytesRejected, bytes);
         if (error == ErrorCode.CorruptMessage) Interlocked.Increment(ref counts.CorruptBatches);
+    }
+
+    /// <summary>The reason lies in the batch itself.</summary>
+    public void Refused(in BatchVerdict verdict)
+    {
+        var counts = _counts.Mine;
+        if (verdict.IsMisnumbered) Interlocked.Increment(ref counts.MisnumberedBatches);
+        Interlocked.Add(ref counts.KeylessRecords, verdict.KeylessRecords);
     }
 
     /// <summary>A consumer is answered with what a partition has for it.</summary>

@@ -9,6 +9,8 @@ internal sealed class TrafficCounts
     public long FailedProduceRequests;
     public long BytesRejected;
     public long CorruptBatches;
+    public long MisnumberedBatches;
+    public long KeylessRecords;
     public long BytesOut;
     public long FetchRequests;
     public long FailedFetchRequests;
@@ -28,6 +30,8 @@ internal sealed class TrafficCounts
         FailedProduceRequests += Volatile.Read(ref other.FailedProduceRequests);
         BytesRejected += Volatile.Read(ref other.BytesRejected);
         CorruptBatches += Volatile.Read(ref other.CorruptBatches);
+        MisnumberedBatches += Volatile.Read(ref other.MisnumberedBatches);
+        KeylessRecords += Volatile.Read(ref other.KeylessRecords);
         BytesOut += Volatile.Read(ref other.BytesOut);
         FetchRequests += Volatile.Read(ref other.FetchRequests);
         FailedFetchRequests += Volatile.Read(ref other.FailedFetchRequests);

@@ -1,12 +1,17 @@
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Net;
+using Ottla.Configuration.Definitions;
+using Ottla.Metadata.Quotas;
 
 namespace Ottla.Broker.Metrics.Sources;
 
-/// <summary>Kafka's SocketServer and socket-server-metrics: connections that came in, and the memory of large requests.</summary>
+/// <summary>Kafka's SocketServer and socket-server-metrics: connections that came in, what went through them, and the memory of large requests.</summary>
 internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMemory memory) : IMetricSource
 {
     private const string OfSockets = "kafka_server_socket_server_metrics_";
+
+    /// <summary>Clients call themselves what they like: of each listener the most frequent names are told.</summary>
+    private const int SoftwaresMax = 100;
 
     public IReadOnlyList<Metric> Metrics => field ??=
     [
@@ -14,6 +19,15 @@ internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMem
         Metric.Counter(OfSockets + "connection_creation_total", "Connections that were accepted.", samples => OfEach(samples, static listener => listener.Accepted)),
         Metric.Counter(OfSockets + "connection_close_total", "Those of them that have ended.",
             samples => OfEach(samples, static listener => listener.Accepted - listener.Connections)),
+        Metric.Gauge(OfSockets + "connections", "Those that are open, by what their clients call themselves (KIP-511).", BySoftware),
+        Metric.Counter(OfSockets + "request_total", "Requests that came.", samples => OfEach(samples, static listener => listener.Traffic.Requests)),
+        Metric.Counter(OfSockets + "incoming_byte_total", "Their bytes.", samples => OfEach(samples, static listener => listener.Traffic.BytesIn)),
+        Metric.Counter(OfSockets + "response_total", "Answers that were given.", samples => OfEach(samples, static listener => listener.Traffic.Responses)),
+        Metric.Counter(OfSockets + "outgoing_byte_total", "Their bytes, with records.", samples => OfEach(samples, static listener => listener.Traffic.BytesOut)),
+        Muted("produce", QuotaKind.Produce, "producer_byte_rate"),
+        Muted("fetch", QuotaKind.Fetch, "consumer_byte_rate"),
+        Muted("request", QuotaKind.RequestTime, "request_percentage"),
+        Muted("controllermutation", QuotaKind.Mutations, "controller_mutation_rate"),
         Metric.Counter(OfSockets + "expired_connections_killed_count", "Connections that were closed because nothing came on them for connections.max.idle.ms.",
             samples => OfEach(samples, static listener => listener.Expired)),
         Metric.Counter("kafka_network_socketserver_expiredconnectionskilledcount", "The same of all listeners.",
@@ -21,6 +35,21 @@ internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMem
         Metric.Gauge("kafka_network_socketserver_memorypoolused", "Bytes of large requests that are being received or are at work.", () => memory.Used),
         Metric.Gauge("kafka_network_socketserver_memorypoolavailable", "Bytes that are left for them before others have to wait.", () => Math.Max(0, memory.Max - memory.Used)),
     ];
+
+    private Metric Muted(string name, QuotaKind kind, string quota) => Metric.Gauge($"kafka_server_{name}_queue_size", $"Connections that are held back for {quota}.",
+        () => listeners.Sum(listener => listener.Open.Count(connection => connection.MutedBy == kind)));
+
+    private void BySoftware(ISamples samples)
+    {
+        foreach (var listener in listeners)
+        {
+            var counts = listener.Open.CountBy(static connection => (Told(connection.Software.Name), Told(connection.Software.Version)));
+            foreach (var ((name, version), count) in counts.OrderByDescending(static one => one.Value).Take(SoftwaresMax))
+                samples.Add(count, new Label("clientSoftwareName", name), new Label("clientSoftwareVersion", version), new Label("listener", listener.Name));
+        }
+
+        static string Told(string text) => text.Length == 0 ? "unknown" : Quote.Of(text)!;
+    }
 
     private void OfEach(ISamples samples, Func<Listener, double> value)
     {

@@ -31,6 +31,8 @@ internal sealed class TopicMetrics : IMetricSource
             ByTopic("failedfetchrequests", "Those of them that could not be read.", static counts => counts.FailedFetchRequests),
             ByTopic("bytesrejected", "Bytes of batches that were larger than the topic takes.", static counts => counts.BytesRejected),
             OfAll("invalidmessagecrcrecords", "Batches that came broken.", static counts => counts.CorruptBatches),
+            OfAll("invalidoffsetorsequencerecords", "Batches that were refused for their offsets or sequence.", static counts => counts.MisnumberedBatches),
+            OfAll("nokeycompactedtopicrecords", "Records without a key that compacted topics refused.", static counts => counts.KeylessRecords),
             OfAll("replicationbytesin", "Bytes that this broker got as a follower.", static counts => counts.ReplicationBytesIn),
             OfAll("replicationbytesout", "Bytes that followers got of this broker.", static counts => counts.ReplicationBytesOut),
             OfAll("reassignmentbytesin", "Those of them for replicas that are being added, here.", static counts => counts.ReassignmentBytesIn),
