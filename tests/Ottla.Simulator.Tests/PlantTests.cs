@@ -1,7 +1,7 @@
 namespace Ottla.Simulator.Tests;
 
 /// <summary>The proof that the judges see something: faults that are planted in production code, or in what it stands on, are found within a few seeds.</summary>
-/// <remarks>All that there are. A few take dozens of seeds: they begin at the seed that finds them today, and have 200 all the same, where the simulator or the
+/// <remarks>All that there are. Some take a dozen seeds or more: they begin at the seed that finds them today, and have 200 all the same, where the simulator or the
 /// product has changed since. The seeds that each takes from the first on stand in ARCHITECTURE.md.</remarks>
 public sealed class PlantTests
 {
@@ -10,7 +10,7 @@ public sealed class PlantTests
     [Theory]
     [InlineData("MetadataFlush")]
     [InlineData("VoteFlush")]
-    [InlineData("DirectoryFlush")]
+    [InlineData("DirectoryFlush", 7)]
     [InlineData("VoteNotWritten")]
     [InlineData("VotesTwice")]
     [InlineData("ElectionWithoutMajority")]
@@ -19,16 +19,16 @@ public sealed class PlantTests
     [InlineData("SnapshotMissesPartition")]
     [InlineData("HighWatermarkAhead")]
     [InlineData("HighWatermarkGoesBack")]
-    [InlineData("IsrExpandsEarly", 12)]
+    [InlineData("IsrExpandsEarly", 20)]
     [InlineData("IsrNeverShrinks", 17)]
     [InlineData("MinIsrIgnored")]
     [InlineData("FollowerSaysTooMuch")]
-    [InlineData("TruncationToHighWatermark", 5)]
+    [InlineData("TruncationToHighWatermark", 7)]
     [InlineData("NoTruncation")]
     [InlineData("StaleMemberAccepted")]
     [InlineData("UncleanLeader")]
     [InlineData("FencedStaysInIsr")]
-    [InlineData("FalseFencing", 62)]
+    [InlineData("FalseFencing", 17)]
     [InlineData("ImagesOutOfOrder")]
     [InlineData("FetchSessionSkips")]
     [InlineData("CoordinatorAnswersEarly")]
@@ -38,16 +38,16 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsVisible")]
     [InlineData("AbortsForgotten")]
     [InlineData("AnsweredByLeaderAlone")]
-    [InlineData("MarkerLost")]
-    [InlineData("CoordinatorEpochUnchecked", 11, "Deposition")]
+    [InlineData("MarkerLost", 8)]
+    [InlineData("CoordinatorEpochUnchecked", 15, "Deposition")]
     [InlineData("MarkersBeforeCommit")]
     [InlineData("EndsNotResumed")]
     [InlineData("TransactionsNeverTimeOut")]
     [InlineData("SuccessorInheritsTransaction")]
     [InlineData("AbortedOffsetsCount")]
-    [InlineData("UnstableOffsetsTold")]
+    [InlineData("UnstableOffsetsTold", 13)]
     [InlineData("OpenTransactionsForgotten")]
-    [InlineData("CleanerPassesOpenTransaction", 77)]
+    [InlineData("CleanerPassesOpenTransaction")]
     [InlineData("CleanerKeepsAborted")]
     [InlineData("TurnMixesPartitions")]
     public async Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null)

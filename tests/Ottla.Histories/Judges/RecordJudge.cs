@@ -62,7 +62,9 @@ internal static class RecordJudge
         foreach (var record in replica.Records)
         {
             var cut = record.Value.AsSpan().LastIndexOfAny('/', '.');
-            var (writer, number) = (record.Value[..cut], int.Parse(record.Value.AsSpan(cut + 1)));
+            if (cut < 0 || !int.TryParse(record.Value.AsSpan(cut + 1), out var number))
+                return $"{replica.Where} has {record.Value} at offset {record.Offset}, which nobody wrote there";
+            var writer = record.Value[..cut];
             if (last.TryGetValue(writer, out var before) && number <= before)
                 return $"{replica.Where} has {record.Value} at offset {record.Offset} behind {writer}/{before}";
             last[writer] = number;
