@@ -175,22 +175,30 @@ internal sealed partial class Partitions(
     private HostedLog? LogOf(TopicPartition name, Uuid topicId, HostedTopic topic, PartitionRegistration registration, bool isNew)
     {
         var told = registration.DirectoryOf(context.Self.Value);
-        var (hosted, error) = directories.GetOrCreate(name, topicId, topic.Policy.Log, DirectoryIds.IsReserved(told) ? null : told, isNew);
+        isNew |= _withoutLog.GetValueOrDefault(name);
+        Uuid? wanted = DirectoryIds.IsReserved(told) || (!isNew && MayLieOffline(registration, told)) ? null : told;
+        var (hosted, error) = directories.GetOrCreate(name, topicId, topic.Policy.Log, wanted, isNew);
         if (error == ErrorCode.None)
         {
             _withoutLog.Remove(name);
         }
         else
         {
-            _withoutLog[name] = isNew || _withoutLog.GetValueOrDefault(name);
+            _withoutLog[name] = isNew;
             _untold.Add(name);
         }
 
         // a log that can't be had lies in a directory that the controller knows to be offline, or in none that it knows of
-        var lies = hosted?.Directory.Id ?? (DirectoryIds.IsReserved(told) ? DirectoryIds.Lost : told);
+        var lies = hosted?.Directory.Id ?? wanted ?? DirectoryIds.Lost;
         if (_mayAssign && lies != told) assignments.Report(topicId, name.Partition, lies);
         return hosted;
     }
+
+    /// <summary>The controller hears of a move between directories afterwards, or after a crash not at all. So records that the cluster relies on may lie
+    /// in one that is offline, though it names another: an empty log there would lead, and the others would follow it.</summary>
+    private bool MayLieOffline(PartitionRegistration registration, Uuid told) =>
+        directories.All.Any(static directory => !directory.IsOnline) && directories.FindDirectory(told) is { IsOnline: true }
+        && registration.ReliesOn(context.Self.Value);
 
     private void TellWithoutLog()
     {

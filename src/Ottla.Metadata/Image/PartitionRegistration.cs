@@ -48,6 +48,9 @@ public sealed class PartitionRegistration
     /// <summary>The directory of a broker's replica; the lost one where it has none here.</summary>
     public Uuid DirectoryOf(int broker) => Array.IndexOf(Replicas, broker) is var index and >= 0 ? Directories[index] : DirectoryIds.Lost;
 
+    /// <summary>Whether the broker's replica is taken to have all that was committed: it may lead without anybody calling that unclean.</summary>
+    public bool ReliesOn(int broker) => Isr.Contains(broker) || EligibleLeaderReplicas.Contains(broker) || LastKnownElr.Contains(broker);
+
     public static PartitionRegistration From(PartitionRecord record, SharedLists lists)
     {
         var replicas = lists.Share([.. record.Replicas]);

@@ -124,6 +124,36 @@ public sealed class JbodTests
     }
 
     [Fact]
+    public async Task A_log_that_came_to_a_broken_disk_without_the_controller_hearing_of_it_is_not_begun_anew()
+    {
+        Topic topic;
+        int moved;
+        await using (var node = await Start())
+        {
+            using var client = await node.Connect();
+            topic = await client.CreateTopic("events", partitions: 2);
+            moved = Assert.Single(await In(client, "/one"));
+            await client.Produce(topic, Batch.Of("before"), partition: moved);
+            await Patience.Until(node.Metrics, metrics => metrics["kafka_server_assignmentsmanager_queuedreplicatodirassignments"] == 0);
+        }
+
+        _files.Rename($"/one/events-{moved}", $"/two/events-{moved}");
+        Volatile.Write(ref _isBroken, true);
+        await using (var hurt = await Start())
+        {
+            using var client = await hurt.Connect();
+            Assert.Equal(ErrorCode.KafkaStorageError, (await client.Produce(topic, Batch.Of("at offset 0 again"), partition: moved)).ErrorCode);
+            await Patience.Until(() => Leaderless(client), found => found.Contains(moved));
+        }
+
+        Volatile.Write(ref _isBroken, false);
+        await using var mended = await Start();
+        using var reader = await mended.Connect();
+        await Patience.Until(() => Leaderless(reader), found => found.Count == 0);
+        Assert.Equal(["before"], await reader.Values(topic, partition: moved));
+    }
+
+    [Fact]
     public async Task A_directory_that_is_cordoned_while_the_node_runs_takes_no_new_partitions_until_it_is_let_go()
     {
         await using var node = await Start();
