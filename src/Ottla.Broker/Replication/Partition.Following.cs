@@ -56,7 +56,13 @@ internal sealed partial class Partition
 
     /// <summary>Puts what was appended on the disk where flush.messages asks for it; null where it does not. A disk that refuses is told to
     /// its directory, and to the next order.</summary>
-    public Task? FlushIfDue() => _hosted is { } hosted && Log is { IsFlushDue: true } ? context.Flushes.Flush(hosted.Place) : null;
+    public Task? FlushIfDue()
+    {
+        if (_hosted is not { } hosted || Log is not { IsFlushDue: true }) return null;
+        // it may lead before that has ended
+        Interlocked.Increment(ref _flushesOwed);
+        return FlushBefore(hosted, OffsetWaits.Passed);
+    }
 
     /// <summary>The broker is about to become a replica, by a reassignment.</summary>
     public bool IsAdding(int broker) => _registration is { AddingReplicas: { Length: > 0 } adding } && Array.IndexOf(adding, broker) >= 0;

@@ -37,8 +37,10 @@ internal sealed class LogLoading(HostedDirectories hosted)
             foreach (var log in opened.Where(o => o.Name.Kind == DirectoryKind.Future)) SettleFuture(log);
             foreach (var (log, directory) in opened.Select(o => o.Place))
             {
-                // a process that was killed may have left names and topic ids that are not on the disk yet
-                if (!directory.WasClean) directory.NoteCreated(log.Directory);
+                if (directory.WasClean) continue;
+                // a process that was killed may have left names and topic ids that are not on the disk yet, and records that flush.messages wants there
+                directory.NoteCreated(log.Directory);
+                if (log.IsFlushDue) HostedDirectories.Try(directory, $"flushing {log.Partition}", _ => log.Flush());
             }
 
             foreach (var directory in hosted.All) HostedDirectories.Try(directory, "removing the mark of a clean stop", d => d.RemoveCleanMark());

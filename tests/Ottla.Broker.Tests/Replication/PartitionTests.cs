@@ -1,6 +1,8 @@
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Broker.Tests.Nodes;
+using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
@@ -45,6 +47,24 @@ public sealed class PartitionTests
         Assert.Equal(0, partition.HighWatermark.Value.Value);
         disk.RunAll();
         Assert.Equal(ErrorCode.None, await append.Committed.WaitAsync(Patience.Long));
+        Assert.Equal(1, partition.HighWatermark.Value.Value);
+    }
+
+    [Fact]
+    public async Task A_new_leader_does_not_show_a_record_that_it_was_still_flushing_as_a_follower()
+    {
+        var disk = new SteppedScheduler();
+        var scene = new ReplicaScene(new MemoryFileSystem(), flushes: disk);
+        var partition = scene.Host("weather", [1, 2], leader: 2);
+        var order = new FollowerOrder(default, new LeaderEpoch(0), FollowerAction.Append, Records: Batch.Of(new BatchOptions { PartitionLeaderEpoch = new(0) }, "a").Memory);
+        Assert.Equal(ErrorCode.None, partition.Obey(order, new PendingBatch[1]).Error);
+        var flushed = partition.FlushIfDue()!;
+
+        scene.Apply(partition, [1, 2], [1, 2], leader: 1, epoch: 1, partitionEpoch: 1);
+        ReplicaScene.Fetch(partition, 2, 1);
+        Assert.Equal(0, partition.HighWatermark.Value.Value);
+        disk.RunAll();
+        await flushed.WaitAsync(Patience.Long);
         Assert.Equal(1, partition.HighWatermark.Value.Value);
     }
 

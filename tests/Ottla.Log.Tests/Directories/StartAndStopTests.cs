@@ -27,6 +27,17 @@ public sealed class StartAndStopTests
     }
 
     [Fact]
+    public void What_a_killed_process_owed_to_flush_messages_is_flushed_by_the_next_start()
+    {
+        _node.Settings = _node.Settings with { FlushMessages = 1 };
+        _node.Log(_node.Start(), 0).Log.AppendOne(Batches.Of("written, and killed before the flush"));
+
+        _node.Start();
+        _node.Disk.Crash();
+        Assert.Equal(["written, and killed before the flush"], _node.Start().Find(P(0))?.Log.Values() ?? []);
+    }
+
+    [Fact]
     public void After_a_clean_stop_a_partitions_directory_is_listed_only_where_somebody_changed_it_since()
     {
         var before = _node.Start();
