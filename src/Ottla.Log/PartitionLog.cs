@@ -274,7 +274,7 @@ public sealed class PartitionLog
     /// log is broken before it. At or behind the end nothing is dropped but an epoch in which nothing was written. True where something was dropped.</summary>
     public bool TruncateTo(Offset offset) => LogTruncation.TruncateTo(_log, offset.Value);
 
-    /// <summary>Writer: compares the epoch of the last batch with what the file of the epochs says, and builds that anew where they differ;
+    /// <summary>Writer: compares the epochs of batches with what the file of the epochs says, and builds that anew where they differ;
     /// true then.</summary>
     public bool RepairEpochs() => Epochs.EpochRepair.Run(_log);
 

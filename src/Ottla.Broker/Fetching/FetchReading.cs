@@ -222,7 +222,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null,
             Records = Records.Empty,
         };
-        if (Diverges(entry, log, answer) is not ErrorCode.None and var unknown) return Failed(unknown);
+        if (Diverges(entry, partition, log, answer) is not ErrorCode.None and var unknown) return Failed(unknown);
         var diverges = answer.DivergingEpoch.Epoch != -1;
         if (!diverges && (entry.FetchOffset < log.LogStartOffset || entry.FetchOffset > log.LogEndOffset)) return Failed(ErrorCode.OffsetOutOfRange);
         if (!diverges && isFirst && source.IsFollower && NoteFollower(entry, partition) is not ErrorCode.None and var unwelcome) return Failed(unwelcome);
@@ -284,10 +284,11 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
 
     /// <summary>The client's last record is of an epoch that ended before it here: it has to cut its log first (KIP-595). Where the epoch
     /// is one that nobody can place it is OFFSET_OUT_OF_RANGE, so that it finds its place anew.</summary>
-    private static ErrorCode Diverges(FetchEntry entry, PartitionLog log, FetchResponse.PartitionData answer)
+    private static ErrorCode Diverges(FetchEntry entry, Partition partition, PartitionLog log, FetchResponse.PartitionData answer)
     {
         if (entry.LastFetchedEpoch == LeaderEpoch.None) return ErrorCode.None;
-        var (epoch, end) = log.EndOffsetFor(entry.LastFetchedEpoch);
+        var (error, epoch, end) = partition.EndOfEpoch(log, entry.LastFetchedEpoch, entry.FetchOffset);
+        if (error != ErrorCode.None) return error;
         if (epoch == LeaderEpoch.None || entry.FetchOffset < log.LogStartOffset) return ErrorCode.OffsetOutOfRange;
         if (epoch >= entry.LastFetchedEpoch && end >= entry.FetchOffset) return ErrorCode.None;
         answer.DivergingEpoch.Epoch = epoch.Value;

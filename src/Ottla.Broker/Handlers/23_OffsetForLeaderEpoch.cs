@@ -38,7 +38,7 @@ internal sealed class OffsetForLeaderEpoch(PartitionFinder finder) : IHandler<Of
             return answer;
         }
 
-        var (epoch, end) = log.EndOffsetFor(new(asked.LeaderEpoch));
+        (answer.ErrorCode, var epoch, var end) = partition.EndOfEpoch(log, new(asked.LeaderEpoch), hisEnd: null);
         answer.LeaderEpoch = epoch.Value;
         answer.EndOffset = end.Value;
         return answer;

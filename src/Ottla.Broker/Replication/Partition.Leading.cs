@@ -168,6 +168,31 @@ internal sealed partial class Partition
         }
     }
 
+    /// <summary>Where an epoch ends, for one who has that epoch up to an offset. Before he is told to cut, the file that says so is compared with the
+    /// batches.</summary>
+    /// <param name="log">This partition's.</param>
+    /// <param name="epoch">Of his last record.</param>
+    /// <param name="hisEnd">Null where he does not say.</param>
+    public (ErrorCode Error, LeaderEpoch Epoch, Offset EndOffset) EndOfEpoch(PartitionLog log, LeaderEpoch epoch, Offset? hisEnd)
+    {
+        try
+        {
+            var (found, end) = log.EndOffsetFor(epoch);
+            if ((found == epoch && end >= (hisEnd ?? log.LogEndOffset)) || _hosted is not { } hosted) return (ErrorCode.None, found, end);
+            lock (hosted.Writer)
+            {
+                // an epoch in which nothing is written yet stands in no batch
+                if (Log == log && !log.IsClosed && log.RepairEpochs() && IsLeader) log.AssignEpoch(_registration!.LeaderEpoch);
+                (found, end) = log.EndOffsetFor(epoch);
+                return (ErrorCode.None, found, end);
+            }
+        }
+        catch (IOException fault)
+        {
+            return (Failed(log, fault, "reading the leader epochs"), LeaderEpoch.None, Offset.None);
+        }
+    }
+
     /// <summary>Under the writer's lock: this broker leads, perhaps since before.</summary>
     private IsrProposal? Lead(PartitionLog log, PartitionRegistration registration)
     {

@@ -25,6 +25,9 @@ internal sealed class LeaderEpochCache
 
     public LeaderEpoch Latest => Entries is [.., var last] ? last.Epoch : LeaderEpoch.None;
 
+    /// <summary>What the file said was compared with the batches (<see cref="EpochRepair"/>). The writer's.</summary>
+    public bool AreCompared { get; set; }
+
     /// <summary>Reads the file; one that can't be read is as good as none: then the answer says why, and its owner takes the epochs from
     /// the batches.</summary>
     public string? Load(LogContext context, LogFolder folder)

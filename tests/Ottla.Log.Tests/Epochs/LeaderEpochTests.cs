@@ -93,16 +93,23 @@ public sealed class LeaderEpochTests
         Assert.Equal([new(new(3), new(0)), new(new(4), new(12))], _fixture.Open(clean: clean, recoveryPoint: 20).EpochStarts);
     }
 
-    [Fact]
-    public void A_last_epoch_that_a_disk_has_made_another_is_repaired_for_good()
+    [Theory]
+    [InlineData("2 0\n3 5\n7 12\n")]
+    [InlineData("1 0\n3 5\n4 12\n")]
+    [InlineData("2 1\n3 5\n4 12\n")]
+    [InlineData("2 0\n3 4\n4 12\n")]
+    [InlineData("2 0\n3 6\n4 12\n")]
+    [InlineData("2 0\n3 5\n4 92\n")]
+    public void A_digit_of_the_epochs_that_a_disk_has_made_another_is_repaired_for_good(string entries)
     {
         var log = _fixture.Create();
-        for (var i = 0; i < 20; i++) log.AppendOne(Batches.Of("a"), epoch: i < 12 ? 3 : 4);
+        for (var i = 0; i < 20; i++) log.AppendOne(Batches.Of("a"), epoch: i < 5 ? 2 : i < 12 ? 3 : 4);
+        Assert.False(log.RepairEpochs());
         log.Close();
-        _fixture.Overwrite("leader-epoch-checkpoint", "0\n2\n3 0\n7 12\n"u8.ToArray());
+        _fixture.Overwrite("leader-epoch-checkpoint", System.Text.Encoding.ASCII.GetBytes($"0\n3\n{entries}"));
         log = _fixture.Open(clean: true, recoveryPoint: 20);
-        Assert.True(log.RepairEpochs());
-        Assert.Equal("0\n2\n3 0\n4 12\n"u8.ToArray(), _fixture.Bytes("leader-epoch-checkpoint"));
+        log.RepairEpochs();
+        Assert.Equal("0\n3\n2 0\n3 5\n4 12\n"u8.ToArray(), _fixture.Bytes("leader-epoch-checkpoint"));
         log.AssignEpoch(new(5));
         Assert.False(log.RepairEpochs());
     }
