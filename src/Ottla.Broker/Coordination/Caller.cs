@@ -7,5 +7,5 @@ namespace Ottla.Broker.Coordination;
 /// <param name="ClientHost">Address of the connection as Kafka prints it: `/127.0.0.1`.</param>
 /// <param name="ApiVersion">Version of the request.</param>
 /// <param name="Api">Which request it is, for the log.</param>
-/// <param name="IsOneOfMany">Requests of other connections wait for the thread that brings this one.</param>
+/// <param name="IsOneOfMany">Others wait for the thread that brings this one: requests of other connections, or more parts of the same.</param>
 public readonly record struct Caller(string ClientId, string ClientHost, short ApiVersion, ApiKey Api = default, bool IsOneOfMany = false);

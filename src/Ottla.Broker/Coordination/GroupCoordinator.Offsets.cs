@@ -7,9 +7,14 @@ public sealed partial class GroupCoordinator
 {
     /// <summary>OffsetCommit, versions 2 to 10. Topics that don't exist are answered here; the handler has taken out those that the client
     /// may not read.</summary>
+    /// <remarks>A small commit that comes alone is decided on its connection's thread; those of a crowd share appends on the shard's.</remarks>
     public Task<OffsetCommitResponse> CommitOffsets(OffsetCommitRequest request, Caller context) =>
         OfGroup<OffsetCommitResponse>(request.GroupId, context, error => Refused(request, error),
-            (shard, reply, decision) => shard.Offsets.Commit(request, context.ApiVersion, reply, decision));
+            (shard, reply, decision) => shard.Offsets.Commit(request, context.ApiVersion, reply, decision),
+            isShort: !context.IsOneOfMany && AreFew(request.Topics, static topic => topic.Partitions.Count) ? static _ => true : null);
+
+    private static bool AreFew<TTopic>(IReadOnlyList<TTopic> topics, Func<TTopic, int> partitions) =>
+        topics.Count <= Limits.PartitionsPerShortStepMax && topics.Sum(partitions) <= Limits.PartitionsPerShortStepMax;
 
     private static OffsetCommitResponse Refused(OffsetCommitRequest request, ErrorCode error) => new()
     {
@@ -32,7 +37,11 @@ public sealed partial class GroupCoordinator
     public async Task<OffsetFetchResponse> FetchOffsets(OffsetFetchRequest request, Caller context)
     {
         if (context.ApiVersion >= 8)
-            return new() { Groups = [.. await Task.WhenAll(request.Groups.Select(g => FetchGroup(g, request.RequireStable, context))).ConfigureAwait(false)] };
+        {
+            // each of many groups may be short, and all of them long
+            var caller = context with { IsOneOfMany = context.IsOneOfMany || request.Groups.Count > 1 };
+            return new() { Groups = [.. await Task.WhenAll(request.Groups.Select(g => FetchGroup(g, request.RequireStable, caller))).ConfigureAwait(false)] };
+        }
         var one = new OffsetFetchRequest.OffsetFetchRequestGroup
         {
             GroupId = request.GroupId,
@@ -83,7 +92,8 @@ public sealed partial class GroupCoordinator
 
     private Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchKnown(OffsetFetchRequest.OffsetFetchRequestGroup group, bool requireStable, Caller context) =>
         OfGroup<OffsetFetchResponse.OffsetFetchResponseGroup>(group.GroupId, context, error => new() { GroupId = group.GroupId, ErrorCode = error },
-            (shard, reply, decision) => decision.Answer(reply, shard.Offsets.Fetch(group, requireStable, context.ApiVersion)));
+            (shard, reply, decision) => decision.Answer(reply, shard.Offsets.Fetch(group, requireStable, context.ApiVersion)),
+            isShort: !context.IsOneOfMany && group.Topics is { } asked && AreFew(asked, static topic => topic.PartitionIndexes.Count) ? static _ => true : null);
 
     /// <summary>Version 1 has no error but that of each partition.</summary>
     private static OffsetFetchResponse ToSingle(
