@@ -276,7 +276,13 @@ public sealed class PartitionLog
 
     /// <summary>Writer: compares the epochs of batches with what the file of the epochs says, and builds that anew where they differ;
     /// true then.</summary>
-    public bool RepairEpochs() => Epochs.EpochRepair.Run(_log);
+    public bool RepairEpochs() => Epochs.EpochRepair.OfAll(_log);
+
+    /// <summary>Writer: the same for the two batches on which <see cref="EndOffsetFor"/> rests.</summary>
+    public bool RepairEndOf(LeaderEpoch epoch) => Epochs.EpochRepair.OfEnd(_log, epoch);
+
+    /// <summary>The epoch whose end <see cref="RepairEndOf"/> found true last; none at first.</summary>
+    public LeaderEpoch WitnessedEpoch => _log.Epochs.Witnessed;
 
     /// <summary>Writer: drops everything; the log goes on, empty, at <paramref name="offset"/>.</summary>
     public void TruncateFullyAndStartAt(Offset offset) => LogTruncation.TruncateFully(_log, offset.Value, offset.Value);

@@ -168,8 +168,8 @@ internal sealed partial class Partition
         }
     }
 
-    /// <summary>Where an epoch ends, for one who has that epoch up to an offset. Before he is told to cut, the file that says so is compared with the
-    /// batches.</summary>
+    /// <summary>Where an epoch ends, for one who has that epoch up to an offset. Unless he goes on in the present epoch, the file that says so is compared
+    /// with the batches first: once for all who ask the same, as followers and consumers do after a change of leaders.</summary>
     /// <param name="log">This partition's.</param>
     /// <param name="epoch">Of his last record.</param>
     /// <param name="hisEnd">Null where he does not say.</param>
@@ -178,11 +178,12 @@ internal sealed partial class Partition
         try
         {
             var (found, end) = log.EndOffsetFor(epoch);
-            if ((found == epoch && end >= (hisEnd ?? log.LogEndOffset)) || _hosted is not { } hosted) return (ErrorCode.None, found, end);
+            var isSure = found == log.LatestEpoch ? found == epoch && end >= (hisEnd ?? end) : found != LeaderEpoch.None && found == log.WitnessedEpoch;
+            if (isSure || _hosted is not { } hosted) return (ErrorCode.None, found, end);
             lock (hosted.Writer)
             {
                 // an epoch in which nothing is written yet stands in no batch
-                if (Log == log && !log.IsClosed && log.RepairEpochs() && IsLeader) log.AssignEpoch(_registration!.LeaderEpoch);
+                if (Log == log && !log.IsClosed && log.RepairEndOf(epoch) && IsLeader) log.AssignEpoch(_registration!.LeaderEpoch);
                 (found, end) = log.EndOffsetFor(epoch);
                 return (ErrorCode.None, found, end);
             }

@@ -1,23 +1,36 @@
 using Ottla.Log.Checkpoints;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Epochs;
 
 /// <summary>`leader-epoch-checkpoint` has no checksum: where a disk has made one digit another, only the batches tell.</summary>
-/// <remarks>A wrong epoch or offset shows at a batch on one side of where an epoch is said to begin. Those are looked at once in a log's life, and
-/// only when somebody is about to cut a log by them; the last batch each time.</remarks>
+/// <remarks>A wrong epoch or offset shows at a batch on one side of where an epoch is said to begin. Where one does, all epochs are taken from the
+/// batches. The writer's.</remarks>
 internal static class EpochRepair
 {
-    /// <summary>Takes all epochs from the batches where one of those has another epoch than the file says; true then. Writer.</summary>
-    public static bool Run(LogState log)
+    /// <summary>For a follower that is about to cut: every border, once in a log's life, and the last batch each time. True where it repaired.</summary>
+    public static bool OfAll(LogState log)
     {
-        if (log.End <= log.Start) return false;
         IEnumerable<long> borders = log.Epochs.AreCompared ? []
             : [log.Start, .. log.Epochs.Entries.SelectMany(static entry => new[] { entry.StartOffset.Value - 1, entry.StartOffset.Value })];
-        var wrong = borders.Append(log.End - 1).Select(offset => WrongAt(log, offset)).FirstOrDefault(static why => why is not null);
+        var isRepaired = Repair(log, borders.Append(log.End - 1));
         log.Epochs.AreCompared = true;
-        if (wrong is null) return false;
+        return isRepaired;
+    }
 
+    /// <summary>For a leader that is asked where an epoch ends: two batches prove its answer, however long the log. True where it repaired.</summary>
+    public static bool OfEnd(LogState log, LeaderEpoch asked)
+    {
+        var (found, end) = log.Epochs.EndOf(asked, new(log.End));
+        if (Repair(log, end == Offset.None ? [log.End - 1] : [end.Value - 1, end.Value])) return true;
+        log.Epochs.Witnessed = found;
+        return false;
+    }
+
+    private static bool Repair(LogState log, IEnumerable<long> offsets)
+    {
+        if (offsets.Select(offset => WrongAt(log, offset)).FirstOrDefault(static why => why is not null) is not { } wrong) return false;
         var rebuilt = new LeaderEpochCache();
         rebuilt.TakeFrom(log.Segments, log.Start);
         if (rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries)) return false;

@@ -28,6 +28,9 @@ internal sealed class LeaderEpochCache
     /// <summary>What the file said was compared with the batches (<see cref="EpochRepair"/>). The writer's.</summary>
     public bool AreCompared { get; set; }
 
+    /// <summary>The epoch whose end was compared with the batches last. Set by the writer; a reader that sees an older one compares again.</summary>
+    public LeaderEpoch Witnessed { get; set; } = LeaderEpoch.None;
+
     /// <summary>Reads the file; one that can't be read is as good as none: then the answer says why, and its owner takes the epochs from
     /// the batches.</summary>
     public string? Load(LogContext context, LogFolder folder)

@@ -38,6 +38,23 @@ public sealed class PartitionTests
     }
 
     [Fact]
+    public void A_leader_whose_file_has_an_epoch_end_too_late_still_tells_a_follower_that_he_has_diverged()
+    {
+        var files = new MemoryFileSystem();
+        var before = new ReplicaScene(files);
+        var partition = before.Host("weather", [1, 2]);
+        ReplicaScene.Append(partition, "a");
+        before.Apply(partition, [1, 2], [1, 2], leader: 1, epoch: 1, partitionEpoch: 1);
+        foreach (var value in new[] { "b", "c", "d" }) ReplicaScene.Append(partition, value);
+        before.Close();
+        files.Overwrite("/data/weather-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3\n"u8);
+
+        partition = new ReplicaScene(files).Host("weather", [1, 2], epoch: 2);
+        Assert.Equal((ErrorCode.None, new LeaderEpoch(0), new Offset(1)), partition.EndOfEpoch(partition.Log!, new LeaderEpoch(0), hisEnd: new Offset(2)));
+        Assert.Equal(new LeaderEpoch(2), partition.Log!.LatestEpoch);
+    }
+
+    [Fact]
     public async Task A_record_that_has_to_be_flushed_is_not_visible_before_the_leader_has_flushed_it()
     {
         var disk = new SteppedScheduler();

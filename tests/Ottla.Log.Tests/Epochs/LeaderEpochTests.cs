@@ -114,6 +114,29 @@ public sealed class LeaderEpochTests
         Assert.False(log.RepairEpochs());
     }
 
+    [Theory]
+    [InlineData("2 0\n3 5\n7 12\n")]
+    [InlineData("1 0\n3 5\n4 12\n")]
+    [InlineData("0 0\n1 5\n4 12\n")]
+    [InlineData("2 1\n3 5\n4 12\n")]
+    [InlineData("2 0\n3 4\n4 12\n")]
+    [InlineData("2 0\n3 9\n4 12\n")]
+    [InlineData("2 0\n3 5\n4 92\n")]
+    public void Whatever_a_disk_has_made_of_the_epochs_two_batches_make_a_leaders_answer_true(string entries)
+    {
+        var log = _fixture.Create();
+        for (var i = 0; i < 20; i++) log.AppendOne(Batches.Of("a"), epoch: i < 5 ? 2 : i < 12 ? 3 : 4);
+        var truths = Enumerable.Range(0, 9).Select(epoch => log.EndOffsetFor(new(epoch))).ToList();
+        for (var epoch = 0; epoch < truths.Count; epoch++)
+        {
+            log.Close();
+            _fixture.Overwrite("leader-epoch-checkpoint", System.Text.Encoding.ASCII.GetBytes($"0\n3\n{entries}"));
+            log = _fixture.Open(clean: true, recoveryPoint: 20);
+            if (!log.RepairEndOf(new(epoch))) Assert.Equal(truths[epoch].Epoch, log.WitnessedEpoch);
+            Assert.Equal(truths[epoch], log.EndOffsetFor(new(epoch)));
+        }
+    }
+
     [Fact]
     public void A_leader_that_wrote_nothing_leaves_its_epoch_to_the_next()
     {
