@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
 
 namespace Ottla.Docs.Reference;
@@ -7,12 +9,18 @@ internal static class MetricsPage
 {
     public static async Task<string> Write(Reader reader)
     {
-        Assert.Null(await reader.Type(new Step(0, "ottla start", ["…", "… serves PLAINTEXT://127.0.0.1:9092 …"])));
+        await reader.Starts("ottla start");
+        // a node at rest says nothing of connections, topics, groups and quotas
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
+        await Work(reader);
         var page = new StringBuilder("""
             # Every metric
 
             At `http://ADDRESS/metrics`, with `ottla.http.listener=ADDRESS` in the node's properties.
             The names are those that the Prometheus JMX exporter's example makes of Kafka's MBeans.
+            A metric that has no series at the moment is left out there. This list is of a single node; in a cluster there are also those of its followers
+            (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag in other brokers' partitions.
 
             | Metric | Kind | |
             |---|---|---|
@@ -27,5 +35,14 @@ internal static class MetricsPage
         }
 
         return page.ToString();
+    }
+
+    private static async Task Work(Reader reader)
+    {
+        const string Server = "--bootstrap-server 127.0.0.1:9092";
+        await reader.Does($"ottla configs {Server} --alter --entity-type clients --entity-default --add-config producer_byte_rate=1000000,request_percentage=1000");
+        await reader.Does($"ottla topics {Server} --create --topic orders");
+        await reader.Does($"printf 'one\\ntwo\\n' | ottla console-producer {Server} --topic orders");
+        await reader.Does($"ottla console-consumer {Server} --topic orders --group billing --from-beginning --max-messages 1");
     }
 }
