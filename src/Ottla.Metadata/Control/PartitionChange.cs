@@ -116,8 +116,8 @@ internal sealed class PartitionChange
         int[] isr = [.. Isr.Except(Removing)];
         int[] replicas = [.. Replicas.Except(Removing)];
         if (!isr.Any(MayLead) || !Adding.All(isr.Contains)) return;
-        // a replica that is away would be all that is left of one that has everything: as many are in sync afterwards as before, or all
-        if (isr.Length < Math.Min(replicas.Length, Isr.Except(Adding).Count())) return;
+        // one that goes has all that is committed, also once it has left the ISR: where nobody comes in its place, all who stay have to have that
+        if (Adding.Length < Removing.Length && isr.Length < replicas.Length) return;
         (Isr, Replicas, Adding, Removing) = (isr, replicas, [], []);
     }
 

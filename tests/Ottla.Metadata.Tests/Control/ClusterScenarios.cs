@@ -288,6 +288,24 @@ public sealed class ClusterScenarios
         """);
 
     [Fact]
+    public void A_move_to_fewer_replicas_does_not_end_because_the_one_that_is_to_go_dies() => Scenario.Check(
+        Three +
+        """
+        dead 3
+          ok
+          + change a-0 isr 1,2
+          + broker 3 fenced
+        reassign a-0 1 3
+          ok
+          under way: 1,3,2, adding , removing 2
+          + change a-0 replicas 1,3,2 removing 2 directories 7,9,8
+        dead 2
+          ok
+          + change a-0 isr 1
+          + broker 2 fenced
+        """);
+
+    [Fact]
     public void A_move_is_taken_back_with_what_it_added() => Scenario.Check(
         """
         register 2
