@@ -21,6 +21,7 @@ internal abstract class Containers : IDisposable
 internal sealed class LocalProcesses : Containers
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-compose").FullName;
+    private readonly Dictionary<string, int> _consoles = [];
 
     public LocalProcesses()
     {
@@ -41,6 +42,9 @@ internal sealed class LocalProcesses : Containers
         var words = command.ToArray();
         var start = new ProcessStartInfo(words[0], words[1..]);
         foreach (var (name, value) in environment) start.Environment[name] = value;
+        // not at 8080, which `ottla lab` of another test may have found free a moment ago
+        if (!_consoles.TryGetValue(service.Name, out var console)) _consoles[service.Name] = console = FreePort.Next();
+        start.Environment.TryAdd("OTTLA_HTTP_LISTENER", $"127.0.0.1:{console}");
         // the volume
         start.Environment[service.Environment.Keys.Any(static name => name.StartsWith("KAFKA_CFG_", StringComparison.Ordinal)) ? "KAFKA_CFG_LOG_DIRS" : "KAFKA_LOG_DIRS"] =
             Path.Combine(_folder, service.Name);
