@@ -179,7 +179,8 @@ public sealed class ControllerServiceTests
         disk.Format();
         var limits = new MetadataLogLimits { RecordBytesBetweenSnapshotsMax = 1000 };
         var (service, _) = await Start(disk, limits: limits);
-        var before = disk.Names();
+        // a snapshot may be due, and under way, with the first records
+        var before = disk.Names().Where(name => !name.EndsWith(".part", StringComparison.Ordinal)).ToList();
         for (var i = 0; i < 30; i++) await Create(service, $"t{i}", partitions: 2);
         // the last answer does not wait for the snapshot that is due with it
         SpinWait.SpinUntil(() => Volatile.Read(ref refusals) > 0 && disk.Names().SequenceEqual(before), TimeSpan.FromSeconds(30));
