@@ -52,6 +52,7 @@ public sealed class SeedTests
     [InlineData(305424)]
     [InlineData(311534)]
     [InlineData(612864)]
+    [InlineData(703278)]
     [InlineData(821048985)]
     [InlineData(821049008)]
     public async Task A_seed_that_once_found_something_finds_nothing(int seed)

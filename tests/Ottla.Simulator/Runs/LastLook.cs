@@ -58,11 +58,13 @@ internal sealed class LastLook(Universe universe, Cluster cluster, History histo
     }
 
     /// <summary>Healthy, and what is written and read is on every node: any one may lose what it has not flushed.</summary>
-    public async Task<bool> HasAllCopies() =>
+    /// <remarks>Node 1 may lag at the first look, and not know of a move to fewer replicas; at the second all nodes have said the same.</remarks>
+    public async Task<bool> HasAllCopies() => IsSpread() && await IsHealthy().ConfigureAwait(false) && IsSpread();
+
+    private bool IsSpread() =>
         cluster.Nodes[0].Server?.Controller.Image is { } image
         && history.Topics.TrueForAll(name => image.Topics.Find(name) is { } found
-            && Enumerable.Range(0, found.PartitionCount).All(number => found.Partition(number)!.Replicas.Length == cluster.Nodes.Count))
-        && await IsHealthy().ConfigureAwait(false);
+            && Enumerable.Range(0, found.PartitionCount).All(number => found.Partition(number)!.Replicas.Length == cluster.Nodes.Count));
 
     public bool HaveSameEnds()
     {
