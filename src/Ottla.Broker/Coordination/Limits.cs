@@ -28,8 +28,8 @@ internal static class Limits
     /// <summary>Steps of the brain that share one append; then what waited longest gets its answer first.</summary>
     public const int StepsPerAppendMax = 1_000;
 
-    /// <summary>Partitions whose offsets a connection's own thread commits or fetches: about a microsecond each, so that all take less than
-    /// waking another thread does.</summary>
+    /// <summary>Partitions whose offsets a connection's own thread commits or fetches: few enough that the other connections of that thread
+    /// do not wait for long.</summary>
     public const int PartitionsPerShortStepMax = 32;
 
     /// <summary>Bytes of one read while a partition is loaded, unless a batch has more: a read is one step of the loop, and requests wait
