@@ -75,12 +75,11 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
     }
 
     /// <summary>A disk is lost, and an empty one that is formatted for the same node takes its place.</summary>
-    /// <remarks>Where voters are known by their directories, only a node that joins by itself votes again: else one vote would be missing for good. And where somebody has taken
-    /// votes away, the others may be no majority without this one.</remarks>
+    /// <remarks>Where voters are known by their directories, only a node that joins by itself votes again: else one vote would be missing for good.</remarks>
     public async Task Replace(Random chance)
     {
         var (node, ms) = (cluster.Pick(chance), chance.Span());
-        if (cluster.Layout is { IsDynamic: true, HasAutoJoin: false } || node.Server?.Controller.Quorum.Voters.Count != cluster.Nodes.Count) return;
+        if (cluster.Layout is { IsDynamic: true, HasAutoJoin: false } || !AllVote()) return;
         using var trouble = node.Trouble();
         node.Kill(isPower: true);
         await universe.Pass(ms).ConfigureAwait(false);
@@ -92,7 +91,7 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
     public async Task Restore(Random chance, Func<Task<bool>> becomesWell)
     {
         var node = cluster.Pick(chance);
-        if (node.Server?.Controller.Quorum.Voters.Count != cluster.Nodes.Count) return;
+        if (!AllVote()) return;
         using var trouble = node.Trouble();
         if (chance.Next(2) == 0) await machines.Stop(node).ConfigureAwait(false);
         var backup = node.Backup();
@@ -104,6 +103,9 @@ internal sealed class DiskFaults(Universe universe, Cluster cluster, MachineFaul
         if (OthersHaveSameMetadata(node)) cluster.ReplaceDisk(node, backup);
         node.Start();
     }
+
+    /// <summary>Where somebody has taken a vote away, or one still belongs to a disk that is gone, the others may be no majority without one more.</summary>
+    private bool AllVote() => cluster.Nodes.All(node => node.Server?.Controller.Quorum is { IsVoter: true } quorum && quorum.Voters.Count == cluster.Nodes.Count);
 
     /// <summary>A voter that has forgotten what it had, and votes as the same one, may elect who lacks it: Raft promises nothing then.</summary>
     private bool OthersHaveSameMetadata(ClusterNode node) => cluster.Others(node).Select(other => other.Server?.Controller.LogEnd).Distinct().Count() == 1;
