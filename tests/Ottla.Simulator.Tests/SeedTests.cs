@@ -53,6 +53,7 @@ public sealed class SeedTests
     [InlineData(311534)]
     [InlineData(612864)]
     [InlineData(703278)]
+    [InlineData(711948)]
     [InlineData(821048985)]
     [InlineData(821049008)]
     public async Task A_seed_that_once_found_something_finds_nothing(int seed)

@@ -58,7 +58,7 @@ internal sealed class Campaigns(QuorumCore core)
         if (answer.Error is not (ErrorCode.None or ErrorCode.UnsupportedVersion))
         {
             // another cluster, another voter at this place: as if it were not there
-            core.Outage.Note(sent.To, answer.Error.ProtocolName());
+            core.Outage.Note(sent.To, Outage.Describe(answer.Error));
             core.Sent.LeaveAlone(sent.To.Id, core.Now + core.Settings.ElectionTimeoutMs);
             return;
         }

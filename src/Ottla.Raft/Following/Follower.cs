@@ -102,7 +102,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
         {
             var hasGivenUp = IsFromLeader(sent) && answer.Error == ErrorCode.NotLeaderOrFollower && answer.Leader is { Id.Value: < 0 } hint && hint.Epoch == core.Epoch;
             if (hasGivenUp && core.IsVoter && !core.LeaderIsGone) core.LoseLeader(core.Rank() * core.Settings.RankDelayMs);
-            if (answer.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)) core.Outage.Note(sent.To, WordsOf(answer.Error));
+            if (answer.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)) core.Outage.Note(sent.To, Outage.Describe(answer.Error));
             var hasFound = core.Role == QuorumRole.Follower && core.FetchFailures == 0 && !IsFromLeader(sent);
             if (!hasFound) FetchAgainLater();
             return true;
@@ -114,10 +114,6 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
         core.FetchDeadline = core.Now + core.Settings.FetchTimeoutMs;
         return false;
     }
-
-    private static string WordsOf(ErrorCode error) => error is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
-        ? $"has no metadata log ({error.ProtocolName()}): is that the port of a broker's listener?"
-        : error.ProtocolName();
 
     private void TruncateTo(LogPoint leaders)
     {

@@ -131,6 +131,11 @@ internal sealed class LeaderState
         return (seen.Count >= needed ? seen[^needed] : _beganMs) + _settings.CheckQuorumMs;
     }
 
+    /// <summary>Whether a voter can be counted on: it has fetched lately, and no other directory of its node has since.</summary>
+    public bool IsPresent(Voter voter, long now) => IsLocal(voter)
+        || Find(voter) is { LastFetchMs: >= 0 and var lastMs } && now - lastMs < _settings.CheckQuorumMs
+        && !_replicas.Exists(other => other.Key.Id == voter.Id && other.LastFetchMs > lastMs);
+
     /// <summary>Forgets observers who stay away.</summary>
     /// <returns>When the next may be forgotten.</returns>
     public long ForgetObservers(long now)

@@ -90,7 +90,19 @@ internal sealed class VoterChanges(QuorumCore core)
     {
         if (!core.Voters.Voters.Any(voter => voter.Key == remove.Voter) || core.Voters.Count == 1)
             core.Answer(id, Refuse(ErrorCode.VoterNotFound, $"Cannot remove voter {remove.Voter} from the set of voters {core.Voters.Keys()}"));
+        else if (WhyNoMajorityWithout(remove.Voter.Id) is { } why) core.Answer(id, Refuse(ErrorCode.RequestTimedOut, why));
         else AppendVoters(new PendingChange(id, remove, core.Now + core.Settings.RequestTimeoutMs), core.Voters.Without(remove.Voter.Id));
+    }
+
+    /// <summary>New voters count as soon as they are in the log, so a change that they can't commit can't be taken back either: where the disk of one of them is
+    /// lost, the quorum would never have a leader again.</summary>
+    private string? WhyNoMajorityWithout(BrokerId leaving)
+    {
+        var rest = core.Voters.Without(leaving);
+        var absent = rest with { Voters = [.. rest.Voters.Where(voter => !core.State!.IsPresent(voter, core.Now))] };
+        return rest.Count - absent.Count >= rest.Majority ? null
+            : $"Voter {leaving} is not removed: the voters {rest.Ids()} would be no majority, because the leader does not hear from {absent.Keys()}. " +
+              "Start what is down, or first remove the voter whose disk is lost.";
     }
 
     private void Update(long id, QuorumRequest.UpdateVoter update)

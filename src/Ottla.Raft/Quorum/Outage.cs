@@ -29,6 +29,13 @@ internal sealed class Outage(QuorumOptions settings)
         _ => "speaks something else there",
     };
 
+    public static string Describe(ErrorCode error) => error switch
+    {
+        ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition => $"has no metadata log, as at the port of a broker's listener ({error.ProtocolName()})",
+        ErrorCode.InvalidVoterKey => $"runs from another directory than the one that has the vote, as after a lost disk ({error.ProtocolName()})",
+        _ => error.ProtocolName(),
+    };
+
     public void Note(QuorumPeer peer, string why)
     {
         var name = $"{(peer.Id == BrokerId.None ? "" : $"{peer.Id}@")}{peer.Endpoint.Host}:{peer.Endpoint.Port}";
