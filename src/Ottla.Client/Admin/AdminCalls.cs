@@ -19,12 +19,13 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
 
     /// <param name="passing">The error of the answer as a whole, which is retried where it may pass.</param>
     /// <param name="broker">Who is to be asked; null is anybody.</param>
+    /// <param name="why">The broker's words for that error, for whoever waits.</param>
     public Task<TResponse> Ask<TRequest, TResponse>(
         string name, Api<TRequest, TResponse> api, TRequest request, Func<TResponse, ErrorCode> passing, CancellationToken cancellation,
-            int? broker = null)
+            int? broker = null, Func<TResponse, string?>? why = null)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse> =>
-        Send(name, api, request, passing, broker is { } id ? token => Broker(id, token) : Any, cancellation);
+        Send(name, api, request, passing, broker is { } id ? token => Broker(id, token) : Any, cancellation, why);
 
     /// <summary>Asks a coordinator, which is looked for again while it says that it is another.</summary>
     public Task<TResponse> Ask<TRequest, TResponse>(
@@ -61,7 +62,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
 
     private Task<TResponse> Send<TRequest, TResponse>(
         string name, Api<TRequest, TResponse> api, TRequest request, Func<TResponse, ErrorCode> passing,
-            Func<CancellationToken, Task<Connection>> connect, CancellationToken cancellation)
+            Func<CancellationToken, Task<Connection>> connect, CancellationToken cancellation, Func<TResponse, string?>? why = null)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
@@ -73,7 +74,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
             options.Asking?.Invoke(api.Key, connection.Address);
             var answer = await connection.Ask(api, request, token).ConfigureAwait(false);
             var error = passing(answer);
-            if (error.IsRetriable()) throw new BrokerException(error);
+            if (error.IsRetriable()) throw new BrokerException(error, why?.Invoke(answer));
             return answer;
         }
     }

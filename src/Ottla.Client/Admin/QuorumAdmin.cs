@@ -64,7 +64,7 @@ public sealed class QuorumAdmin
             VoterDirectoryId = directory,
             Listeners = [.. endpoints.Select(e => new AddRaftVoterRequest.Listener { Name = e.Listener, Host = e.Host, Port = (ushort)e.Port })],
         };
-        var answer = await _calls.Ask("addRaftVoter", Apis.AddRaftVoter, request, a => a.ErrorCode, cancellation).ConfigureAwait(false);
+        var answer = await _calls.Ask("addRaftVoter", Apis.AddRaftVoter, request, a => a.ErrorCode, cancellation, why: a => a.ErrorMessage).ConfigureAwait(false);
         BrokerException.ThrowIf(answer.ErrorCode, answer.ErrorMessage);
     }
 
@@ -72,7 +72,7 @@ public sealed class QuorumAdmin
     public async Task RemoveVoter(int id, Uuid directory, CancellationToken cancellation = default)
     {
         var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = id, VoterDirectoryId = directory };
-        var answer = await _calls.Ask("removeRaftVoter", Apis.RemoveRaftVoter, request, a => a.ErrorCode, cancellation).ConfigureAwait(false);
+        var answer = await _calls.Ask("removeRaftVoter", Apis.RemoveRaftVoter, request, a => a.ErrorCode, cancellation, why: a => a.ErrorMessage).ConfigureAwait(false);
         BrokerException.ThrowIf(answer.ErrorCode, answer.ErrorMessage);
     }
 

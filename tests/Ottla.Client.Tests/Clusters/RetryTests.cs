@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Network.Tests;
 using Ottla.Protocol.Messages;
@@ -21,5 +22,21 @@ public sealed class RetryTests
         time.Advance(2_500);
         var late = await Assert.ThrowsAsync<BrokerException>(() => call.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));
         Assert.Equal(ErrorCode.RequestTimedOut, late.Code);
+    }
+
+    [Fact]
+    public async Task Who_waits_for_a_change_of_the_voters_is_told_the_leaders_reason()
+    {
+        var time = new ManualTime();
+        var asked = 0;
+        var scripted = new ScriptedCluster((_, _) =>
+        {
+            if (++asked == 2) time.Advance(2_500);
+            return new RemoveRaftVoterResponse { ErrorCode = ErrorCode.RequestTimedOut, ErrorMessage = "Voter 2 is not removed" };
+        });
+        using var admin = new AdminClient(new() { BootstrapServers = [new("scripted", 1)], RetryBackoffMs = 0, ApiTimeoutMs = 2_500 }, new(scripted, time, new Random(1)));
+        var late = await Assert.ThrowsAsync<BrokerException>(
+            () => admin.Quorum.RemoveVoter(2, new(2, 2), TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));
+        Assert.EndsWith("Voter 2 is not removed", late.Message, StringComparison.Ordinal);
     }
 }

@@ -53,6 +53,7 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
                         new() { ApiKey = (short)ApiKey.InitProducerId, MinVersion = 0, MaxVersion = 5 },
                         new() { ApiKey = (short)ApiKey.FindCoordinator, MinVersion = 0, MaxVersion = 3 },
                         new() { ApiKey = (short)ApiKey.ConsumerGroupHeartbeat, MinVersion = 0, MaxVersion = 1 },
+                        new() { ApiKey = (short)ApiKey.RemoveRaftVoter, MinVersion = 0, MaxVersion = 0 },
                     ],
                 };
             case ApiKey.FindCoordinator:
