@@ -102,7 +102,7 @@ internal sealed class VoterChanges(QuorumCore core)
         var absent = rest with { Voters = [.. rest.Voters.Where(voter => !core.State!.IsPresent(voter, core.Now))] };
         return rest.Count - absent.Count >= rest.Majority ? null
             : $"Voter {leaving} is not removed: the voters {rest.Ids()} would be no majority, because the leader does not hear from {absent.Keys()}. " +
-              "Start what is down, or first remove the voter whose disk is lost.";
+              "Start what is down, or first remove the voter whose disk is lost";
     }
 
     private void Update(long id, QuorumRequest.UpdateVoter update)
