@@ -47,7 +47,6 @@ internal static class RelationChecks
 
         if (reader.Config.ValueOf("log.roll.ms") is { IsNull: false } roll && roll.AsLong() == 0)
             yield return new("log.roll.ms", "it must be at least 1");
-        if (CodecCheck.WhyMissing(reader.Text(CodecCheck.Name)) is { } missing) yield return new(CodecCheck.Name, missing.TrimEnd('.'));
         var cordoned = reader.List("cordoned.log.dirs");
         var directories = reader.List(reader.Config.ValueOf("log.dirs").IsNull ? "log.dir" : "log.dirs");
         if (cordoned.Count > 1 && cordoned.Contains("*"))

@@ -124,7 +124,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
         if (source.Length <= checksumAt) return false;
         if (!anyHeaderChecksum && (byte)(XxHash32.Compute(source[4..checksumAt]) >> 8) != source[checksumAt]) return false;
         frame = new Frame { Position = checksumAt + 1, BlockBytesMax = 1 << 8 + 2 * (blockSize >> 4),
-            HasBlockChecksums = (flags & 0x10) != 0 };
+            HasBlockChecksums = (flags & 0x10) != 0, HasContentChecksum = (flags & 0x04) != 0 };
         return true;
     }
 
@@ -138,9 +138,10 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
         var rest = source[frame.Position..];
         if (rest.Length < sizeof(uint)) return false;
         var head = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-        if (head == 0)
+        if ((head & ~StoredFlag) == 0)
         {
-            frame.Ended = true;
+            // Kafka's reader takes an empty stored block for the end mark, and fails if a declared content checksum is missing
+            frame.Ended = !frame.HasContentChecksum || rest.Length >= 2 * sizeof(uint);
             return false;
         }
 
@@ -160,6 +161,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
         public int Position;
         public int BlockBytesMax;
         public bool HasBlockChecksums;
+        public bool HasContentChecksum;
         public bool Ended;
     }
 

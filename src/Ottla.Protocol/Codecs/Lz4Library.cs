@@ -8,7 +8,7 @@ namespace Ottla.Protocol.Codecs;
 /// </summary>
 internal static unsafe class Lz4Library
 {
-    private static readonly nint s_library = NativeLibraries.TryLoad("liblz4.so.1", "liblz4.1.dylib", "liblz4.dll", "lz4");
+    private static readonly nint s_library = NativeLibraries.TryLoad("lz4");
 
     private static readonly delegate* unmanaged<byte*, byte*, int, int, int> s_decompress =
         (delegate* unmanaged<byte*, byte*, int, int, int>)Export("LZ4_decompress_safe");

@@ -5,9 +5,13 @@ namespace Ottla.Protocol.Codecs;
 /// <summary>Finds the shared libraries of the codecs, under the names that the operating systems give them.</summary>
 internal static class NativeLibraries
 {
-    /// <summary>The library under the first of its names that loads; zero if none does.</summary>
-    public static nint TryLoad(params ReadOnlySpan<string> names)
+    /// <summary>Version 1 of the library, for example libzstd.so.1 for "zstd"; zero if it is not installed.</summary>
+    public static nint TryLoad(string codec)
     {
+        // dyld does not search Homebrew's prefix on Apple silicon
+        string[] names = OperatingSystem.IsWindows() ? [$"lib{codec}.dll", codec]
+            : OperatingSystem.IsMacOS() ? [$"lib{codec}.1.dylib", $"/opt/homebrew/lib/lib{codec}.1.dylib", codec]
+            : [$"lib{codec}.so.1", codec];
         foreach (var name in names)
         {
             if (NativeLibrary.TryLoad(name, typeof(NativeLibraries).Assembly, null, out var library)) return library;

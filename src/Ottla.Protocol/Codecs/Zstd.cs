@@ -4,10 +4,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Protocol.Codecs;
 
-/// <summary>Zstandard, by libzstd.</summary>
+/// <summary>Zstandard, by libzstd if it is installed and by its managed port otherwise. The first use loads the library.</summary>
 /// <remarks>
 /// Contexts are pooled, as many as there are cores: one for compression takes some hundred KiB, one for decompression 160. Java's producers
-/// write frames without their size; the library tells an upper bound from the number of blocks, and up to 2 MiB the frame is decompressed
+/// write frames without their size; the headers of the blocks give an upper bound for its size, and up to 2 MiB the frame is decompressed
 /// in one call without the library's window. Larger ones go by pieces with a context of their own, because that one keeps the window's
 /// memory (up to 128 MiB of address space, of which only what is written becomes resident).
 /// </remarks>
@@ -24,71 +24,65 @@ internal sealed unsafe class Zstd : ICodec
     private const int PooledLevelMax = 9;
     private const int PooledSourceBytesMax = 1 << 20;
 
-    private static readonly BoundedPool<Context> s_compressions =
-        new(BoundedPool<Context>.PerCore, () => new Context(isDecompression: false));
-    private static readonly BoundedPool<Context> s_decompressions =
-        new(BoundedPool<Context>.PerCore, () => new Context(isDecompression: true));
+    private readonly Lazy<ZstdLibrary> _library;
+    private readonly BoundedPool<Context> _compressions;
+    private readonly BoundedPool<Context> _decompressions;
+
+    /// <param name="managed">Use the managed port even if libzstd is installed.</param>
+    public Zstd(bool managed = false)
+    {
+        _library = new(() => (managed ? null : NativeZstd.TryLoad()) ?? new ManagedZstd());
+        _compressions = new(BoundedPool<Context>.PerCore, () => new Context(Library, isDecompression: false));
+        _decompressions = new(BoundedPool<Context>.PerCore, () => new Context(Library, isDecompression: true));
+    }
 
     public CompressionType Type => CompressionType.Zstd;
 
-    public string? UnavailableBecause { get; } = ZstdLibrary.IsAvailable ? null
-        : "zstd needs the library libzstd (libzstd.so.1, libzstd.1.dylib or libzstd.dll), which is not installed. "
-            + "Install it (Debian: apt-get install libzstd1) and start again.";
+    public string? UnavailableBecause => null;
+
+    private ZstdLibrary Library => _library.Value;
 
     public CodecOutcome Compress(ReadOnlySpan<byte> source, IBufferWriter<byte> target, int level)
     {
-        if (!ZstdLibrary.IsAvailable) return CodecOutcome.Unavailable;
-        var room = target.GetSpan(checked((int)ZstdLibrary.CompressBound((nuint)source.Length)));
-        var context = s_compressions.Rent();
+        var room = target.GetSpan(checked((int)Library.CompressBound((nuint)source.Length)));
+        var context = _compressions.Rent();
         context.SetLevel(level);
         fixed (byte* from = source, to = room)
         {
-            var written = ZstdLibrary.Compress(context.Handle, to, (nuint)room.Length, from, (nuint)source.Length);
-            Invariant.That(ZstdLibrary.IsError(written) == 0);
+            var written = Library.Compress(context.Handle, to, (nuint)room.Length, from, (nuint)source.Length);
+            Invariant.That(!Library.IsError(written));
             target.Advance((int)written);
         }
 
-        if (level <= PooledLevelMax && source.Length <= PooledSourceBytesMax) s_compressions.Return(context);
+        if (level <= PooledLevelMax && source.Length <= PooledSourceBytesMax) _compressions.Return(context);
         else context.Dispose();
         return CodecOutcome.Done;
     }
 
-    public long DecompressedBytesMax(ReadOnlySpan<byte> source)
-    {
-        // The bound is an extra of the library: without it everything goes by pieces.
-        if (ZstdLibrary.DecompressBound is null) return long.MaxValue;
-        fixed (byte* from = source)
-        {
-            const ulong malformed = ulong.MaxValue - 1;
-            var bound = ZstdLibrary.DecompressBound(from, (nuint)source.Length);
-            return bound >= malformed || source.IsEmpty ? -1 : (long)Math.Min(bound, long.MaxValue);
-        }
-    }
+    public long DecompressedBytesMax(ReadOnlySpan<byte> source) => ZstdFrames.DecompressedBytesMax(source);
 
     public CodecOutcome Decompress(ReadOnlySpan<byte> source, Span<byte> target, out int written)
     {
         written = 0;
-        if (!ZstdLibrary.IsAvailable) return CodecOutcome.Unavailable;
-        var context = s_decompressions.Rent();
+        var context = _decompressions.Rent();
         nuint result;
         fixed (byte* from = source, to = target)
-            result = ZstdLibrary.Decompress(context.Handle, to, (nuint)target.Length, from, (nuint)source.Length);
-        s_decompressions.Return(context);
-        if (ZstdLibrary.IsError(result) != 0) return CodecOutcome.Malformed;
+            result = Library.Decompress(context.Handle, to, (nuint)target.Length, from, (nuint)source.Length);
+        _decompressions.Return(context);
+        if (Library.IsError(result)) return CodecOutcome.Malformed;
         written = (int)result;
         return CodecOutcome.Done;
     }
 
-    public Decompressor Open(byte* source, int sourceBytes) => new Pieces(source, sourceBytes);
+    public Decompressor Open(byte* source, int sourceBytes) => new Pieces(Library, source, sourceBytes);
 
-    public Compressor OpenCompressor(IBufferWriter<byte> target, int level) => new Pushed(target, level);
+    public Compressor OpenCompressor(IBufferWriter<byte> target, int level) => new Pushed(Library, target, level);
 
-    private sealed class Context(bool isDecompression) : IDisposable
+    private sealed class Context(ZstdLibrary library, bool isDecompression) : IDisposable
     {
         private const int LevelParameter = 100, MinMatchParameter = 105;
 
-        public nint Handle { get; private set; } =
-            Created(isDecompression ? ZstdLibrary.CreateDecompression() : ZstdLibrary.CreateCompression());
+        public nint Handle { get; private set; } = Created(library.CreateContext(isDecompression));
 
         /// <summary>Told that a source has 16 KiB or less, as most batches do, the default level looks for matches of four bytes. Five, which it takes for larger ones and
         /// for Java's streams, are up to three times as fast on letters and JSON, and no larger. 0 leaves it to the level.</summary>
@@ -100,15 +94,14 @@ internal sealed unsafe class Zstd : ICodec
 
         public void Dispose()
         {
-            if (isDecompression) ZstdLibrary.FreeDecompression(Handle);
-            else ZstdLibrary.FreeCompression(Handle);
+            library.FreeContext(Handle, isDecompression);
             Handle = 0;
         }
 
-        private void Set(int parameter, int value) => Invariant.That(ZstdLibrary.IsError(ZstdLibrary.SetParameter(Handle, parameter, value)) == 0);
+        private void Set(int parameter, int value) => Invariant.That(!library.IsError(library.SetParameter(Handle, parameter, value)));
 
         private static nint Created(nint handle) =>
-            handle != 0 ? handle : throw new InsufficientMemoryException("libzstd could not allocate a context.");
+            handle != 0 ? handle : throw new InsufficientMemoryException("zstd could not allocate a context.");
     }
 
     /// <summary>With a context of its own: its tables and window are given back at the end.</summary>
@@ -119,11 +112,13 @@ internal sealed unsafe class Zstd : ICodec
         private const int RoomBytes = 64 << 10;
 
         private readonly IBufferWriter<byte> _target;
-        private readonly Context _context = new(isDecompression: false);
+        private readonly ZstdLibrary _library;
+        private readonly Context _context;
 
-        public Pushed(IBufferWriter<byte> target, int level)
+        public Pushed(ZstdLibrary library, IBufferWriter<byte> target, int level)
         {
-            _target = target;
+            (_library, _target) = (library, target);
+            _context = new(library, isDecompression: false);
             _context.SetLevel(level);
         }
 
@@ -145,8 +140,8 @@ internal sealed unsafe class Zstd : ICodec
                     fixed (byte* to = room)
                     {
                         var output = new ZstdLibrary.Buffer { Start = to, Size = (nuint)room.Length };
-                        left = ZstdLibrary.CompressStream(_context.Handle, &output, &input, directive);
-                        Invariant.That(ZstdLibrary.IsError(left) == 0);
+                        left = _library.CompressStream(_context.Handle, &output, &input, directive);
+                        Invariant.That(!_library.IsError(left));
                         _target.Advance((int)output.Position);
                     }
 
@@ -157,15 +152,14 @@ internal sealed unsafe class Zstd : ICodec
         }
     }
 
-    private sealed class Pieces(byte* source, int sourceBytes) : Decompressor
+    private sealed class Pieces(ZstdLibrary library, byte* source, int sourceBytes) : Decompressor
     {
-        private readonly Context? _context = ZstdLibrary.IsAvailable ? new Context(isDecompression: true) : null;
+        private readonly Context _context = new(library, isDecompression: true);
         private nuint _position;
         private bool _betweenFrames;
 
         public override int Read(Span<byte> target)
         {
-            if (_context is null) return Fail(CodecOutcome.Unavailable);
             if (Outcome != CodecOutcome.Done) return 0;
             fixed (byte* to = target)
             {
@@ -174,8 +168,8 @@ internal sealed unsafe class Zstd : ICodec
                     if (_betweenFrames && _position == (nuint)sourceBytes) return 0;
                     var input = new ZstdLibrary.Buffer { Start = source, Size = (nuint)sourceBytes, Position = _position };
                     var output = new ZstdLibrary.Buffer { Start = to, Size = (nuint)target.Length };
-                    var hint = ZstdLibrary.DecompressStream(_context.Handle, &output, &input);
-                    if (ZstdLibrary.IsError(hint) != 0) return Fail(CodecOutcome.Malformed);
+                    var hint = library.DecompressStream(_context.Handle, &output, &input);
+                    if (library.IsError(hint)) return Fail(CodecOutcome.Malformed);
                     _position = input.Position;
                     _betweenFrames = hint == 0;
                     if (output.Position > 0) return (int)output.Position;
@@ -184,6 +178,6 @@ internal sealed unsafe class Zstd : ICodec
             }
         }
 
-        public override void Dispose() => _context?.Dispose();
+        public override void Dispose() => _context.Dispose();
     }
 }

@@ -11,10 +11,25 @@ public sealed class CodecTests
 {
     private static readonly byte[][] s_samples = Samples();
 
-    public static TheoryData<string> Names => ["gzip", "snappy", "lz4", "managed lz4", "zstd"];
+    public static TheoryData<string> Names => ["gzip", "snappy", "lz4", "managed lz4", "zstd", "managed zstd"];
 
-    internal static ICodec Named(string name) =>
-        name == "managed lz4" ? new Lz4(managed: true) : Codec.For(Enum.Parse<CompressionType>(name, ignoreCase: true))!;
+    internal static ICodec Named(string name) => name switch
+    {
+        "managed lz4" => new Lz4(managed: true),
+        "managed zstd" => new Zstd(managed: true),
+        _ => Codec.For(Enum.Parse<CompressionType>(name, ignoreCase: true))!,
+    };
+
+    [Theory]
+    [InlineData("zstd", "managed zstd")]
+    [InlineData("managed zstd", "zstd")]
+    public void Managed_and_native_zstd_read_each_other(string writer, string reader) => Assert.All(s_samples, sample =>
+    {
+        ArrayBufferWriter<byte> packed = new(), unpacked = new();
+        Named(writer).Compress(sample, packed, Zstd.LevelDefault);
+        Assert.Equal(CodecOutcome.Done, Codec.Decompress(Named(reader), packed.WrittenSpan, unpacked, int.MaxValue));
+        Assert.True(unpacked.WrittenSpan.SequenceEqual(sample));
+    });
 
     [Theory, MemberData(nameof(Names))]
     public void What_is_compressed_comes_back_at_every_level(string name)

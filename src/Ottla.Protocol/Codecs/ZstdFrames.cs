@@ -1,0 +1,84 @@
+namespace Ottla.Protocol.Codecs;
+
+/// <summary>Checks the framing of zstd data (RFC 8878) without decompressing it.</summary>
+/// <remarks>Kafka's consumers decode as a stream, which limits the size of the window and of each block. Decoding in one call applies
+/// neither limit, so without this check a broker would store batches that those consumers cannot read.</remarks>
+internal static class ZstdFrames
+{
+    private const uint Magic = 0xfd2fb528;
+    private const uint SkippableMagic = 0x184d2a50;
+
+    /// <summary>The default limit of libzstd's streaming decoder.</summary>
+    private const long WindowBytesMax = 1 << 27;
+
+    private const int BlockBytesMax = 128 << 10;
+    private const int RunLengthBlock = 1;
+    private const int CompressedBlock = 2;
+
+    /// <summary>An upper bound of the decompressed size; -1 if a frame is malformed or exceeds the limits.</summary>
+    public static long DecompressedBytesMax(ReadOnlySpan<byte> source)
+    {
+        long total = 0;
+        do
+        {
+            if (!TryRead(ref source, sizeof(uint), out var magic)) return -1;
+            if ((magic & ~0xfUL) == SkippableMagic)
+            {
+                if (!TryRead(ref source, sizeof(uint), out var length) || !TrySkip(ref source, length)) return -1;
+            }
+            else
+            {
+                if (magic != Magic || ReadFrame(ref source) is not (>= 0 and var bound)) return -1;
+                total += bound;
+            }
+        }
+        while (!source.IsEmpty);
+        return total;
+    }
+
+    private static long ReadFrame(ref ReadOnlySpan<byte> source)
+    {
+        if (!TryRead(ref source, 1, out var flags)) return -1;
+        var isSingleSegment = (flags & 0x20) != 0;
+        var dictionaryIdBytes = (1 << (int)(flags & 3)) >> 1;
+        var contentSizeBytes = flags >> 6 == 0 ? (isSingleSegment ? 1 : 0) : 1 << (int)(flags >> 6);
+        if (!TryRead(ref source, isSingleSegment ? 0 : 1, out var descriptor) || !TryRead(ref source, dictionaryIdBytes, out _)
+            || !TryRead(ref source, contentSizeBytes, out var contentSize)) return -1;
+        if (contentSizeBytes == 2) contentSize += 256;
+        var window = isSingleSegment ? contentSize : (8 + (descriptor & 7)) << (7 + (int)(descriptor >> 3));
+        if (window > WindowBytesMax) return -1;
+
+        var blockBytesMax = Math.Min(window, BlockBytesMax);
+        ulong bound = 0;
+        for (var isLast = false; !isLast;)
+        {
+            if (!TryRead(ref source, 3, out var header)) return -1;
+            isLast = (header & 1) != 0;
+            var (type, size) = ((header >> 1) & 3, header >> 3);
+            // a single segment has no window of its own: a compressed block may be longer than the content
+            if (size > (isSingleSegment ? BlockBytesMax : blockBytesMax) || !TrySkip(ref source, type == RunLengthBlock ? 1 : size)) return -1;
+            bound += type == CompressedBlock ? blockBytesMax : size;
+        }
+
+        var checksumBytes = flags & 4;
+        if (!TrySkip(ref source, checksumBytes)) return -1;
+        return (long)(contentSizeBytes > 0 ? Math.Min(bound, contentSize) : bound);
+    }
+
+    /// <summary>Reads a little-endian number of up to eight bytes.</summary>
+    private static bool TryRead(ref ReadOnlySpan<byte> source, int bytes, out ulong value)
+    {
+        value = 0;
+        if (source.Length < bytes) return false;
+        for (var i = bytes - 1; i >= 0; i--) value = (value << 8) | source[i];
+        source = source[bytes..];
+        return true;
+    }
+
+    private static bool TrySkip(ref ReadOnlySpan<byte> source, ulong bytes)
+    {
+        if (bytes > (ulong)source.Length) return false;
+        source = source[(int)bytes..];
+        return true;
+    }
+}
