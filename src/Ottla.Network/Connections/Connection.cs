@@ -39,6 +39,7 @@ public sealed class Connection : IDisposable
     private readonly ITimer _timer;
     private long _timerAt = long.MaxValue;
     private long _heldUntil;
+    private long _idleAt = long.MaxValue;
     private bool _isSending;
     private int _lastCorrelationId;
     private LinkError? _broken;
@@ -71,7 +72,7 @@ public sealed class Connection : IDisposable
         CancellationToken cancellation)
     {
         var deadline = Deadline.In(platform.Time, options.ConnectTimeoutMs);
-        var (stream, refused) = await Dialing.Connect(address, options.ConnectTimeoutMs, platform, cancellation).ConfigureAwait(false);
+        var (stream, refused) = await Dialing.Connect(address, options, platform, cancellation).ConfigureAwait(false);
         if (stream is null) return new(refused!);
         owner?.Accepted();
         var connection = new Connection(stream, address, options, platform, owner);
@@ -247,6 +248,10 @@ public sealed class Connection : IDisposable
                 _waiting.Add(pending);
                 if (pending.Deadline < _timerAt) SetTimer(pending.Deadline);
             }
+            else
+            {
+                RestartIdleTime();
+            }
 
             _outgoing.Enqueue(frame);
             if (_isSending) return null;
@@ -318,6 +323,7 @@ public sealed class Connection : IDisposable
             {
                 pending = _waiting[index];
                 _waiting.RemoveAt(index);
+                RestartIdleTime();
             }
         }
 
@@ -332,6 +338,14 @@ public sealed class Connection : IDisposable
         _room.Release();
         pending.Complete(frame, this);
         if (pending.Key != ApiKey.ApiVersions) _owner?.Answered();
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    private void RestartIdleTime()
+    {
+        if (_options.MaxIdleMs <= 0 || _waiting.Count > 0) return;
+        _idleAt = Deadline.In(_platform.Time, _options.MaxIdleMs).EndTimestamp;
+        if (_idleAt < _timerAt) SetTimer(_idleAt);
     }
 
     private void SetTimer(long at)
@@ -350,18 +364,24 @@ public sealed class Connection : IDisposable
             _timerAt = long.MaxValue;
             if (_broken is not null) return;
             var now = _platform.Time.GetTimestamp();
-            var next = long.MaxValue;
+            var next = _waiting.Count == 0 ? _idleAt : long.MaxValue;
             foreach (var pending in _waiting)
             {
                 if (pending.Deadline <= now) late ??= pending;
                 else next = Math.Min(next, pending.Deadline);
             }
 
-            if (late is null)
+            if (late is null && next > now)
             {
                 if (next != long.MaxValue) SetTimer(next);
                 return;
             }
+        }
+
+        if (late is null)
+        {
+            Break(new LinkError(LinkFailure.ClosedHere, Address, $"The idle connection to {Address} was closed"), isByOwner: true);
+            return;
         }
 
         var text = $"{Address} did not answer {late.Key} in time";

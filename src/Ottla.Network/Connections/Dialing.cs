@@ -8,22 +8,23 @@ internal static class Dialing
 {
     /// <summary>Connects; goes on on the thread pool, since whoever asked for the connection may do more than the thread that polls sockets
     /// may.</summary>
-    public static async ValueTask<(IByteStream? Stream, LinkError? Error)> Connect(NodeAddress address, int timeoutMs, NetworkPlatform platform,
+    public static async ValueTask<(IByteStream? Stream, LinkError? Error)> Connect(NodeAddress address, LinkOptions options, NetworkPlatform platform,
         CancellationToken cancellation)
     {
-        var connected = await TryConnect(address, timeoutMs, platform, cancellation).ConfigureAwait(false);
+        var connected = await TryConnect(address, options, platform, cancellation).ConfigureAwait(false);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return connected;
     }
 
-    private static async ValueTask<(IByteStream? Stream, LinkError? Error)> TryConnect(NodeAddress address, int timeoutMs, NetworkPlatform platform,
+    private static async ValueTask<(IByteStream? Stream, LinkError? Error)> TryConnect(NodeAddress address, LinkOptions options, NetworkPlatform platform,
         CancellationToken cancellation)
     {
+        var timeoutMs = options.ConnectTimeoutMs;
         using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(timeoutMs), platform.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellation);
         try
         {
-            return (await platform.Transport.Connect(address.Host, address.Port, either.Token).ConfigureAwait(false), null);
+            return (await platform.Transport.Connect(address.Host, address.Port, options.Tcp, either.Token).ConfigureAwait(false), null);
         }
         catch (ConnectException refused)
         {

@@ -1,3 +1,5 @@
+using Ottla.Runtime.Network;
+
 namespace Ottla.Network.Links;
 
 /// <summary>How one link behaves.</summary>
@@ -18,6 +20,14 @@ public sealed record LinkOptions
     public ILinkTraffic? Traffic { get; init; }
 
     public int ConnectTimeoutMs { get; init; } = 10_000;
+
+    /// <summary>After each attempt that timed out, <see cref="ConnectTimeoutMs"/> doubles up to this; 0 keeps it constant.</summary>
+    public int ConnectTimeoutMaxMs { get; init; }
+
+    /// <summary>A connection without requests for this long is closed; a value below 1 keeps it open.</summary>
+    public int MaxIdleMs { get; init; }
+
+    public TcpOptions Tcp { get; init; }
 
     /// <summary>How long a request waits for its answer unless it says otherwise; then its connection is given up.</summary>
     public int RequestTimeoutMs { get; init; } = 30_000;

@@ -27,6 +27,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     private volatile bool _isAccepted;
     private int _failures;
     private long _failedAt;
+    private int _connectTimeoutMs;
 
     public NodeLink(NodeAddress address, LinkOptions options, NetworkPlatform platform)
     {
@@ -127,7 +128,10 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         {
             await WaitAfterFailure().ConfigureAwait(false);
             _isAccepted = false;
-            opened = await Connection.Open(_address, _options, _platform, this, _closed).ConfigureAwait(false);
+            var doubled = _lastError?.Failure == LinkFailure.TimedOut ? 2L * _connectTimeoutMs : 0;
+            _connectTimeoutMs = (int)Math.Max(_options.ConnectTimeoutMs, Math.Min(doubled, _options.ConnectTimeoutMaxMs));
+            var options = _options with { ConnectTimeoutMs = _connectTimeoutMs };
+            opened = await Connection.Open(_address, options, _platform, this, _closed).ConfigureAwait(false);
         }
         catch (Exception closed) when (closed is OperationCanceledException or ObjectDisposedException)
         {

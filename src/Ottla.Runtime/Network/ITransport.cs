@@ -9,9 +9,17 @@ public interface ITransport
     /// <exception cref="IOException">The address can't be had; the message says which and why.</exception>
     IServerSocket Listen(string host, int port, int backlog);
 
-    /// <summary>Connects to an address; a name with several addresses is tried one after the other.</summary>
+    /// <summary>Listens with socket options, which a transport without sockets ignores.</summary>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
+    IServerSocket Listen(string host, int port, int backlog, TcpOptions options) => Listen(host, port, backlog);
+
+    /// <summary>Connects to an address; for a name with several addresses, to the first one that accepts.</summary>
     /// <exception cref="ConnectException">No answer, or refused.</exception>
     ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation);
+
+    /// <summary>Connects with socket options, which a transport without sockets ignores.</summary>
+    /// <exception cref="ConnectException">The connection timed out or was refused.</exception>
+    ValueTask<IByteStream> Connect(string host, int port, TcpOptions options, CancellationToken cancellation) => Connect(host, port, cancellation);
 
     /// <summary>All addresses of a host, as <see cref="IByteStream.RemoteHost"/> tells them; none where nobody knows the name. In a world without names a
     /// host is its address.</summary>

@@ -16,7 +16,9 @@ public sealed partial class OsProgram : IProgram
     private const string Detach = "trap '' HUP; exec \"$@\" </dev/null >>\"$0\" 2>&1";
 
     /// <summary>The runtime tells the file that a link leads to; the system still knows what was typed.</summary>
-    public string InvokedAs => OperatingSystem.IsLinux() && CommandLine("self") is [var first, ..] ? first : Environment.GetCommandLineArgs()[0];
+    public string InvokedAs => OperatingSystem.IsLinux() && CommandLine("self") is [var first, ..] ? first
+        : OperatingSystem.IsMacOS() ? Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(Marshal.ReadIntPtr(MacArguments())))!
+        : Environment.GetCommandLineArgs()[0];
 
     public void Link(string path)
     {
@@ -69,6 +71,10 @@ public sealed partial class OsProgram : IProgram
 
     private static List<string> CommandLine(string process) =>
         [.. Encoding.UTF8.GetString(File.ReadAllBytes($"/proc/{process}/cmdline")).TrimEnd('\0').Split('\0')];
+
+    /// <summary>The address of argv.</summary>
+    [LibraryImport("libc", EntryPoint = "_NSGetArgv")]
+    private static partial nint MacArguments();
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int SendSignal(int process, int signal);

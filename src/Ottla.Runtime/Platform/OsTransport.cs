@@ -10,32 +10,45 @@ namespace Ottla.Runtime.Platform;
 /// Connections are served by a poller of our own on Linux, and by .NET's elsewhere. Either way whoever waits for a socket goes on inline on
 /// the thread that polls it (see <see cref="InlineCompletions"/>), which costs half of what the thread pool does. The price:
 /// nothing on such a thread may block.
-/// Disposed after its listeners; connections that are left are then served no more.
+/// Disposing it ends the poller and closes the sockets that the poller still serves.
 /// </remarks>
 /// <param name="polls">Whether to use a poller of our own where the system has epoll.</param>
 public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 {
-    private readonly Lazy<Poller>? _poller = polls && OperatingSystem.IsLinux() ? new(() => new Poller(Math.Max(1, Environment.ProcessorCount - 1))) : null;
+    /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
+    private readonly bool _polls = polls && OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+
+    private readonly Lock _lock = new();
+    private Poller? _poller;
+    private bool _isDisposed;
 
     /// <summary>Must run first thing in Main: the runtime reads the setting once, with the first socket.</summary>
     public static void InlineCompletions() => Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
-    public IServerSocket Listen(string host, int port, int backlog)
+    public IServerSocket Listen(string host, int port, int backlog) => Listen(host, port, backlog, default);
+
+    /// <remarks>An empty host and 0.0.0.0 serve IPv4 and IPv6, as in Java, or IPv4 alone if IPv6 cannot be bound.</remarks>
+    public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)
     {
         var address = ListenAddress(host);
-        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        if (address.Equals(IPAddress.Any) && !options.IsSingleStack && Socket.OSSupportsIPv6)
+        {
+            try
+            {
+                return Bind(new IPEndPoint(IPAddress.IPv6Any, port), backlog, options);
+            }
+            catch (SocketException)
+            {
+                // if the cause is not specific to IPv6, the attempt below reports it
+            }
+        }
+
         try
         {
-            if (address.Equals(IPAddress.IPv6Any)) socket.DualMode = true;
-            socket.Bind(new IPEndPoint(address, port));
-            socket.NoDelay = true;
-            KeepAlive(socket);
-            socket.Listen(backlog);
-            return _poller is null ? new OsServerSocket(socket) : new PolledServerSocket(socket, _poller.Value);
+            return Bind(new IPEndPoint(address, port), backlog, options);
         }
         catch (SocketException refused)
         {
-            socket.Dispose();
             var where = $"{(host.Length == 0 ? "*" : host)}:{port}";
             throw new IOException(refused.SocketErrorCode switch
             {
@@ -47,12 +60,17 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    public async ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation)
+    public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) => Connect(host, port, default, cancellation);
+
+    public async ValueTask<IByteStream> Connect(string host, int port, TcpOptions options, CancellationToken cancellation)
     {
         try
         {
-            if (_poller is null) return await ConnectUnpolled(host, port, cancellation).ConfigureAwait(false);
-            return await ConnectPolled(host, port, cancellation).ConfigureAwait(false);
+            var targets = Array.ConvertAll(await AddressesOf(host, port, cancellation).ConfigureAwait(false), found => new IPEndPoint(found, port));
+            if (targets.Length == 0) throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: the name has no address.");
+            if (targets.Length == 1) return await Connect(targets[0], options, cancellation).ConfigureAwait(false);
+            return await AddressRace.Connect(targets.Length, (i, token) => Connect(targets[i], options, token).AsTask(), TimeProvider.System, cancellation)
+                .ConfigureAwait(false);
         }
         catch (ArgumentException absurd)
         {
@@ -73,26 +91,57 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    public TimeSpan? Busy => _poller is { IsValueCreated: true } ? _poller.Value.Busy : null;
+    public TimeSpan? Busy => _poller?.Busy;
 
     public void Dispose()
     {
-        if (_poller is { IsValueCreated: true }) _poller.Value.Dispose();
+        lock (_lock) _isDisposed = true;
+        _poller?.Dispose();
     }
 
-    private async ValueTask<IByteStream> ConnectPolled(string host, int port, CancellationToken cancellation)
+    private Poller StartedPoller()
     {
-        var addresses = await AddressesOf(host, port, cancellation).ConfigureAwait(false);
-        for (var i = 0; ; i++)
+        lock (_lock)
         {
-            try
-            {
-                return await PolledConnector.Connect(new IPEndPoint(addresses[i], port), _poller!.Value, cancellation).ConfigureAwait(false);
-            }
-            catch (ConnectException) when (i + 1 < addresses.Length)
-            {
-                // the next address may be the one that somebody listens on
-            }
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            return _poller ??= new Poller(Math.Max(1, Environment.ProcessorCount - 1));
+        }
+    }
+
+    private IServerSocket Bind(IPEndPoint address, int backlog, TcpOptions options)
+    {
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (address.Address.Equals(IPAddress.IPv6Any)) socket.DualMode = !options.IsSingleStack;
+            Configure(socket, options);
+            socket.Bind(address);
+            KeepAlive(socket);
+            socket.Listen(backlog);
+            return _polls ? new PolledServerSocket(socket, StartedPoller()) : new OsServerSocket(socket);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private ValueTask<IByteStream> Connect(IPEndPoint to, TcpOptions options, CancellationToken cancellation) =>
+        _polls ? PolledConnector.Connect(to, options, StartedPoller(), cancellation) : ConnectUnpolled(to, options, cancellation);
+
+    /// <summary>Must precede listen and connect: the handshake fixes the window scale from the receive buffer.</summary>
+    private static void Configure(Socket socket, TcpOptions options)
+    {
+        socket.NoDelay = true;
+        try
+        {
+            if (options.SendBufferBytes > 0) socket.SendBufferSize = options.SendBufferBytes;
+            if (options.ReceiveBufferBytes > 0) socket.ReceiveBufferSize = options.ReceiveBufferBytes;
+        }
+        catch (SocketException tooLarge) when (tooLarge.SocketErrorCode == SocketError.NoBufferSpaceAvailable)
+        {
+            // macOS rejects a size above kern.ipc.maxsockbuf, where Linux caps it
         }
     }
 
@@ -110,24 +159,26 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    private static async ValueTask<IByteStream> ConnectUnpolled(string host, int port, CancellationToken cancellation)
+    private static async ValueTask<IByteStream> ConnectUnpolled(IPEndPoint to, TcpOptions options, CancellationToken cancellation)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket? socket = null;
         try
         {
-            await socket.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
+            socket = new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            Configure(socket, options);
+            await socket.ConnectAsync(to, cancellation).ConfigureAwait(false);
             // a port of the range that the system gives out may be given to whoever knocks at it: then there is nobody but ourselves
             if (socket.LocalEndPoint!.Equals(socket.RemoteEndPoint)) throw new SocketException((int)SocketError.ConnectionRefused);
             return new OsByteStream(socket);
         }
         catch (SocketException refused)
         {
-            socket.Dispose();
-            throw new ConnectException(FaultOf(refused.SocketErrorCode), $"Cannot connect to {host}:{port}: {refused.Message}", refused);
+            socket?.Dispose();
+            throw new ConnectException(FaultOf(refused.SocketErrorCode), $"Cannot connect to {to}: {refused.Message}", refused);
         }
         catch
         {
-            socket.Dispose();
+            socket?.Dispose();
             throw;
         }
     }
@@ -152,10 +203,9 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 
     private static IPAddress ListenAddress(string host)
     {
-        if (host.Length == 0) return Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         // the usual ones by name: the framework's parser is generic over letters and is compiled when it is first needed
         if (host is "localhost" or "127.0.0.1") return IPAddress.Loopback;
-        if (host == "0.0.0.0") return IPAddress.Any;
+        if (host is "" or "0.0.0.0") return IPAddress.Any;
         if (IPAddress.TryParse(host, out var address)) return address;
         try
         {
@@ -186,8 +236,7 @@ internal sealed class OsServerSocket(Socket socket) : IServerSocket
             try
             {
                 var accepted = await socket.AcceptAsync().ConfigureAwait(false);
-                accepted.NoDelay = true;
-                return new OsByteStream(accepted);
+                return Open(accepted);
             }
             catch (ObjectDisposedException)
             {
@@ -209,4 +258,19 @@ internal sealed class OsServerSocket(Socket socket) : IServerSocket
     }
 
     public void Dispose() => socket.Dispose();
+
+    /// <exception cref="SocketException">The peer has already reset the connection, which macOS reports here.</exception>
+    private static OsByteStream Open(Socket accepted)
+    {
+        try
+        {
+            accepted.NoDelay = true;
+            return new OsByteStream(accepted);
+        }
+        catch (SocketException)
+        {
+            accepted.Dispose();
+            throw;
+        }
+    }
 }

@@ -13,11 +13,12 @@ public static partial class ProcessLimits
     public static int OpenFiles()
     {
         if (OperatingSystem.IsWindows()) return int.MaxValue;
-        Span<ulong> limits = stackalloc ulong[2];
+        // rlim_t is a C long with glibc and on macOS, and always 64 bits with musl: there is room for either
+        Span<nuint> limits = stackalloc nuint[4];
         var resource = OperatingSystem.IsMacOS() ? MacOpenFiles : LinuxOpenFiles;
         return GetLimit(resource, limits) == 0 && limits[0] < int.MaxValue ? (int)limits[0] : int.MaxValue;
     }
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int GetLimit(int resource, Span<ulong> limits);
+    private static partial int GetLimit(int resource, Span<nuint> limits);
 }

@@ -168,6 +168,33 @@ public sealed class NodeLinkTests
         }
     }
 
+    [Fact]
+    public async Task An_idle_connection_is_closed_and_each_response_restarts_its_idle_time()
+    {
+        using var link = new NodeLink(new("scripted", 1), new() { ClientId = "test", MaxIdleMs = 1_000 }, new(Answering(), _time, new Random(1)));
+        for (var i = 0; i < 2; i++)
+        {
+            Assert.Null((await link.Send(Metadata, new MetadataRequest())).Error);
+            _time.Advance(999);
+            Assert.True(link.IsOpen);
+        }
+
+        _time.Advance(1);
+        Assert.False(link.IsOpen);
+        Assert.Null((await link.Send(Metadata, new MetadataRequest())).Error);
+    }
+
+    [Fact]
+    public async Task The_connect_timeout_doubles_after_each_timeout_up_to_its_maximum()
+    {
+        var peer = Answering();
+        peer.IsSilent = true;
+        var options = new LinkOptions { ClientId = "test", ConnectTimeoutMs = 5, ConnectTimeoutMaxMs = 15, ReconnectBackoffMs = 0 };
+        using var link = new NodeLink(new("scripted", 1), options, new(peer, TimeProvider.System, new Random(1)));
+        foreach (var timeoutMs in (int[])[5, 10, 15, 15])
+            Assert.EndsWith($"within {timeoutMs} ms", (await link.Send(Metadata, new MetadataRequest())).Error!.Text, StringComparison.Ordinal);
+    }
+
     private static ScriptedPeer Answering() =>
         ScriptedPeer.Serving((header, _) => ScriptedPeer.Frame(header, new MetadataResponse { ClusterId = "cluster" }, header.ApiVersion));
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Ottla.Runtime.Network;
 
 namespace Ottla.Runtime.Platform.Polling;
 
@@ -51,6 +52,8 @@ internal static partial class PollCalls
     private const int StreamType = 1;
     private const int LevelSocket = 1;
     private const int SocketErrorOption = 4;
+    private const int SendBufferOption = 7;
+    private const int ReceiveBufferOption = 8;
     private const int LevelTcp = 6;
     private const int NoDelay = 1;
     private const int SockaddrIPv6Bytes = 28;
@@ -106,10 +109,17 @@ internal static partial class PollCalls
     /// <summary>A TCP socket that does not block.</summary>
     public static Descriptor NewSocket(bool isIPv6) => Checked(Socket(isIPv6 ? FamilyIPv6 : FamilyIPv4, StreamType | ForPolling, 0), "socket");
 
-    public static void SetNoDelay(Descriptor socket)
+    /// <summary>Sets TCP_NODELAY and the buffer sizes.</summary>
+    public static void Configure(Descriptor socket, TcpOptions options)
     {
-        var on = 1;
-        if (SetOption(socket, LevelTcp, NoDelay, ref on, sizeof(int)) < 0) throw Failed("setsockopt");
+        Set(LevelTcp, NoDelay, 1);
+        if (options.SendBufferBytes > 0) Set(LevelSocket, SendBufferOption, options.SendBufferBytes);
+        if (options.ReceiveBufferBytes > 0) Set(LevelSocket, ReceiveBufferOption, options.ReceiveBufferBytes);
+
+        void Set(int level, int option, int value)
+        {
+            if (SetOption(socket, level, option, ref value, sizeof(int)) < 0) throw Failed("setsockopt");
+        }
     }
 
     /// <summary>Begins to connect; 0 where it is done, else the error, which may be that it is under way.</summary>

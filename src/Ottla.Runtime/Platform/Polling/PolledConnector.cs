@@ -14,14 +14,14 @@ internal static class PolledConnector
 
     /// <summary>Connects to one address.</summary>
     /// <exception cref="ConnectException">Nobody is there, or no way there.</exception>
-    public static async ValueTask<IByteStream> Connect(IPEndPoint to, Poller poller, CancellationToken cancellation)
+    public static async ValueTask<IByteStream> Connect(IPEndPoint to, TcpOptions options, Poller poller, CancellationToken cancellation)
     {
         var address = to.Serialize();
         var socket = PollCalls.NewSocket(to.AddressFamily == AddressFamily.InterNetworkV6);
         PolledStream? stream = null;
         try
         {
-            PollCalls.SetNoDelay(socket);
+            PollCalls.Configure(socket, options);
             var error = PollCalls.TryConnect(socket, address.Buffer.Span[..address.Size]);
             if (error != 0 && error != InProgress) throw Failed(to, error);
             stream = new PolledStream(socket, poller, to.Address.ToString(), to.Port);

@@ -6,7 +6,7 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Runtime.Platform.Polling;
 
 /// <summary>What a poller tells of: a connection or a listening socket.</summary>
-internal interface IPolled
+internal interface IPolled : IDisposable
 {
     /// <param name="turn">That of the thread which calls.</param>
     void OnEvents(uint events, Turn turn);
@@ -28,6 +28,9 @@ internal sealed class Poller : IDisposable
     /// <summary>How long a helper stays: two looks of the watch, so that one that is needed is called again before it leaves.</summary>
     private const int HelpMs = 2 * PollerWatch.PeriodMs;
 
+    /// <summary>How long <see cref="Dispose"/> waits for the thread. Its turn may be running code that waits for the caller.</summary>
+    private const int StopMsMax = 1_000;
+
     private const long WakeUp = 0;
 
     private readonly Descriptor _epoll = PollCalls.NewEpoll();
@@ -35,6 +38,7 @@ internal sealed class Poller : IDisposable
     private readonly ConcurrentDictionary<long, IPolled> _polled = new();
     private readonly SemaphoreSlim _calls = new(0);
     private readonly PollerWatch _watch;
+    private readonly Thread _leader;
     private readonly int _helpersMax;
     private int _helpers;
     private int _idleHelpers;
@@ -46,7 +50,8 @@ internal sealed class Poller : IDisposable
         _helpersMax = helpersMax;
         _watch = new PollerWatch(CallHelp);
         PollCalls.Watch(_epoll, _wakeUp, WakeUp, PollCalls.In);
-        new Thread(Lead) { IsBackground = true, Name = "poller" }.Start();
+        _leader = new Thread(Lead) { IsBackground = true, Name = "poller" };
+        _leader.Start();
     }
 
     /// <summary>Processor time of the first of its threads, the one that serves as long as it keeps up.</summary>
@@ -59,6 +64,7 @@ internal sealed class Poller : IDisposable
         _polled[id] = polled;
         try
         {
+            ObjectDisposedException.ThrowIf(_stopping, this);
             PollCalls.Watch(_epoll, descriptor, id, PollCalls.In | PollCalls.Out | PollCalls.PeerClosed | PollCalls.EdgeTriggered);
             return id;
         }
@@ -71,15 +77,20 @@ internal sealed class Poller : IDisposable
 
     public void Remove(long id) => _polled.TryRemove(id, out _);
 
-    /// <summary>Ends the threads after their turns.</summary>
+    /// <summary>Ends the threads after their turns and closes the remaining sockets, which fails the calls that wait for them.</summary>
     public void Dispose()
     {
-        _stopping = true;
+        lock (_calls)
+        {
+            if (_stopping) return;
+            _stopping = true;
+            PollCalls.Write(_wakeUp, 1, sizeof(long));
+            _calls.Release(_helpersMax);
+        }
+
         _watch.Dispose();
-        PollCalls.Write(_wakeUp, 1, sizeof(long));
-        _calls.Release(_helpersMax);
-        _epoll.Dispose();
-        _wakeUp.Dispose();
+        if (Thread.CurrentThread != _leader) _leader.Join(StopMsMax);
+        foreach (var polled in _polled.Values) polled.Dispose();
     }
 
     private void Lead()
@@ -93,6 +104,13 @@ internal sealed class Poller : IDisposable
             _watch.TurnBegins();
             Serve(events, count, turn);
             _watch.TurnEnds();
+        }
+
+        // only now: closing the eventfd removes it from the epoll set, together with a wake-up that this thread has not seen yet
+        lock (_calls)
+        {
+            _epoll.Dispose();
+            _wakeUp.Dispose();
         }
     }
 

@@ -38,6 +38,7 @@ internal static partial class SendFileCall
     /// about the file.</summary>
     private static bool IsOfThePeer(int error) => error is 32 or (>= 100 and <= 104) or 107 or 108 or 110 or 112 or 113;
 
-    [LibraryImport("libc", EntryPoint = "sendfile64", SetLastError = true)]
+    // musl has no sendfile64; in a 64-bit process sendfile takes a 64-bit offset with both glibc and musl
+    [LibraryImport("libc", EntryPoint = "sendfile", SetLastError = true)]
     private static partial nint SendFile(SafeHandle socket, SafeHandle file, ref long offset, nint count);
 }

@@ -1,0 +1,45 @@
+namespace Ottla.Runtime.Network;
+
+/// <summary>Connects to the first address of a host name that accepts, with staggered attempts as in RFC 8305.</summary>
+/// <remarks>An attempt starts when another one fails or the last one has been silent for <see cref="Delay"/>. Earlier attempts continue.
+/// A slow first address can still win. Connections that lose the race are closed.</remarks>
+internal static class AddressRace
+{
+    /// <summary>The connection attempt delay that RFC 8305 recommends.</summary>
+    public static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(250);
+
+    /// <param name="connect">Connects to the address with this index.</param>
+    /// <exception cref="IOException">Every address failed; this is the failure of the last one.</exception>
+    public static async Task<IByteStream> Connect(
+        int addresses, Func<int, CancellationToken, Task<IByteStream>> connect, TimeProvider time, CancellationToken cancellation)
+    {
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var attempts = new List<Task<IByteStream>>();
+        Task<IByteStream>? winner = null;
+        try
+        {
+            while (true)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                if (attempts.Count < addresses) attempts.Add(connect(attempts.Count, race.Token));
+                // a failure of the attempt that was just started must not wait for the delay
+                var running = attempts.Where(attempt => !attempt.IsFaulted).ToList<Task>();
+                if (attempts.Count < addresses) running.AddRange([attempts[^1], Task.Delay(Delay, time, race.Token)]);
+                else if (running.Count == 0) return await attempts[^1].ConfigureAwait(false);
+                await Task.WhenAny(running).ConfigureAwait(false);
+                if ((winner = attempts.Find(attempt => attempt.IsCompletedSuccessfully)) is not null) return winner.Result;
+            }
+        }
+        finally
+        {
+            race.Cancel();
+            attempts.FindAll(attempt => attempt != winner).ForEach(loser => _ = Close(loser));
+        }
+    }
+
+    private static async Task Close(Task<IByteStream> loser)
+    {
+        await ((Task)loser).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (loser.IsCompletedSuccessfully) loser.Result.Dispose();
+    }
+}
