@@ -1,6 +1,7 @@
 using Ottla.Client.Settings;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
+using static Ottla.Client.Settings.OptionChecks;
 
 namespace Ottla.Client;
 
@@ -21,6 +22,18 @@ public sealed record ClientOptions
 
     /// <summary>How long a connection may take to open.</summary>
     public int ConnectTimeoutMs { get; init; } = 10_000;
+
+    /// <summary>After each connection attempt that timed out, <see cref="ConnectTimeoutMs"/> doubles up to this; 0 keeps it constant.</summary>
+    public int ConnectTimeoutMaxMs { get; init; }
+
+    /// <summary>A connection without requests for this long is closed (`connections.max.idle.ms`); -1 keeps it open.</summary>
+    public int ConnectionsMaxIdleMs { get; init; } = 540_000;
+
+    /// <summary>The size of the TCP send buffer (`send.buffer.bytes`); -1 lets the operating system tune it.</summary>
+    public int SendBufferBytes { get; init; } = -1;
+
+    /// <summary>The size of the TCP receive buffer (`receive.buffer.bytes`); -1 lets the operating system tune it.</summary>
+    public int ReceiveBufferBytes { get; init; } = -1;
 
     /// <summary>Wait before the first retry; doubles with each up to <see cref="RetryBackoffMaxMs"/>, give or take a fifth.</summary>
     public int RetryBackoffMs { get; init; } = 100;
@@ -82,6 +95,10 @@ public sealed record ClientOptions
             RequestTimeoutMs = settings.Int("request.timeout.ms", 30_000, 0),
             ApiTimeoutMs = settings.Int("default.api.timeout.ms", 60_000, 0),
             ConnectTimeoutMs = settings.Int("socket.connection.setup.timeout.ms", 10_000, 0),
+            ConnectTimeoutMaxMs = settings.LongAsInt("socket.connection.setup.timeout.max.ms", 0, 0),
+            ConnectionsMaxIdleMs = settings.LongAsInt("connections.max.idle.ms", 540_000, -1),
+            SendBufferBytes = settings.Int("send.buffer.bytes", -1, -1),
+            ReceiveBufferBytes = settings.Int("receive.buffer.bytes", -1, -1),
             RetryBackoffMs = settings.Int("retry.backoff.ms", 100, 0),
             RetryBackoffMaxMs = settings.Int("retry.backoff.max.ms", 1_000, 0),
             ReconnectBackoffMs = settings.Int("reconnect.backoff.ms", 50, 0),
@@ -93,5 +110,27 @@ public sealed record ClientOptions
             ChecksNodes = settings.Bool("metadata.cluster.check.enable", true),
             PushesMetrics = settings.Bool("enable.metrics.push", true),
         };
+    }
+
+    /// <exception cref="SettingException">An option is invalid.</exception>
+    internal void Validate()
+    {
+        NotNull(BootstrapServers);
+        Require(BootstrapServers.Count > 0 && BootstrapServers.All(server => server is { Host: not null, Port: > 0 and <= 65_535 }),
+            nameof(BootstrapServers), string.Join(',', BootstrapServers), "it needs at least one broker, each with a port from 1 to 65535");
+        AtLeast(RequestTimeoutMs, 0);
+        AtLeast(ApiTimeoutMs, 0);
+        AtLeast(ConnectTimeoutMs, 0);
+        AtLeast(ConnectTimeoutMaxMs, 0);
+        AtLeast(RetryBackoffMs, 0);
+        AtLeast(RetryBackoffMaxMs, 0);
+        AtLeast(ReconnectBackoffMs, 0);
+        AtLeast(ReconnectBackoffMaxMs, 0);
+        AtLeast(MetadataMaxAgeMs, 0);
+        AtLeast(RebootstrapTriggerMs, 0);
+        AtLeast(ResolveTimeoutMs, 0);
+        AtLeast(ConnectionsMaxIdleMs, -1);
+        AtLeast(SendBufferBytes, -1);
+        AtLeast(ReceiveBufferBytes, -1);
     }
 }

@@ -82,6 +82,8 @@ internal sealed class GetOffsets : OptionTool
         }
 
         if (context.Format != OutputFormat.Kafka) table.Write(context);
+        if (found.Values.Count(offset => offset.Error != ErrorCode.None) is > 0 and var failed)
+            throw new ToolException($"Could not get the offsets of {failed} of {partitions.Count} partitions.");
     }
 
     /// <summary>The wire has numbers below zero for offsets that have a meaning.</summary>

@@ -53,8 +53,8 @@ internal sealed class ReplicaVerification : OptionTool
         if (names.Count == 0) throw new ToolException($"No topics found. {_topics.Name} if specified, is either filtering out all topics or there is no topic.");
         var replicas = (await admin.DescribeTopics(names, cancellation: context.Cancelled))
             .SelectMany(t => t.Partitions.Select(p => (Partition: new TopicPartition(t.Name, p.Index), p.Replicas))).ToDictionary(p => p.Partition, p => p.Replicas);
-        var found = await admin.ListOffsets(replicas.Keys.ToDictionary(p => p, _ => options.Long(_time)!.Value), cancellation: context.Cancelled);
-        var comparison = new ReplicaComparison(replicas, found.ToDictionary(f => f.Key, f => f.Value.Offset));
+        var found = await LogOffsets.At(admin, replicas.Keys, options.Long(_time)!.Value, context.Cancelled);
+        var comparison = new ReplicaComparison(replicas, found);
         Print("verification process is started", context);
         var reported = context.Time.GetTimestamp();
         while (!context.Cancelled.IsCancellationRequested)

@@ -22,7 +22,7 @@ internal static class TopicReaders
         AdminClient admin, IReadOnlyList<TopicDescription> topics, CancellationToken cancellation)
     {
         var partitions = topics.SelectMany(t => t.Partitions.Where(p => p.Leader >= 0).Select(p => new TopicPartition(t.Name, p.Index))).ToHashSet();
-        var ends = await admin.ListOffsets(partitions.ToDictionary(p => p, _ => Latest), cancellation: cancellation);
+        var ends = await admin.ListAvailableOffsets(partitions.ToDictionary(p => p, _ => Latest), cancellation: cancellation);
         var readers = new List<(string Topic, TopicReader Reader)>();
         foreach (var some in (await admin.Groups.List([], [], cancellation)).Chunk(AtOnce))
         {

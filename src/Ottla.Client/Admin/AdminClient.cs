@@ -93,7 +93,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     /// <summary>Deletes topics by name; each has a result of its own.</summary>
     public async Task<IReadOnlyList<Result>> DeleteTopics(IReadOnlyCollection<string> names, CancellationToken cancellation = default)
     {
-        var connection = await Cluster.Any(cancellation).ConfigureAwait(false);
+        var connection = await Cluster.Retry("deleteTopics", options.ApiTimeoutMs, Cluster.Any, cancellation).ConfigureAwait(false);
         var request = new DeleteTopicsRequest { TimeoutMs = options.RequestTimeoutMs };
         const int FirstVersionWithStates = 6;
         if (connection.VersionOf(Apis.DeleteTopics) >= FirstVersionWithStates)
@@ -232,43 +232,50 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     }
 
     /// <summary>Offsets for timestamps: -1 latest, -2 earliest, -3 of the largest timestamp, or ms since 1970.</summary>
-    public async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsets(
+    /// <remarks>A partition without a leader is retried until the timeout, and then has an error in its result.</remarks>
+    public Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsets(
         IReadOnlyDictionary<TopicPartition, long> timestamps, IsolationLevel isolation = IsolationLevel.ReadUncommitted,
-            CancellationToken cancellation = default) =>
-        await Cluster.Retry("listOffsets", options.ApiTimeoutMs, token =>
-            OffsetFinder.Ask(Cluster, timestamps, isolation, token), cancellation).ConfigureAwait(false);
+        CancellationToken cancellation = default) => FindOffsets(timestamps, isolation, waitsForLeaders: true, cancellation);
+
+    /// <summary>Like <see cref="ListOffsets"/>, but a partition without a reachable leader fails at once. For status displays.</summary>
+    public Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListAvailableOffsets(
+        IReadOnlyDictionary<TopicPartition, long> timestamps, IsolationLevel isolation = IsolationLevel.ReadUncommitted,
+        CancellationToken cancellation = default) => FindOffsets(timestamps, isolation, waitsForLeaders: false, cancellation);
 
     /// <summary>Deletes the records before an offset, -1 for all; gives each partition's new log start offset.</summary>
+    /// <remarks>A partition without a leader is retried until the timeout, and then has an error in its result.</remarks>
     public async Task<IReadOnlyDictionary<TopicPartition, (ErrorCode Error, Offset LowWatermark)>> DeleteRecords(
         IReadOnlyDictionary<TopicPartition, Offset> before, CancellationToken cancellation = default)
     {
-        var metadata = await Cluster.Retry("deleteRecords", options.ApiTimeoutMs, token =>
-            Cluster.Refresh([.. before.Keys.Select(p => p.Topic).Distinct()], false, token), cancellation).ConfigureAwait(false);
-        var results = new Dictionary<TopicPartition, (ErrorCode, Offset)>();
-        foreach (var partition in before.Keys.Where(p => metadata.Partition(p) is null))
-            results[partition] = (ErrorCode.UnknownTopicOrPartition, Offset.None);
-        foreach (var leader in before.Keys.Where(p => metadata.Partition(p) is not null).GroupBy(p => metadata.Partition(p)!.Leader))
+        var results = await LeaderCalls.Retried<Offset>(Cluster, "deleteRecords", before.Keys, Delete, waitsForLeaders: true, cancellation)
+            .ConfigureAwait(false);
+        return results.Values.ToDictionary(r => r.Partition, r => (r.Error, r.Error == ErrorCode.None ? r.Value : Offset.None));
+
+        async Task<IEnumerable<PartitionResult<Offset>>> Delete(
+            Connection leader, IReadOnlyList<TopicPartition> partitions, ClusterMetadata metadata, CancellationToken token)
         {
-            var connection = await Cluster.Node(leader.Key, Purpose.Control, cancellation).ConfigureAwait(false);
             var request = new DeleteRecordsRequest
             {
                 TimeoutMs = options.RequestTimeoutMs,
-                Topics = [.. leader.GroupBy(p => p.Topic).Select(t => new DeleteRecordsRequest.DeleteRecordsTopic
+                Topics = [.. partitions.GroupBy(p => p.Topic).Select(t => new DeleteRecordsRequest.DeleteRecordsTopic
                 {
                     Name = t.Key,
                     Partitions = [.. t.Select(p =>
                         new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = p.Partition, Offset = before[p].Value })],
                 })],
             };
-            var answer = await connection.Ask(Apis.DeleteRecords, request, cancellation).ConfigureAwait(false);
-            foreach (var topic in answer.Topics)
-            {
-                foreach (var p in topic.Partitions)
-                    results[new TopicPartition(topic.Name, p.PartitionIndex)] = (p.ErrorCode, new Offset(p.LowWatermark));
-            }
+            var answer = await leader.Ask(Apis.DeleteRecords, request, token).ConfigureAwait(false);
+            return answer.Topics.SelectMany(topic => topic.Partitions.Select(p =>
+                new PartitionResult<Offset>(new(topic.Name, p.PartitionIndex), p.ErrorCode, new Offset(p.LowWatermark))));
         }
+    }
 
-        return results;
+    private async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> FindOffsets(
+        IReadOnlyDictionary<TopicPartition, long> timestamps, IsolationLevel isolation, bool waitsForLeaders, CancellationToken cancellation)
+    {
+        var request = OffsetFinder.Request(Cluster, timestamps, isolation);
+        var results = await LeaderCalls.Retried(Cluster, "listOffsets", timestamps.Keys, request, waitsForLeaders, cancellation).ConfigureAwait(false);
+        return OffsetFinder.Found(results.Values);
     }
 
     private static ErrorCode Passing(ErrorCode error) => error == ErrorCode.NotController ? error : ErrorCode.None;

@@ -1,3 +1,4 @@
+using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Client.Consuming.Groups;
 using Ottla.Protocol.Messages;
@@ -73,11 +74,20 @@ public sealed class TransactionAdmin
         {
             Topics = [new DescribeProducersRequest.TopicRequest { Name = partition.Topic, PartitionIndexes = [partition.Partition] }],
         };
-        var asked = broker ?? await Leader(partition, cancellation).ConfigureAwait(false);
-        var answer = await _calls.Ask("describeProducers", Apis.DescribeProducers, request, _ => ErrorCode.None, cancellation, asked).ConfigureAwait(false);
-        var found = answer.Topics.SelectMany(t => t.Partitions).FirstOrDefault() ?? throw new BrokerException(ErrorCode.UnknownServerError);
-        BrokerException.ThrowIf(found.ErrorCode, found.ErrorMessage);
-        return [.. found.ActiveProducers.Select(Describe)];
+        if (broker is null)
+        {
+            return await LeaderCalls.Single<ProducerDescription[]>(_calls.Cluster, "describeProducers", partition, async (leader, _, _, token) =>
+                Results(await leader.Ask(Apis.DescribeProducers, request, token).ConfigureAwait(false)), cancellation).ConfigureAwait(false);
+        }
+
+        var answer = await _calls.Ask("describeProducers", Apis.DescribeProducers, request, _ => ErrorCode.None, cancellation, broker).ConfigureAwait(false);
+        var found = Results(answer).FirstOrDefault(new PartitionResult<ProducerDescription[]>(partition, ErrorCode.UnknownServerError));
+        BrokerException.ThrowIf(found.Error, found.Message);
+        return found.Value!;
+
+        IEnumerable<PartitionResult<ProducerDescription[]>> Results(DescribeProducersResponse response) =>
+            response.Topics.SelectMany(topic => topic.Partitions).Select(p =>
+                new PartitionResult<ProducerDescription[]>(partition, p.ErrorCode, [.. p.ActiveProducers.Select(Describe)], p.ErrorMessage));
     }
 
     /// <summary>The producers that one leader remembers of many of its partitions. Partitions that it can't tell of are left out.</summary>
@@ -120,9 +130,11 @@ public sealed class TransactionAdmin
                 },
             ],
         };
-        var leader = await Leader(partition, cancellation).ConfigureAwait(false);
-        var answer = await _calls.Ask("abortTransaction", Apis.WriteTxnMarkers, request, _ => ErrorCode.None, cancellation, leader).ConfigureAwait(false);
-        foreach (var result in answer.Markers.SelectMany(m => m.Topics).SelectMany(t => t.Partitions)) BrokerException.ThrowIf(result.ErrorCode);
+        await LeaderCalls.Single<bool>(_calls.Cluster, "abortTransaction", partition, async (leader, _, _, token) =>
+        {
+            var answer = await leader.Ask(Apis.WriteTxnMarkers, request, token).ConfigureAwait(false);
+            return answer.Markers.SelectMany(m => m.Topics).SelectMany(t => t.Partitions).Select(p => new PartitionResult<bool>(partition, p.ErrorCode));
+        }, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Fences whoever uses a transactional id; its open transaction is aborted.</summary>
@@ -137,12 +149,4 @@ public sealed class TransactionAdmin
 
     private static ProducerDescription Describe(DescribeProducersResponse.ProducerState p) =>
         new(p.ProducerId, p.ProducerEpoch, p.LastSequence, p.LastTimestamp, p.CoordinatorEpoch, p.CurrentTxnStartOffset);
-
-    private async Task<int> Leader(TopicPartition partition, CancellationToken cancellation)
-    {
-        var metadata = await _calls.Cluster.Retry("findLeader", _calls.Options.ApiTimeoutMs, token =>
-            _calls.Cluster.Refresh([partition.Topic], autoCreate: false, token), cancellation).ConfigureAwait(false);
-        return metadata.Partition(partition) is { HasLeader: true } known ? known.Leader
-            : throw new BrokerException(ErrorCode.UnknownTopicOrPartition, $"There is no partition {partition} that has a leader");
-    }
 }

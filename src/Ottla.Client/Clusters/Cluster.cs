@@ -33,7 +33,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     private readonly Dictionary<(int Node, Purpose Purpose), NodeLink> _links = [];
     private readonly Dictionary<NodeAddress, NodeLink> _bootstrap = [];
     private readonly SemaphoreSlim _refreshing = new(1, 1);
-    private readonly LinkOptions _linkOptions = options.LinkOptions();
+    private readonly LinkOptions _linkOptions = Validated(options).LinkOptions();
     private volatile ClusterMetadata _metadata = ClusterMetadata.Empty;
     private volatile NodeLink? _last;
     private readonly long _madeAt = platform.Time.GetTimestamp();
@@ -190,6 +190,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     /// cause.</exception>
     public async Task<T> Retry<T>(string what, int timeoutMs, Func<CancellationToken, Task<T>> attempt, CancellationToken cancellation)
     {
+        cancellation.ThrowIfCancellationRequested();
         var deadline = Deadline.In(platform.Time, timeoutMs);
         using var notice = Notice(deadline);
         // a broker that takes the connection and never answers must not hold the call for longer than it may last
@@ -215,10 +216,12 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             if (late.IsCancellationRequested || deadline.Passed)
                 throw new BrokerException(ErrorCode.RequestTimedOut,
                     $"Timed out after {timeoutMs} ms. Call: {what}. Last error: {failure.Message}", failure);
-            await deadline.Pause(Backoff.After(failures, options.RetryBackoffMs, options.RetryBackoffMaxMs, platform.Random),
-                cancellation).ConfigureAwait(false);
+            await deadline.Pause(RetryBackoff(failures), cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>How long to wait after this many consecutive failures.</summary>
+    public TimeSpan RetryBackoff(int failures) => Backoff.After(failures, options.RetryBackoffMs, options.RetryBackoffMaxMs, platform.Random);
 
     public void Dispose()
     {
@@ -230,6 +233,12 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         }
 
         foreach (var link in links) link.Dispose();
+    }
+
+    private static ClientOptions Validated(ClientOptions options)
+    {
+        options.Validate();
+        return options;
     }
 
     private async ValueTask<Connection> Open(NodeLink link, CancellationToken cancellation)

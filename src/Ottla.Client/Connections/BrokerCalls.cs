@@ -19,6 +19,9 @@ internal static class BrokerCalls
         ClientId = options.ClientId,
         SoftwareName = "ottla-dotnet",
         ConnectTimeoutMs = options.ConnectTimeoutMs,
+        ConnectTimeoutMaxMs = options.ConnectTimeoutMaxMs,
+        MaxIdleMs = options.ConnectionsMaxIdleMs,
+        Tcp = new() { SendBufferBytes = options.SendBufferBytes, ReceiveBufferBytes = options.ReceiveBufferBytes },
         RequestTimeoutMs = options.RequestTimeoutMs,
         ReconnectBackoffMs = options.ReconnectBackoffMs,
         ReconnectBackoffMaxMs = options.ReconnectBackoffMaxMs,
@@ -49,6 +52,7 @@ internal static class BrokerCalls
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
+        cancellation.ThrowIfCancellationRequested();
         var answer = await connection.Send(api, request, timeoutMs, cancellation).ConfigureAwait(false);
         return answer.HasMessage ? answer : throw new BrokerException(answer.Error);
     }

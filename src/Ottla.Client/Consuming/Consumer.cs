@@ -40,6 +40,9 @@ public sealed class Consumer : IAsyncDisposable
     private readonly CancellationTokenSource _closed = new();
     private readonly Coordinator? _coordinator;
     private readonly GroupOffsets? _offsets;
+    private readonly HashSet<TopicPartition> _soughtSincePoll = [];
+    private readonly HashSet<TopicPartition> _committedSincePoll = [];
+    private PolledRecords _polled = new([]);
     private IMembership? _member;
     private IRebalanceListener? _listener;
     private Subscription? _subscription;
@@ -51,8 +54,10 @@ public sealed class Consumer : IAsyncDisposable
     private long _committedAt;
 
     /// <summary>Connects with the first call that needs the cluster.</summary>
+    /// <exception cref="Settings.SettingException">An option is invalid.</exception>
     public Consumer(ClientOptions client, ConsumerOptions options, NetworkPlatform platform)
     {
+        options.Validate();
         _cluster = new Cluster(client, platform, "consumer");
         _options = options;
         _platform = platform;
@@ -116,31 +121,43 @@ public sealed class Consumer : IAsyncDisposable
         if (_subscription is not null)
             throw new InvalidOperationException("This consumer subscribes to topics; its group assigns the partitions.");
         _assigned.Clear();
+        _polled = new([]);
         foreach (var (partition, start) in partitions) _assigned[partition] = new PartitionState(partition, start);
         _figures.Assigned(_assigned.Keys);
         _refreshNeeded = true;
     }
 
     /// <summary>Reads on from somewhere else.</summary>
-    public void Seek(TopicPartition partition, StartAt to) => Assigned(partition).Seek(to);
+    public void Seek(TopicPartition partition, StartAt to)
+    {
+        Assigned(partition).Seek(to);
+        _soughtSincePoll.Add(partition);
+    }
 
     /// <summary>The offset of the next record; null while it is not known.</summary>
-    public Offset? Position(TopicPartition partition) => Assigned(partition).Position;
+    public Offset? Position(TopicPartition partition) =>
+        Unread(_polled.Consumed).TryGetValue(partition, out var unread) ? unread : Assigned(partition).Position;
 
     /// <summary>Stops or resumes fetching from a partition that stays assigned.</summary>
     public void Pause(TopicPartition partition, bool paused) => Assigned(partition).Paused = paused;
 
     /// <summary>Records, as soon as there are some; none when the time is up.</summary>
+    /// <remarks>If the application stops partway through the result, the next poll returns the rest again, and it is not committed.</remarks>
     /// <param name="timeoutMs">How long to wait.</param>
     /// <exception cref="BrokerException">Something that does not pass by itself.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord>> Poll(int timeoutMs, CancellationToken cancellation = default)
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
+        cancellation.ThrowIfCancellationRequested();
+        Rewind(_polled.Consumed);
         _figures.PollBegins();
         _member?.Polls(true);
         try
         {
-            return await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false);
+            _polled = new(await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false));
+            _soughtSincePoll.Clear();
+            _committedSincePoll.Clear();
+            return _polled;
         }
         finally
         {
@@ -149,10 +166,14 @@ public sealed class Consumer : IAsyncDisposable
         }
     }
 
-    /// <summary>Commits the position of every assigned partition in the group.</summary>
+    /// <summary>Commits the position of every assigned partition: inside a loop over polled records, up to and including the current one.</summary>
     /// <exception cref="BrokerException">It was refused.</exception>
-    public Task Commit(CancellationToken cancellation = default) =>
-        Commit(_assigned.Values.Where(s => s.Position is not null).ToDictionary(s => s.Partition, s => s.Position!.Value), cancellation);
+    public Task Commit(CancellationToken cancellation = default)
+    {
+        var offsets = _assigned.Values.Where(s => s.Position is not null).ToDictionary(s => s.Partition, s => s.Position!.Value);
+        foreach (var (partition, unread) in Unread(_polled.Received)) offsets[partition] = unread;
+        return Commit(offsets, cancellation);
+    }
 
     /// <summary>Commits offsets in the group.</summary>
     /// <exception cref="BrokerException">It was refused.</exception>
@@ -170,14 +191,18 @@ public sealed class Consumer : IAsyncDisposable
             cancellation).ConfigureAwait(false);
         foreach (var (partition, offset) in offsets)
         {
-            if (_assigned.TryGetValue(partition, out var state)) state.Committed = offset;
+            if (!_assigned.TryGetValue(partition, out var state)) continue;
+            state.Committed = offset;
+            _committedSincePoll.Add(partition);
         }
     }
 
     /// <summary>Commits if it is to, leaves the group, closes the connections.</summary>
+    /// <remarks>If a loop over the last poll ended early, for example by an exception, the record at which it ended is not committed.</remarks>
     public async ValueTask DisposeAsync()
     {
         if (_closed.IsCancellationRequested) return;
+        Rewind(_polled.Processed);
         using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(_cluster.Options.RequestTimeoutMs), _platform.Time);
         try
         {
@@ -199,7 +224,7 @@ public sealed class Consumer : IAsyncDisposable
         _closed.Dispose();
     }
 
-    private async ValueTask<IReadOnlyList<ConsumedRecord>> PollUntil(Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<List<ConsumedRecord>> PollUntil(Deadline deadline, CancellationToken cancellation)
     {
         while (true)
         {
@@ -211,6 +236,27 @@ public sealed class Consumer : IAsyncDisposable
             if (records.Count > 0 || deadline.Passed) return records;
             await Wait(deadline, leaderless, cancellation).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Where partitions continue if only the first <paramref name="count"/> records of the last poll were read.</summary>
+    private Dictionary<TopicPartition, Offset> Unread(int count)
+    {
+        var offsets = _polled.OffsetsAfter(count);
+        foreach (var partition in _soughtSincePoll) offsets.Remove(partition);
+        return offsets;
+    }
+
+    /// <summary>Moves positions back to the unread records of the last poll, but not below what the application has committed since.</summary>
+    private void Rewind(int count)
+    {
+        foreach (var (partition, unread) in Unread(count))
+        {
+            var state = _assigned[partition];
+            var offset = _committedSincePoll.Contains(partition) && state.Committed > unread ? state.Committed.Value : unread;
+            if (offset < state.Position) state.Seek(StartAt.At(offset));
+        }
+
+        _polled = new([]);
     }
 
     private IEnumerable<KeyValuePair<string, string>> Labels()
@@ -399,23 +445,22 @@ public sealed class Consumer : IAsyncDisposable
         var ask = lost.Where(s => s.Position is null).ToDictionary(s => s.Partition, s => (s.Start ?? ByPolicy(s.Partition)).Timestamp);
         if (ask.Count == 0) return;
         var found = await OffsetFinder.Ask(_cluster, ask, _options.IsolationLevel, cancellation).ConfigureAwait(false);
-        ErrorCode? failure = null;
+        BrokerException? failure = null;
         foreach (var (partition, offset) in found)
         {
-            if (offset.Error != ErrorCode.None) failure = offset.Error;
+            if (offset.Error != ErrorCode.None) failure = new(offset.Error, $"Cannot find the offset of {partition}: {offset.Error.ProtocolName()}");
             else if (offset.Offset >= Offset.Zero) _assigned[partition].Position = offset.Offset;
             else _assigned[partition].Start = StartAt.Latest;
         }
 
-        if (failure is { } error) throw new BrokerException(error);
+        if (failure is not null) throw failure;
     }
 
     private async Task FindCommitted(List<PartitionState> lost, CancellationToken cancellation)
     {
         var ask = lost.Where(s => s.Start is null && !s.NothingCommitted).ToList();
         if (ask.Count == 0) return;
-        var committed = await _offsets!.Committed([.. ask.Select(s => s.Partition)],
-            _options.IsolationLevel == IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
+        var committed = await _offsets!.Committed([.. ask.Select(s => s.Partition)], cancellation).ConfigureAwait(false);
         foreach (var state in ask)
         {
             if (!committed.TryGetValue(state.Partition, out var offset)) state.NothingCommitted = true;
@@ -490,7 +535,16 @@ public sealed class Consumer : IAsyncDisposable
             var (state, fetched) = _arrived.Peek();
             if (state.Fetched == fetched && !state.Paused && IsAssigned(state))
             {
-                if (!Drain(state, fetched, records)) return records;
+                try
+                {
+                    if (!Drain(state, fetched, records)) return records;
+                }
+                catch (BrokerException)
+                {
+                    // the records before an unreadable batch are returned first; the batch is fetched again and fails a later poll
+                    state.DropFetched();
+                    if (records.Count == 0) throw;
+                }
             }
             else if (state.Has(fetched) && IsAssigned(state))
             {

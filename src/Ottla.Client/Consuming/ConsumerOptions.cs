@@ -1,4 +1,5 @@
 using Ottla.Client.Settings;
+using static Ottla.Client.Settings.OptionChecks;
 
 namespace Ottla.Client.Consuming;
 
@@ -144,6 +145,31 @@ public sealed record ConsumerOptions
             ExcludeInternalTopics = settings.Bool("exclude.internal.topics", true),
             CheckCrcs = settings.Bool("check.crcs", true),
         };
+    }
+
+    /// <exception cref="SettingException">An option is invalid.</exception>
+    internal void Validate()
+    {
+        NotEmpty(GroupId);
+        NotEmpty(GroupInstanceId);
+        NotNull(RackId);
+        Defined(AutoOffsetReset);
+        Defined(GroupProtocol);
+        Defined(IsolationLevel);
+        AtLeast(AutoCommitIntervalMs, 0);
+        AtLeast(FetchMinBytes, 0);
+        AtLeast(FetchMaxBytes, 0);
+        AtLeast(FetchMaxWaitMs, 0);
+        AtLeast(MaxPartitionFetchBytes, 0);
+        AtLeast(MaxPollRecords, 1);
+        AtLeast(MaxPollIntervalMs, 1);
+        AtLeast(SessionTimeoutMs, 0);
+        AtLeast(HeartbeatIntervalMs, 1);
+        Require(ResetDuration >= TimeSpan.Zero, nameof(ResetDuration), ResetDuration, "it must not be negative");
+        NotNull(Assignors);
+        var areKnown = Assignors.All(name => Groups.Assignors.Named(name).Name == name);
+        Require(GroupProtocol == GroupProtocol.Consumer || (Assignors.Count > 0 && areKnown), nameof(Assignors), string.Join(',', Assignors),
+            $"this client has {KnownAssignors}");
     }
 
     private static (AutoOffsetReset Reset, TimeSpan Duration) ResetOf(ClientSettings settings)

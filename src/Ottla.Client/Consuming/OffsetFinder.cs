@@ -19,34 +19,19 @@ internal static class OffsetFinder
     {
         var metadata =
             await cluster.With([.. timestamps.Keys.Select(p => p.Topic).Distinct()], autoCreate: false, cancellation).ConfigureAwait(false);
-        var found = new Dictionary<TopicPartition, FoundOffset>();
-        var byLeader = new Dictionary<int, List<TopicPartition>>();
-        foreach (var partition in timestamps.Keys)
-        {
-            if (metadata.Partition(partition) is not { } known) found[partition] = Failed(ErrorCode.UnknownTopicOrPartition);
-            else if (!known.HasLeader) found[partition] = Failed(ErrorCode.LeaderNotAvailable);
-            else if (byLeader.TryGetValue(known.Leader, out var list)) list.Add(partition);
-            else byLeader[known.Leader] = [partition];
-        }
-
-        await Task.WhenAll(byLeader.Select(leader =>
-            AskLeader(cluster, metadata, leader.Key, leader.Value, timestamps, isolation, found, cancellation))).ConfigureAwait(false);
-        return found;
+        var request = Request(cluster, timestamps, isolation);
+        return Found(await LeaderCalls.Once(cluster, metadata, timestamps.Keys, request, cancellation).ConfigureAwait(false));
     }
 
-    private static async Task AskLeader(
-        Cluster cluster, ClusterMetadata metadata, int leader, List<TopicPartition> partitions, IReadOnlyDictionary<TopicPartition,
-            long> timestamps,
-        IsolationLevel isolation, Dictionary<TopicPartition, FoundOffset> found, CancellationToken cancellation)
-    {
-        try
+    public static LeaderRequest<FoundOffset> Request(Cluster cluster, IReadOnlyDictionary<TopicPartition, long> timestamps, IsolationLevel isolation) =>
+        async (leader, partitions, metadata, cancellation) =>
         {
-            var connection = await cluster.Node(leader, Purpose.Control, cancellation).ConfigureAwait(false);
-            var request =
-                new ListOffsetsRequest { ReplicaId = -1, IsolationLevel = (sbyte)isolation, TimeoutMs = cluster.Options.RequestTimeoutMs };
-            foreach (var topic in partitions.GroupBy(p => p.Topic))
+            var request = new ListOffsetsRequest
             {
-                request.Topics.Add(new ListOffsetsRequest.ListOffsetsTopic
+                ReplicaId = -1,
+                IsolationLevel = (sbyte)isolation,
+                TimeoutMs = cluster.Options.RequestTimeoutMs,
+                Topics = [.. partitions.GroupBy(p => p.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
                 {
                     Name = topic.Key,
                     Partitions = [.. topic.Select(p => new ListOffsetsRequest.ListOffsetsPartition
@@ -55,28 +40,13 @@ internal static class OffsetFinder
                         Timestamp = timestamps[p],
                         CurrentLeaderEpoch = metadata.Partition(p)!.LeaderEpoch.Value,
                     })],
-                });
-            }
+                })],
+            };
+            var answer = await leader.Ask(Apis.ListOffsets, request, cancellation).ConfigureAwait(false);
+            return answer.Topics.SelectMany(topic => topic.Partitions.Select(p => new PartitionResult<FoundOffset>(
+                new(topic.Name, p.PartitionIndex), p.ErrorCode, new(p.ErrorCode, new(p.Offset), p.Timestamp, new(p.LeaderEpoch)))));
+        };
 
-            var answer = await connection.Ask(Apis.ListOffsets, request, cancellation).ConfigureAwait(false);
-            lock (found)
-            {
-                foreach (var topic in answer.Topics)
-                {
-                    foreach (var p in topic.Partitions)
-                        found[new TopicPartition(topic.Name, p.PartitionIndex)] =
-                            new(p.ErrorCode, new Offset(p.Offset), p.Timestamp, new LeaderEpoch(p.LeaderEpoch));
-                }
-            }
-        }
-        catch (BrokerException failed)
-        {
-            lock (found)
-            {
-                foreach (var partition in partitions) found[partition] = Failed(failed.Code);
-            }
-        }
-    }
-
-    private static FoundOffset Failed(ErrorCode error) => new(error, Offset.None, -1, LeaderEpoch.None);
+    public static Dictionary<TopicPartition, FoundOffset> Found(IEnumerable<PartitionResult<FoundOffset>> results) => results.ToDictionary(
+        result => result.Partition, result => result.Error == ErrorCode.None ? result.Value : new(result.Error, Offset.None, -1, LeaderEpoch.None));
 }

@@ -76,6 +76,9 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     {
         (Position, Epoch) = (to.Offset, LeaderEpoch.None);
         Start = to;
-        Fetched = Ahead = null;
+        DropFetched();
     }
+
+    /// <summary>The next fetch starts at <see cref="Position"/>.</summary>
+    public void DropFetched() => Fetched = Ahead = null;
 }

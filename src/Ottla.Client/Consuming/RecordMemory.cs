@@ -20,7 +20,8 @@ internal sealed class RecordMemory
     public ReadOnlyMemory<byte>? Copy(NullableBytes field)
     {
         if (field.IsNull) return null;
-        if (field.Length == 0) return ReadOnlyMemory<byte>.Empty;
+        // an empty array: a ProducerRecord would send ReadOnlyMemory.Empty as null
+        if (field.Length == 0) return Array.Empty<byte>();
         var copy = Take(field.Length);
         field.Span.CopyTo(copy.Span);
         return copy;

@@ -24,6 +24,7 @@ public sealed class Producer : IAsyncDisposable
     private readonly ProducerOptions _options;
     private readonly NetworkPlatform _platform;
     private readonly Accumulator _accumulator;
+    private readonly ProducerTopics _topics;
     private readonly TopicTurns _turns = new();
     private readonly ProducerTransactions? _transactions;
     private readonly Sender _sender;
@@ -33,11 +34,14 @@ public sealed class Producer : IAsyncDisposable
     private readonly CancellationTokenSource _closed = new();
 
     /// <summary>Connects with the first call that needs the cluster.</summary>
+    /// <exception cref="Settings.SettingException">An option is invalid.</exception>
     public Producer(ClientOptions client, ProducerOptions options, NetworkPlatform platform)
     {
+        options.Validate();
         _cluster = new Cluster(client, platform, "producer");
         _options = options;
         _platform = platform;
+        _topics = new ProducerTopics(_cluster, options, _closed.Token);
         _accumulator = new Accumulator(options, platform, id => _cluster.Metadata.Brokers.GetValueOrDefault(id)?.Rack);
         _transactions = options.TransactionalId is { } id ? new ProducerTransactions(_cluster, options, id) : null;
         _figures = new ProducerFigures(platform.Time);
@@ -63,10 +67,11 @@ public sealed class Producer : IAsyncDisposable
 
     /// <summary>Sends a record and waits until it is written.</summary>
     /// <exception cref="BrokerException">It is not, and will not be. (After a time-out it may have been.)</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled. A record that was already queued is still sent.</exception>
     public async Task<Delivery> Send(ProducerRecord record, CancellationToken cancellation = default)
     {
         var delivery = await Enqueue(record, cancellation).ConfigureAwait(false);
-        return await delivery.ConfigureAwait(false);
+        return await delivery.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Hands a record over and goes on: the outer task is done once the record has its place in a batch, the inner one once it is
@@ -85,6 +90,7 @@ public sealed class Producer : IAsyncDisposable
     /// <exception cref="BrokerException">There is no such topic or partition, the record is too large, or no room came in time.</exception>
     public ValueTask Enqueue(ProducerRecord record, IDeliveryObserver observer, CancellationToken cancellation = default)
     {
+        record.Validate();
         var before = _turns.Before(record.Topic);
         var placing = Place(record, observer, before, cancellation);
         return placing.IsCompleted ? placing : _turns.Wait(record.Topic, placing);
@@ -93,6 +99,7 @@ public sealed class Producer : IAsyncDisposable
     private async ValueTask Place(ProducerRecord record, IDeliveryObserver observer, Task? before, CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
+        cancellation.ThrowIfCancellationRequested();
         if (_sender.Broken is { } broken) throw broken;
         _transactions?.CheckOpen();
         var size = record.SizeBytes;
@@ -102,7 +109,10 @@ public sealed class Producer : IAsyncDisposable
                 + $"the max.request.size configuration.");
         var deadline = Deadline.In(_platform.Time, _options.MaxBlockMs);
         if (before is not null) await before.WaitAsync(cancellation).ConfigureAwait(false);
-        var topic = _cluster.Metadata.Topic(record.Topic) ?? await Find(record.Topic, deadline, cancellation).ConfigureAwait(false);
+        var topic = _topics.Cached(record.Topic);
+        // the partition may have been added since the last refresh
+        if (topic is null || record.Partition >= topic.Partitions.Count)
+            topic = await _topics.Fetch(record.Topic, deadline, cancellation).ConfigureAwait(false);
         if (record.Partition is { } partition && topic.Partition(partition) is null)
             throw new BrokerException(ErrorCode.UnknownTopicOrPartition,
                 $"Topic {record.Topic} has no partition {partition}; it has {topic.Partitions.Count}");
@@ -112,6 +122,7 @@ public sealed class Producer : IAsyncDisposable
     /// <summary>Sends what waits without lingering, and waits until all of it is written or failed.</summary>
     public async Task Flush(CancellationToken cancellation = default)
     {
+        cancellation.ThrowIfCancellationRequested();
         await _turns.Placed.WaitAsync(cancellation).ConfigureAwait(false);
         await _accumulator.Flush().WaitAsync(cancellation).ConfigureAwait(false);
     }
@@ -144,6 +155,7 @@ public sealed class Producer : IAsyncDisposable
     public async Task AbortTransaction(CancellationToken cancellation = default)
     {
         var transactions = Transactions;
+        cancellation.ThrowIfCancellationRequested();
         _sender.Drop(new BrokerException(ErrorCode.TransactionAbortable, "The transaction was aborted before the record was sent"));
         await Flush(cancellation).ConfigureAwait(false);
         await transactions.End(commit: false, cancellation).ConfigureAwait(false);
@@ -175,38 +187,4 @@ public sealed class Producer : IAsyncDisposable
 
     private ProducerTransactions Transactions =>
         _transactions ?? throw new InvalidOperationException("This producer has no transactions: give it a TransactionalId.");
-
-    private async Task<TopicMetadata> Find(string name, Deadline deadline, CancellationToken cancellation)
-    {
-        string[] names = [name];
-        using var notice = _cluster.Notice(deadline);
-        for (var failures = 1; ; failures++)
-        {
-            try
-            {
-                var metadata = await _cluster.Refresh(names, autoCreate: true, cancellation).WaitAsync(deadline.Left, _platform.Time,
-                    cancellation).ConfigureAwait(false);
-                if (metadata.Topic(name) is { Partitions.Count: > 0 } topic) return topic;
-                var error = metadata.Topics.TryGetValue(name, out var found) ? found.Error : ErrorCode.UnknownTopicOrPartition;
-                if (error == ErrorCode.InvalidTopicException) throw new BrokerException(error, $"Invalid topics: [{name}]");
-                if (error != ErrorCode.None && !error.IsRetriable())
-                    throw new BrokerException(error, $"Topic {name}: {error.ProtocolName()}");
-            }
-            catch (BrokerException unreachable) when (unreachable.Code.IsRetriable())
-            {
-                notice?.Failed(unreachable);
-            }
-            catch (TimeoutException)
-            {
-                // the deadline says so below
-            }
-
-            if (deadline.Passed)
-                throw new BrokerException(ErrorCode.RequestTimedOut,
-                    $"Topic {name} not present in metadata after {_options.MaxBlockMs} ms.");
-            var options = _cluster.Options;
-            await deadline.Pause(Backoff.After(failures, options.RetryBackoffMs, options.RetryBackoffMaxMs, _platform.Random),
-                cancellation).ConfigureAwait(false);
-        }
-    }
 }

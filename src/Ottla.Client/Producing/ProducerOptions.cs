@@ -1,5 +1,6 @@
 using Ottla.Client.Settings;
 using Ottla.Protocol.Batches;
+using static Ottla.Client.Settings.OptionChecks;
 
 namespace Ottla.Client.Producing;
 
@@ -79,6 +80,9 @@ public sealed record ProducerOptions
     /// <summary>Requests under way to one broker.</summary>
     public int MaxInFlightPerBroker { get; init; } = 5;
 
+    /// <summary>The metadata of a topic without sends for this long is no longer refreshed (`metadata.max.idle.ms`).</summary>
+    public int MetadataMaxIdleMs { get; init; } = 300_000;
+
     /// <summary>Reads the producer's settings by their Kafka names (`acks`, `linger.ms`, `compression.type`, ...).</summary>
     /// <exception cref="SettingException">A value is not allowed, or asks for what this client cannot do.</exception>
     public static ProducerOptions From(ClientSettings settings)
@@ -91,6 +95,8 @@ public sealed record ProducerOptions
                 "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.");
         if (transactionalId is not null && !idempotent)
             throw new SettingException("Cannot set a transactional.id without also enabling idempotence: set acks=all and enable.idempotence=true.");
+        if (settings.Bool("transaction.two.phase.commit.enable", false))
+            throw new SettingException("This producer does not support two-phase commit: remove transaction.two.phase.commit.enable.");
         var compression = settings.OneOf("compression.type", "none", "none", "gzip", "snappy", "lz4", "zstd");
         return new ProducerOptions
         {
@@ -114,7 +120,39 @@ public sealed record ProducerOptions
             Retries = settings.Int("retries", int.MaxValue, 0),
             MaxRequestSizeBytes = settings.Int("max.request.size", 1 << 20, 0),
             MaxInFlightPerBroker = settings.Int("max.in.flight.requests.per.connection", 5, 1),
+            MetadataMaxIdleMs = settings.LongAsInt("metadata.max.idle.ms", 300_000, 0),
         };
+    }
+
+    /// <exception cref="SettingException">An option is invalid.</exception>
+    internal void Validate()
+    {
+        Defined(Acks);
+        Defined(Compression);
+        NotEmpty(TransactionalId);
+        NotNull(RackId);
+        AtLeast(TransactionTimeoutMs, 1);
+        AtLeast(BatchSizeBytes, 0);
+        AtLeast(LingerMs, 0);
+        AtLeast(AvailabilityTimeoutMs, 0);
+        AtLeast(BufferBytes, 0);
+        AtLeast(MaxBlockMs, 0);
+        AtLeast(DeliveryTimeoutMs, 0);
+        AtLeast(Retries, 0);
+        AtLeast(MaxRequestSizeBytes, 0);
+        AtLeast(MaxInFlightPerBroker, 1);
+        AtLeast(MetadataMaxIdleMs, 0);
+        Require(TransactionalId is null || (Idempotent && Acks == Acks.All), nameof(TransactionalId), TransactionalId,
+            "transactions need Idempotent = true and Acks = Acks.All");
+        var (lowest, highest) = Compression switch
+        {
+            CompressionType.Gzip => (-1, 9),
+            CompressionType.Lz4 => (1, 17),
+            CompressionType.Zstd => (-131_072, 22),
+            _ => (int.MinValue, int.MaxValue),
+        };
+        Require(!(CompressionLevel < lowest || CompressionLevel > highest), nameof(CompressionLevel), CompressionLevel,
+            $"the levels of {Compression} are {lowest} to {highest}");
     }
 
     private static bool IsRoundRobinIn(ClientSettings settings) => settings.TextOrNull("partitioner.class") switch

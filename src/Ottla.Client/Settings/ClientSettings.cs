@@ -26,6 +26,15 @@ public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
         return value >= least ? value : throw Invalid(name, text, $"Value must be at least {least}");
     }
 
+    /// <summary>A duration that Kafka reads as a long, limited to the range from <paramref name="least"/> to 24 days.</summary>
+    /// <exception cref="SettingException">It is not a number.</exception>
+    internal int LongAsInt(string name, int byDefault, int least)
+    {
+        if (!values.TryGetValue(name, out var text)) return byDefault;
+        return long.TryParse(text.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value)
+            ? (int)Math.Clamp(value, least, int.MaxValue) : throw Invalid(name, text, "Not a number of type LONG");
+    }
+
     /// <exception cref="SettingException">Neither true nor false.</exception>
     public bool Bool(string name, bool byDefault)
     {

@@ -59,7 +59,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     {
         var asked = partitions.ToDictionary(partition => partition, _ => timestamp);
         if (asked.Count == 0) return new Dictionary<TopicPartition, Offset>();
-        var found = await Admin.ListOffsets(asked, isolation, cancellation).ConfigureAwait(false);
+        var found = await Admin.ListAvailableOffsets(asked, isolation, cancellation).ConfigureAwait(false);
         return found.Where(pair => pair.Value.Error == ErrorCode.None).ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 

@@ -103,7 +103,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
                 Partition = request.Partition,
                 Key = Bytes(record.Key),
                 Value = Bytes(record.Value),
-                Headers = [.. (record.Headers ?? []).Select(header => new RecordHeader(header.Key, Encoding.UTF8.GetBytes(header.Value)))],
+                Headers = [.. (record.Headers ?? []).Select(header => new RecordHeader(header.Key, Bytes(header.Value)))],
             },
             cancellation))).ConfigureAwait(false);
         if (sent.Length == 1) return $"Written to {request.Topic}, partition {sent[0].Partition}, offset {sent[0].Offset}.";
@@ -114,6 +114,5 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
     private static async Task<ValueSchema?> Schema(HttpRequest request, CancellationToken cancellation) =>
         request.HasFormContentType ? ValueSchema.Parse((await request.ReadFormAsync(cancellation).ConfigureAwait(false))["schema"].ToString()) : null;
 
-    /// <remarks>The cast matters: null would become an empty array's memory, and a tombstone an empty value.</remarks>
-    private static ReadOnlyMemory<byte>? Bytes(string? text) => text is null ? (ReadOnlyMemory<byte>?)null : Encoding.UTF8.GetBytes(text);
+    private static byte[]? Bytes(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);
 }

@@ -62,8 +62,8 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp nodes)
         var ends = cluster.Offsets(led, Ends.Latest, cancellation);
         var keeping = RetentionMs(name, cancellation);
         // the first record that has any time at all
-        var earliest = await cluster.Soon(cluster.Admin.ListOffsets(led.SelectMany(leader => leader).ToDictionary(partition => partition, _ => 0L), cancellation: cancellation))
-            .ConfigureAwait(false);
+        var fromTheStart = led.SelectMany(leader => leader).ToDictionary(partition => partition, _ => 0L);
+        var earliest = await cluster.Soon(cluster.Admin.ListAvailableOffsets(fromTheStart, cancellation: cancellation)).ConfigureAwait(false);
         var retention = await keeping.ConfigureAwait(false);
         var (first, next) = (await starts.ConfigureAwait(false), await ends.ConfigureAwait(false));
         return led.SelectMany(leader => leader).Where(partition => first.ContainsKey(partition) && next.ContainsKey(partition)).Select(partition =>

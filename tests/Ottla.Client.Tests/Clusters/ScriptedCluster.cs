@@ -21,6 +21,15 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
     /// <summary>The brokers whose addresses metadata tell.</summary>
     public IReadOnlyList<int> Named { get; set; } = namesBoth ? [1, 2] : [1];
 
+    /// <summary>The leader of t-0 in the response to the metadata request with this number, counted from 1.</summary>
+    public Func<int, int> Leader { get; set; } = _ => 1;
+
+    /// <summary>The error of topic t in metadata responses.</summary>
+    public ErrorCode TopicError { get; set; }
+
+    /// <summary>The acknowledgements of all ShareFetch and ShareAcknowledge requests.</summary>
+    public List<(long First, long Last, sbyte Type)> Acknowledged { get; } = [];
+
     /// <summary>What was asked of t-0, by all fetches.</summary>
     public List<FetchRequest.FetchPartition> Fetches { get; } = [];
 
@@ -35,6 +44,18 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
             var reader = new MessageReader(body);
             if (header.ApiKey == ApiKey.Fetch) Fetches.Add(FetchRequest.Read(ref reader, header.ApiVersion).Topics[0].Partitions[0]);
             if (header.ApiKey == ApiKey.ConsumerGroupHeartbeat) Heartbeat = ConsumerGroupHeartbeatRequest.Read(ref reader, header.ApiVersion);
+            if (header.ApiKey == ApiKey.ShareFetch)
+            {
+                Acknowledged.AddRange(ShareFetchRequest.Read(ref reader, header.ApiVersion).Topics.SelectMany(t => t.Partitions)
+                    .SelectMany(p => p.AcknowledgementBatches).Select(b => (b.FirstOffset, b.LastOffset, b.AcknowledgeTypes[0])));
+            }
+
+            if (header.ApiKey == ApiKey.ShareAcknowledge)
+            {
+                Acknowledged.AddRange(ShareAcknowledgeRequest.Read(ref reader, header.ApiVersion).Topics.SelectMany(t => t.Partitions)
+                    .SelectMany(p => p.AcknowledgementBatches).Select(b => (b.FirstOffset, b.LastOffset, b.AcknowledgeTypes[0])));
+            }
+
             return ScriptedPeer.Frame(header, Answer(port, header), header.ApiVersion);
         }).Connect(host, port, cancellation);
 
@@ -54,12 +75,19 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
                         new() { ApiKey = (short)ApiKey.FindCoordinator, MinVersion = 0, MaxVersion = 3 },
                         new() { ApiKey = (short)ApiKey.ConsumerGroupHeartbeat, MinVersion = 0, MaxVersion = 1 },
                         new() { ApiKey = (short)ApiKey.RemoveRaftVoter, MinVersion = 0, MaxVersion = 0 },
+                        new() { ApiKey = (short)ApiKey.ListOffsets, MinVersion = 1, MaxVersion = 7 },
+                        new() { ApiKey = (short)ApiKey.DeleteRecords, MinVersion = 0, MaxVersion = 2 },
+                        new() { ApiKey = (short)ApiKey.DescribeProducers, MinVersion = 0, MaxVersion = 0 },
+                        new() { ApiKey = (short)ApiKey.WriteTxnMarkers, MinVersion = 1, MaxVersion = 1 },
+                        new() { ApiKey = (short)ApiKey.ShareGroupHeartbeat, MinVersion = 1, MaxVersion = 1 },
+                        new() { ApiKey = (short)ApiKey.ShareFetch, MinVersion = 1, MaxVersion = 1 },
+                        new() { ApiKey = (short)ApiKey.ShareAcknowledge, MinVersion = 1, MaxVersion = 1 },
                     ],
                 };
             case ApiKey.FindCoordinator:
                 return new FindCoordinatorResponse { NodeId = 1, Host = "scripted", Port = 1 };
             case ApiKey.Metadata:
-                Interlocked.Increment(ref _metadataRequests);
+                var leader = Leader(Interlocked.Increment(ref _metadataRequests));
                 return new MetadataResponse
                 {
                     Brokers = [.. Named.Select(id => new MetadataResponse.MetadataResponseBroker { NodeId = id, Host = "scripted", Port = id })],
@@ -67,8 +95,8 @@ internal sealed class ScriptedCluster(Func<int, RequestHeader, IMessage> answer,
                     [
                         new()
                         {
-                            Name = "t", TopicId = TopicId,
-                            Partitions = [new() { PartitionIndex = 0, LeaderId = 1, LeaderEpoch = 5, ReplicaNodes = [1, 2], IsrNodes = [1, 2] }],
+                            Name = "t", TopicId = TopicId, ErrorCode = TopicError,
+                            Partitions = [new() { PartitionIndex = 0, LeaderId = leader, LeaderEpoch = 5, ReplicaNodes = [1, 2], IsrNodes = [1, 2] }],
                         },
                     ],
                 };

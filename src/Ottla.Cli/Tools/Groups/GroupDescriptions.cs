@@ -33,7 +33,7 @@ internal sealed class GroupDescriptions(ConsumerGroupsOptions options, AdminClie
         var owned = group.Members.SelectMany(m => m.Assignment.Select(p => (Partition: p, Member: m)))
             .DistinctBy(o => o.Partition).ToDictionary(o => o.Partition, o => o.Member);
         var partitions = owned.Keys.Concat(committed.Keys.Where(p => !owned.ContainsKey(p)).OrderBy(p => p.Topic, StringComparer.Ordinal).ThenBy(p => p.Partition)).ToList();
-        var ends = await admin.ListOffsets(partitions.ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
+        var ends = await admin.ListAvailableOffsets(partitions.ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
         Remark(group);
         var idle = group.Members.Where(m => m.Assignment.Count == 0).ToList();
         if (partitions.Count + idle.Count == 0) return;

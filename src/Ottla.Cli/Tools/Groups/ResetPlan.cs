@@ -59,13 +59,8 @@ internal sealed class ResetPlan(IResetOptions options, AdminClient admin, Parsed
         return [.. partitions.Distinct()];
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, Offset>> At(IReadOnlyCollection<TopicPartition> partitions, long time)
-    {
-        var found = await admin.ListOffsets(partitions.ToDictionary(p => p, _ => time), cancellation: context.Cancelled);
-        foreach (var (partition, offset) in found) BrokerException.ThrowIf(offset.Error, offset.Error == ErrorCode.None ? null
-            : $"The offset of {partition} cannot be found: {Failures.Message(offset.Error, null)}");
-        return partitions.ToDictionary(p => p, p => found[p].Offset);
-    }
+    private Task<IReadOnlyDictionary<TopicPartition, Offset>> At(IReadOnlyCollection<TopicPartition> partitions, long time) =>
+        LogOffsets.At(admin, partitions, time, context.Cancelled);
 
     private async Task<IReadOnlyDictionary<TopicPartition, Offset>> From(IReadOnlyList<TopicPartition> partitions, long time)
     {

@@ -157,10 +157,10 @@ internal sealed class ShareGroups : OptionTool
             : await Partitions(admin, options.All(_options.Topic), context);
         var time = options.Has(_options.ToEarliest) ? Earliest : options.Has(_options.ToLatest) ? Latest
             : JavaTime.ParseDateTime(options.Text(_options.ToDatetime)!).ToUnixTimeMilliseconds();
-        var found = await admin.ListOffsets(partitions.ToDictionary(p => p, _ => time), cancellation: context.Cancelled);
+        var found = await LogOffsets.At(admin, partitions, time, context.Cancelled);
         // after the last record of that time comes the end
-        var ends = await admin.ListOffsets(partitions.Where(p => found[p].Offset.Value < 0).ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
-        var offsets = partitions.ToDictionary(p => p, p => ends.TryGetValue(p, out var end) ? end.Offset : found[p].Offset);
+        var ends = await LogOffsets.At(admin, partitions.Where(p => found[p].Value < 0), Latest, context.Cancelled);
+        var offsets = partitions.ToDictionary(p => p, p => ends.TryGetValue(p, out var end) ? end : found[p]);
         if (options.Has(_options.Execute)) await admin.ShareGroups.AlterOffsets(id, offsets, context.Cancelled);
         var table = new Table(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
         foreach (var (partition, offset) in offsets) table.Add(id, partition.Topic, $"{partition.Partition}", $"{offset.Value}");

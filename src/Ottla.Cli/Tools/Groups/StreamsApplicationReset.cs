@@ -104,8 +104,8 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         {
             var described = await admin.DescribeTopics(between, cancellation: context.Cancelled);
             var partitions = described.SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)));
-            var ends = await admin.ListOffsets(partitions.ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
-            await Commit(admin, id, "intermediate", ends.ToDictionary(e => e.Key, e => e.Value.Offset), options, context);
+            var ends = await LogOffsets.At(admin, partitions, Latest, context.Cancelled);
+            await Commit(admin, id, "intermediate", ends, options, context);
         }
 
         await DeleteInternalTopics(admin, id, topics, options, context);

@@ -69,7 +69,7 @@ internal sealed class StreamsGroups : OptionTool
     private static async Task PrintOffsets(AdminClient admin, string group, bool isVerbose, CliContext context)
     {
         var committed = await admin.Groups.Offsets(group, context.Cancelled);
-        var ends = await admin.ListOffsets(committed.Keys.ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
+        var ends = await admin.ListAvailableOffsets(committed.Keys.ToDictionary(p => p, _ => Latest), cancellation: context.Cancelled);
         (string, int)[] more = isVerbose ? [("CURRENT-OFFSET", 15), ("LEADER-EPOCH", 15), ("LOG-END-OFFSET", 15)] : [];
         var table = new Table([("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. more, ("OFFSET-LAG", 15)]);
         foreach (var (partition, at) in committed.OrderBy(o => o.Key.Topic, StringComparer.Ordinal).ThenBy(o => o.Key.Partition))

@@ -15,6 +15,7 @@ internal readonly record struct MemberIdentity(string MemberId, int Generation, 
 /// <summary>Commits a group's offsets and asks for them. Errors that may pass are thrown as such; the caller retries.</summary>
 internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
 {
+    private const int FirstVersionWithStableOffsets = 7;
     private const int FirstVersionWithGroups = 8;
 
     /// <exception cref="BrokerException">A partition's commit was refused.</exception>
@@ -53,12 +54,16 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
     }
 
     /// <summary>Committed offsets; partitions without one are left out.</summary>
+    /// <remarks>Offsets that are pending in a transaction fail with UNSTABLE_OFFSET_COMMIT at every isolation level (KIP-447).</remarks>
     /// <exception cref="BrokerException">The coordinator, or one partition, answered an error.</exception>
-    public async Task<Dictionary<TopicPartition, CommittedOffset>> Committed(IReadOnlyCollection<TopicPartition> partitions, bool stable, CancellationToken cancellation)
+    public async Task<Dictionary<TopicPartition, CommittedOffset>> Committed(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
-        var batched = connection.VersionOf(Apis.OffsetFetch) >= FirstVersionWithGroups;
-        var answer = await connection.Ask(Apis.OffsetFetch, Request(partitions, stable, batched), cancellation).ConfigureAwait(false);
+        var version = connection.VersionOf(Apis.OffsetFetch);
+        var batched = version >= FirstVersionWithGroups;
+        var request = Request(partitions, batched);
+        request.RequireStable = version >= FirstVersionWithStableOffsets;
+        var answer = await connection.Ask(Apis.OffsetFetch, request, cancellation).ConfigureAwait(false);
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         if (batched)
         {
@@ -88,7 +93,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
         }
     }
 
-    private OffsetFetchRequest Request(IReadOnlyCollection<TopicPartition> partitions, bool stable, bool batched)
+    private OffsetFetchRequest Request(IReadOnlyCollection<TopicPartition> partitions, bool batched)
     {
         var topics = partitions.GroupBy(p => p.Topic);
         if (!batched)
@@ -103,7 +108,6 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
 
         return new OffsetFetchRequest
         {
-            RequireStable = stable,
             Groups =
             [
                 new OffsetFetchRequest.OffsetFetchRequestGroup
@@ -119,6 +123,8 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
     private void Check(ErrorCode error)
     {
         coordinator.Heed(error);
+        if (error == ErrorCode.UnstableOffsetCommit)
+            throw new BrokerException(error, $"The offsets of group {groupId} are not stable yet: a transaction or a commit is in progress");
         BrokerException.ThrowIf(error);
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Client.Settings;
+using static Ottla.Client.Settings.OptionChecks;
 
 namespace Ottla.Client.Consuming.Shares;
 
@@ -23,6 +24,9 @@ public sealed record ShareConsumerOptions(string GroupId)
     /// <summary>The fetched bytes are checked against their checksums.</summary>
     public bool CheckCrcs { get; init; } = true;
 
+    /// <summary>Every record must be acknowledged before the next poll; none is accepted implicitly (`share.acknowledgement.mode`).</summary>
+    public bool ExplicitAcknowledgement { get; init; }
+
     /// <summary>Reads the settings by their Kafka names.</summary>
     /// <exception cref="SettingException">A value is not allowed, or there is no group.</exception>
     public static ShareConsumerOptions From(ClientSettings settings) =>
@@ -34,5 +38,18 @@ public sealed record ShareConsumerOptions(string GroupId)
             MaxPollRecords = settings.Int("max.poll.records", 500, 1),
             RackId = settings.Text("client.rack", ""),
             CheckCrcs = settings.Bool("check.crcs", true),
+            ExplicitAcknowledgement = settings.OneOfAnyCase("share.acknowledgement.mode", "implicit", "implicit", "explicit") == "explicit",
         };
+
+    /// <exception cref="SettingException">An option is invalid.</exception>
+    internal void Validate()
+    {
+        NotNull(GroupId);
+        NotEmpty(GroupId);
+        NotNull(RackId);
+        AtLeast(FetchMinBytes, 0);
+        AtLeast(FetchMaxBytes, 0);
+        AtLeast(FetchMaxWaitMs, 0);
+        AtLeast(MaxPollRecords, 1);
+    }
 }

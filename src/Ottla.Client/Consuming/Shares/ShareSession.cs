@@ -18,20 +18,28 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     private const int First = 0;
     private const int Closing = -1;
 
+    private static readonly Task<IReadOnlyList<HandedOut>> _nothing = Task.FromResult<IReadOnlyList<HandedOut>>([]);
+
     private readonly Dictionary<(Uuid Topic, int Partition), Acknowledgements> _pending = [];
     private readonly RecordMemory _memory = new();
     private HashSet<(Uuid Topic, int Partition)> _known = [];
     private int _epoch = First;
 
     /// <summary>The fetch under way; done when there is none.</summary>
-    public Task<IReadOnlyList<HandedOut>> Fetching { get; private set; } = Task.FromResult<IReadOnlyList<HandedOut>>([]);
+    public Task<IReadOnlyList<HandedOut>> Fetching { get; private set; } = _nothing;
+
+    /// <summary>No fetch is in flight, and the result of the last one was taken.</summary>
+    public bool IsIdle => Fetching == _nothing;
+
+    /// <summary>A fetch failed in a way that a leader change explains.</summary>
+    public bool NeedsMetadata { get; set; }
 
     /// <summary>What the last fetch brought, once.</summary>
     /// <exception cref="BrokerException">It failed.</exception>
     public async Task<IReadOnlyList<HandedOut>> TakeFetched()
     {
         var fetched = Fetching;
-        Fetching = Task.FromResult<IReadOnlyList<HandedOut>>([]);
+        Fetching = _nothing;
         return await fetched.ConfigureAwait(false);
     }
 
@@ -148,6 +156,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     {
         var partition = new TopicPartition(cluster.Metadata.Topic(topic)?.Name ?? $"{topic}", p.PartitionIndex);
         if (!p.ErrorCode.IsRetriable()) BrokerException.ThrowIf(p.ErrorCode, $"{partition}: {p.ErrorMessage ?? p.ErrorCode.ProtocolName()}");
+        if (p.ErrorCode != ErrorCode.None) NeedsMetadata = true;
         var records = new List<ConsumedRecord>();
         if (p.ErrorCode != ErrorCode.None || p.AcquiredRecords.Count == 0) return new HandedOut(partition, records);
         var fetched = new FetchedRecords(partition, new Offset(p.AcquiredRecords[0].FirstOffset), p.Records.Memory, null, options.CheckCrcs, _memory);
@@ -180,6 +189,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     {
         _epoch = First;
         _known = [];
+        NeedsMetadata = true;
         _pending.Clear();
     }
 }

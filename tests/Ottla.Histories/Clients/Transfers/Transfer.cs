@@ -55,7 +55,7 @@ internal sealed class Transfer(IWorld world, TopicPartition source, TopicPartiti
 
     private async Task<Offset> StableOffset(Cluster cluster, GroupOffsets group)
     {
-        var committed = await cluster.Retry("offsets", cluster.Options.ApiTimeoutMs, token => group.Committed([source], stable: true, token), default).ConfigureAwait(false);
+        var committed = await cluster.Retry("offsets", cluster.Options.ApiTimeoutMs, token => group.Committed([source], token), default).ConfigureAwait(false);
         return committed.TryGetValue(source, out var found) ? found.Offset : Offset.Zero;
     }
 

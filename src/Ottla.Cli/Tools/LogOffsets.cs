@@ -1,0 +1,22 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Cli.Tools;
+
+/// <summary>Offsets that a tool acts on, so it needs all of them.</summary>
+internal static class LogOffsets
+{
+    /// <param name="time">A timestamp, or -1 for the latest and -2 for the earliest offset.</param>
+    /// <returns>-1 only for a partition that has no record at or after a timestamp.</returns>
+    /// <exception cref="BrokerException">A partition failed, or still had no leader after the timeout.</exception>
+    public static async Task<IReadOnlyDictionary<TopicPartition, Offset>> At(
+        AdminClient admin, IEnumerable<TopicPartition> partitions, long time, CancellationToken cancellation)
+    {
+        var asked = partitions.ToDictionary(partition => partition, _ => time);
+        var found = await admin.ListOffsets(asked, cancellation: cancellation);
+        return asked.Keys.ToDictionary(partition => partition, partition => found[partition].Error is not ErrorCode.None and var error
+            ? throw new BrokerException(error, $"The offset of {partition} cannot be found: {Failures.Message(error, null)}")
+            : found[partition].Offset);
+    }
+}

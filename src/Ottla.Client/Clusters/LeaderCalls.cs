@@ -1,0 +1,106 @@
+using Ottla.Network.Connections;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client.Clusters;
+
+/// <summary>The result of one partition. <paramref name="Value"/> is only meaningful without an error.</summary>
+internal readonly record struct PartitionResult<T>(TopicPartition Partition, ErrorCode Error, T? Value = default, string? Message = null);
+
+/// <summary>Sends one request to a leader for some of its partitions.</summary>
+internal delegate Task<IEnumerable<PartitionResult<T>>> LeaderRequest<T>(
+    Connection leader, IReadOnlyList<TopicPartition> partitions, ClusterMetadata metadata, CancellationToken cancellation);
+
+/// <summary>Sends requests to the leaders of partitions.</summary>
+/// <remarks>Any thread. Every requested partition gets a result; a failure of its leader is that partition's error.</remarks>
+internal static class LeaderCalls
+{
+    /// <summary>Sends one request to each leader, concurrently, without retries.</summary>
+    public static async Task<List<PartitionResult<T>>> Once<T>(
+        Cluster cluster, ClusterMetadata metadata, IEnumerable<TopicPartition> partitions, LeaderRequest<T> request, CancellationToken cancellation)
+    {
+        var byLeader = partitions.GroupBy(partition => metadata.Partition(partition)?.Leader ?? -1);
+        var results = await Task.WhenAll(byLeader.Select(led => led.Key < 0
+            ? Task.FromResult(led.Select(partition => new PartitionResult<T>(partition, WhyNoLeader(partition, metadata))))
+            : Send(led.Key, [.. led]))).ConfigureAwait(false);
+        return [.. results.SelectMany(result => result)];
+
+        async Task<IEnumerable<PartitionResult<T>>> Send(int leader, List<TopicPartition> led)
+        {
+            try
+            {
+                var connection = await cluster.Node(leader, Purpose.Control, cancellation).ConfigureAwait(false);
+                var returned = (await request(connection, led, metadata, cancellation).ConfigureAwait(false)).ToLookup(r => r.Partition);
+                return led.Select(partition => returned[partition].FirstOrDefault(new PartitionResult<T>(partition, ErrorCode.UnknownServerError)));
+            }
+            catch (BrokerException failed)
+            {
+                return led.Select(partition => new PartitionResult<T>(partition, failed.Code, Message: failed.Message));
+            }
+        }
+    }
+
+    /// <summary>Retries each partition that has a retriable error, with new metadata, until `default.api.timeout.ms`.</summary>
+    /// <remarks>A partition that does not exist is not retried. After the timeout a partition has its last error.</remarks>
+    /// <param name="waitsForLeaders">Whether a partition is retried while it has no leader, or its leader is unreachable.</param>
+    /// <exception cref="BrokerException">No broker returned metadata.</exception>
+    public static async Task<Dictionary<TopicPartition, PartitionResult<T>>> Retried<T>(
+        Cluster cluster, string name, IEnumerable<TopicPartition> partitions, LeaderRequest<T> request, bool waitsForLeaders,
+        CancellationToken cancellation)
+    {
+        var pending = partitions.ToList();
+        var results = new Dictionary<TopicPartition, PartitionResult<T>>();
+        var (isFirst, hasMetadata) = (true, false);
+        try
+        {
+            return await cluster.Retry(name, cluster.Options.ApiTimeoutMs, Attempt, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException late) when (late.Code == ErrorCode.RequestTimedOut && hasMetadata)
+        {
+            foreach (var partition in pending) results.TryAdd(partition, new(partition, late.Code, Message: late.Message));
+            return results;
+        }
+
+        async Task<Dictionary<TopicPartition, PartitionResult<T>>> Attempt(CancellationToken token)
+        {
+            if (pending.Count == 0) return results;
+            var metadata = cluster.Metadata;
+            var mayUseCache = isFirst && !cluster.IsStale && pending.TrueForAll(p => metadata.Partition(p) is { HasLeader: true });
+            isFirst = false;
+            if (!mayUseCache) metadata = await cluster.Refresh([.. pending.Select(p => p.Topic).Distinct()], false, token).ConfigureAwait(false);
+            hasMetadata = true;
+            // one task for each leader: what the others returned is kept when the timeout ends the wait for a silent one
+            await Task.WhenAll(pending.GroupBy(p => metadata.Partition(p)?.Leader).Select(async led =>
+            {
+                var returned = await Once(cluster, metadata, led, request, token).ConfigureAwait(false);
+                lock (results) returned.ForEach(result => results[result.Partition] = result);
+            })).ConfigureAwait(false);
+            pending.RemoveAll(partition => !IsRetried(results[partition], metadata, waitsForLeaders || mayUseCache));
+            if (pending.Count == 0) return results;
+            var (first, error, _, message) = results[pending[0]];
+            var why = message ?? (error == ErrorCode.LeaderNotAvailable ? "it has no leader" : error.ProtocolName());
+            throw new BrokerException(ErrorCode.LeaderNotAvailable, $"Partition {first} is not available: {why}");
+        }
+    }
+
+    /// <summary>The value for a single partition.</summary>
+    /// <exception cref="BrokerException">It failed, or was still without a leader after the timeout.</exception>
+    public static async Task<T> Single<T>(
+        Cluster cluster, string name, TopicPartition partition, LeaderRequest<T> request, CancellationToken cancellation)
+    {
+        var result = (await Retried(cluster, name, [partition], request, waitsForLeaders: true, cancellation).ConfigureAwait(false))[partition];
+        BrokerException.ThrowIf(result.Error, result.Message ?? $"Partition {partition}: {result.Error.ProtocolName()}");
+        return result.Value!;
+    }
+
+    private static ErrorCode WhyNoLeader(TopicPartition partition, ClusterMetadata metadata) =>
+        metadata.Partition(partition) is not null ? ErrorCode.LeaderNotAvailable
+        : metadata.Topics.GetValueOrDefault(partition.Topic) is { Error: not ErrorCode.None } topic ? topic.Error
+        : ErrorCode.UnknownTopicOrPartition;
+
+    private static bool IsRetried<T>(PartitionResult<T> result, ClusterMetadata metadata, bool waitsForLeaders) => result.Error switch
+    {
+        ErrorCode.UnknownTopicOrPartition => metadata.Partition(result.Partition) is not null,
+        ErrorCode.LeaderNotAvailable or ErrorCode.BrokerNotAvailable or ErrorCode.NetworkException or ErrorCode.RequestTimedOut => waitsForLeaders,
+        var error => error.IsRetriable(),
+    };
+}

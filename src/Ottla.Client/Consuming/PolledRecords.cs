@@ -1,0 +1,76 @@
+using System.Collections;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client.Consuming;
+
+/// <summary>The result of a poll. It tracks how far the application has read, so that unread records are not committed.</summary>
+/// <remarks>
+/// A record is received when the application takes it from the list, and processed when it goes on to the next one or to the end. An
+/// indexed loop does not show that it has ended, so there the last record of the list counts as processed once it is received.
+/// Another thread may read the list while the consumer polls again; the consumer then sees an earlier state of it.
+/// </remarks>
+internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyList<ConsumedRecord>
+{
+    private int _received;
+    private int _loops;
+
+    public int Count => records.Count;
+
+    /// <summary>How many records an explicit commit covers. All, if the application has not looked into the list.</summary>
+    public int Received => _received == 0 ? records.Count : _received;
+
+    /// <summary>How many records the next poll leaves behind. A loop that is still running will receive the rest.</summary>
+    public int Consumed => Volatile.Read(ref _loops) > 0 ? records.Count : Received;
+
+    /// <summary>How many records closing the consumer commits.</summary>
+    public int Processed { get; private set; }
+
+    public ConsumedRecord this[int index]
+    {
+        get
+        {
+            var record = records[index];
+            // reading only the first record by index, for its partition say, does not start a loop
+            Advance(index == 0 ? 0 : index + 1, index + 1 == records.Count ? index + 1 : index);
+            return record;
+        }
+    }
+
+    /// <summary>The records after the first <paramref name="count"/>, without marking them as received.</summary>
+    public IEnumerable<ConsumedRecord> After(int count) => records.Skip(count);
+
+    /// <summary>For each partition, the offset of its first record after the first <paramref name="count"/> of the list.</summary>
+    public Dictionary<TopicPartition, Offset> OffsetsAfter(int count)
+    {
+        var offsets = new Dictionary<TopicPartition, Offset>();
+        foreach (var record in After(count)) offsets.TryAdd(new TopicPartition(record.Topic, record.Partition), record.Offset);
+        return offsets;
+    }
+
+    public IEnumerator<ConsumedRecord> GetEnumerator()
+    {
+        Interlocked.Increment(ref _loops);
+        try
+        {
+            for (var i = 0; i < records.Count; i++)
+            {
+                Advance(i + 1, i);
+                yield return records[i];
+            }
+
+            Advance(records.Count, records.Count);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _loops);
+        }
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    private void Advance(int received, int processed)
+    {
+        if (received > _received) _received = received;
+        if (processed > Processed) Processed = processed;
+    }
+}

@@ -1,0 +1,117 @@
+using Ottla.Client.Clusters;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+
+namespace Ottla.Client.Producing;
+
+/// <summary>The topics that a producer sends to: fetches their metadata and refreshes it every `metadata.max.age.ms`.</summary>
+/// <remarks>
+/// Any thread. The refresh runs in the background, so a send waits only for a topic that is new or was idle for `metadata.max.idle.ms`.
+/// Idle topics are dropped, which bounds the table and the size of the refresh.
+/// </remarks>
+internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, CancellationToken closed)
+{
+    private readonly SharedTable<string, Usage> _active = new();
+    private readonly TimeProvider _time = cluster.Platform.Time;
+    private int _isRefreshing;
+
+    /// <summary>The cached metadata of a topic; null if <see cref="Fetch"/> is needed.</summary>
+    public TopicMetadata? Cached(string name)
+    {
+        if (!_active.TryGetValue(name, out var usage)) return null;
+        usage.WasUsed = true;
+        return cluster.Metadata.Topic(name);
+    }
+
+    /// <summary>Requests the metadata of a topic until it exists.</summary>
+    /// <exception cref="BrokerException">The topic is invalid or not authorized, or the deadline has passed.</exception>
+    public async Task<TopicMetadata> Fetch(string name, Deadline deadline, CancellationToken cancellation)
+    {
+        using var notice = cluster.Notice(deadline);
+        BrokerException? cause = null;
+        for (var failures = 1; ; failures++)
+        {
+            try
+            {
+                var metadata = await cluster.Refresh([name], autoCreate: true, cancellation).WaitAsync(deadline.Left, _time, cancellation)
+                    .ConfigureAwait(false);
+                if (metadata.Topic(name) is not { Partitions.Count: > 0 } topic) throw WhyMissing(name, metadata);
+                _active[name] = new Usage { LastUsed = _time.GetTimestamp() };
+                if (Interlocked.Exchange(ref _isRefreshing, 1) == 0) _ = RefreshPeriodically();
+                return topic;
+            }
+            catch (BrokerException failed) when (failed.Code.IsRetriable())
+            {
+                cause = failed;
+                notice?.Failed(failed);
+            }
+            catch (TimeoutException)
+            {
+                // reported below
+            }
+
+            if (deadline.Passed)
+            {
+                var why = cause?.Message ?? $"No response from {string.Join(", ", cluster.Options.BootstrapServers)}.";
+                var message = $"Topic {name} not present in metadata after {options.MaxBlockMs} ms. {why}";
+                throw new BrokerException(ErrorCode.RequestTimedOut, message, cause);
+            }
+
+            await deadline.Pause(cluster.RetryBackoff(failures), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static BrokerException WhyMissing(string name, ClusterMetadata metadata) =>
+        (metadata.Topics.GetValueOrDefault(name)?.Error ?? ErrorCode.UnknownTopicOrPartition) switch
+        {
+            ErrorCode.InvalidTopicException and var error => new(error, $"Invalid topics: [{name}]"),
+            ErrorCode.UnknownTopicOrPartition and var error => new(error,
+                $"Topic {name} does not exist and the broker has not created it. Create the topic, or set auto.create.topics.enable=true."),
+            ErrorCode.None => new(ErrorCode.LeaderNotAvailable, $"Topic {name} has no partitions yet."),
+            var error => new(error, $"Topic {name}: {error.ProtocolName()}"),
+        };
+
+    private async Task RefreshPeriodically()
+    {
+        var maxAge = TimeSpan.FromMilliseconds(Math.Max(1, Math.Max(cluster.Options.MetadataMaxAgeMs, cluster.Options.RetryBackoffMs)));
+        for (var failures = 0; ;)
+        {
+            try
+            {
+                await Task.Delay(failures == 0 ? maxAge : cluster.RetryBackoff(failures), _time, closed).ConfigureAwait(false);
+                // no auto-creation: only a send may bring a deleted topic back
+                if (DropIdle() is { Count: > 0 } names) await cluster.Refresh(names, autoCreate: false, closed).ConfigureAwait(false);
+                failures = 0;
+            }
+            catch (BrokerException)
+            {
+                failures++;
+            }
+            catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <returns>The topics that remain.</returns>
+    private List<string> DropIdle()
+    {
+        foreach (var (name, usage) in _active)
+        {
+            if (usage.WasUsed) (usage.WasUsed, usage.LastUsed) = (false, _time.GetTimestamp());
+            else if (_time.GetElapsedTime(usage.LastUsed).TotalMilliseconds > options.MetadataMaxIdleMs) _active.TryRemove(name, out _);
+        }
+
+        return [.. _active.Keys.Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>A send only sets a flag, so that it does not read the clock.</summary>
+    private sealed class Usage
+    {
+        public bool WasUsed { get; set; }
+
+        public long LastUsed { get; set; }
+    }
+}
