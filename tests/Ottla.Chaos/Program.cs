@@ -28,11 +28,14 @@ using var cluster = new ChaosCluster(world, directory, options, program.EndsWith
 var run = new Run(world, cluster, options);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-await run.Play().ConfigureAwait(false);
+var hang = Watchdog.Wait(Task.Run(run.Play), world.Over, static () => Task.Run(static () => { }), TimeSpan.FromMinutes(1));
+if (hang is not null) cluster.End().Wait(TimeSpan.FromSeconds(5));
+var finding = world.Finding ?? hang;
 
-var isFound = world.Finding is not null;
+var isFound = finding is not null;
 foreach (var line in isFound ? [.. world.Last, "", "What was done to the nodes at last:", .. world.Faults.TakeLast(20)] : run.Summaries) Console.Out.WriteLine($"  {line}");
-Console.Out.WriteLine($"{run.Summaries.Count} rounds and {run.Faults} faults in {world.Now.TotalMinutes:0.0} minutes: {world.Finding ?? "nothing found"}");
+Console.Out.WriteLine($"{run.Summaries.Count} rounds and {run.Faults} faults in {world.Now.TotalMinutes:0.0} minutes: {finding ?? "nothing found"}");
+if (hang is not null && hang != finding) Console.Out.WriteLine($"In addition, {hang}.");
 if (isFound || options.IsToKeep) Console.Out.WriteLine($"Logs and data of the nodes are in {directory}");
 else Directory.Delete(directory, recursive: true);
 return isFound ? 1 : 0;

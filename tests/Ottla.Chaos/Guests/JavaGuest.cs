@@ -27,6 +27,8 @@ internal sealed class JavaGuest(RealWorld world, History history, string topic, 
         var file = Path.Combine(folder, $"{tool}.log");
         using var output = new StreamReader(new FileStream(file, FileMode.Create, FileAccess.ReadWrite, FileShare.ReadWrite));
         using var process = kafka.StartSelf([tool, "--bootstrap-server", BootstrapServers, "--topic", Topic, .. arguments], file);
+        // the loop below does not run while another client blocks the pool's thread
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => process.Signal(ProcessSignal.Kill);
         var unfinished = "";
         for (var hasEnded = false; !hasEnded;)
         {

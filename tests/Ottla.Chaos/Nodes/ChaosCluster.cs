@@ -71,6 +71,9 @@ internal sealed class ChaosCluster : IDisposable
         return ended is null ? null : $"node {ended.Id} ended by itself with status {ended.ExitStatus}; {ended.Plan.OutputFile} says why";
     }
 
+    /// <summary>Kills all nodes. The signals are sent before this returns, so they do not depend on the pool's thread.</summary>
+    public Task End() => Task.WhenAll(Nodes.Select(node => node.End()));
+
     public void Dispose()
     {
         foreach (var node in Nodes) node.Dispose();

@@ -8,9 +8,13 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
 {
     private const int LookEachMs = 200;
 
+    /// <summary>More than all timeouts of a round together: only a call that never returns takes this long.</summary>
+    private const int OvertimeMinutesMax = 45;
+
     private readonly Faults _faults = new(world, cluster);
     private readonly List<string> _summaries = [];
     private Round? _round;
+    private TimeSpan _roundStart;
 
     /// <summary>What came of each round.</summary>
     public IReadOnlyList<string> Summaries => _summaries;
@@ -24,7 +28,7 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
         if (first.Exception?.InnerException is { } fault) world.Find($"the run broke off: {(fault is IOException ? fault.Message : fault)}");
         world.Stop();
         if (_round is not null) await _round.GuestsGone.ConfigureAwait(false);
-        await Task.WhenAll(cluster.Nodes.Select(node => node.End())).ConfigureAwait(false);
+        await cluster.End().ConfigureAwait(false);
     }
 
     private async Task Story()
@@ -37,6 +41,7 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
             while (world.Now < end && !world.Over.IsCompleted)
             {
                 var round = _round = new Round(world, cluster, _faults, _summaries.Count + 1, options.KafkaHome);
+                _roundStart = world.Now;
                 var left = end - world.Now;
                 var length = TimeSpan.FromSeconds(options.RoundSeconds);
                 await round.Run(left < length ? left : length).ConfigureAwait(false);
@@ -55,6 +60,8 @@ internal sealed class Run(RealWorld world, ChaosCluster cluster, ChaosOptions op
         while (!world.Over.IsCompleted)
         {
             if (cluster.Ended() is { } ended) world.Find(ended);
+            if ((world.Now - _roundStart).TotalSeconds > options.RoundSeconds + (OvertimeMinutesMax * 60))
+                world.Find($"round {_summaries.Count + 1} has not ended {OvertimeMinutesMax} minutes after its faults: a client call hangs");
             await world.Pass(LookEachMs).ConfigureAwait(false);
         }
     }
