@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
@@ -9,9 +10,9 @@ using Ottla.Configuration.Settings;
 namespace Ottla;
 
 /// <summary>Pushes the node's figures by OTLP, where the standard variables of OpenTelemetry name a place for them.</summary>
-/// <remarks>The library reads the variables itself (`OTEL_EXPORTER_OTLP_ENDPOINT`, `_HEADERS`, `_PROTOCOL`, `OTEL_METRIC_EXPORT_INTERVAL`,
-/// `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES`...). It is loaded for <see cref="Begin"/> alone, after the node is up.</remarks>
-internal static class MetricsPush
+/// <remarks><see cref="OtlpSettings"/> configures the exporter; the library reads the other variables, such as `OTEL_SERVICE_NAME`.
+/// It is loaded for <see cref="Begin"/> alone, after the node is up.</remarks>
+internal static partial class MetricsPush
 {
     /// <summary>Instruments of a node are some 150; the library's own limit is 1,000 as well.</summary>
     private const int InstrumentsMax = 1_000;
@@ -22,26 +23,37 @@ internal static class MetricsPush
     /// <summary>All metrics of some 50 Java clients; the library sums the rest up as `otel.metric.overflow`.</summary>
     private const int ClientSeriesMax = 20_000;
 
-    public static bool IsWanted(IReadOnlyDictionary<string, string> variables)
+    /// <summary>Pushes until it is disposed of, then once more. Invalid settings are logged, and the node runs without the push.</summary>
+    public static IDisposable? Begin(BrokerServer node, BrokerSettings settings, OtlpSettings otlp, ILogger log)
     {
-        string Value(string name) => variables.GetValueOrDefault(name) ?? "";
-        return (Value("OTEL_EXPORTER_OTLP_ENDPOINT") + Value("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT")).Length > 0
-            && Value("OTEL_METRICS_EXPORTER") is "" or "otlp" && !Value("OTEL_SDK_DISABLED").Equals("true", StringComparison.OrdinalIgnoreCase);
+        try
+        {
+            return Start(node, settings, otlp, log);
+        }
+        catch (Exception invalid) when (invalid is FormatException or ArgumentException or IOException or UnauthorizedAccessException
+            or CryptographicException)
+        {
+            LogInvalid(log, invalid.Message.TrimEnd('.'));
+            return null;
+        }
     }
 
-    /// <summary>Pushes until it is disposed of, then once more.</summary>
-    public static IDisposable Begin(BrokerServer node, BrokerSettings settings, ILogger log)
+    private static Pushing Start(BrokerServer node, BrokerSettings settings, OtlpSettings otlp, ILogger log)
     {
-        var meter = new NodeMeter(node.Metrics);
+        var handler = new PushWatch(otlp.NewHandler(), log);
         var provider = Sdk.CreateMeterProviderBuilder()
             // what the variables say of the service goes before this
             .ConfigureResource(resource => resource.AddService("ottla", serviceInstanceId: $"{node.ClusterId}-{settings.NodeId}").AddEnvironmentVariableDetector())
             .AddMeter(NodeMeter.Name)
             .SetMaxMetricStreams(InstrumentsMax)
             .AddView(instrument => new MetricStreamConfiguration { CardinalityLimit = SeriesMaxOf(instrument.Name, settings.Node.Metrics) })
-            .AddOtlpExporter(options => options.HttpClientFactory = () => new HttpClient(new PushWatch(log)) { Timeout = TimeSpan.FromMilliseconds(options.TimeoutMilliseconds) })
+            .AddOtlpExporter(options =>
+            {
+                otlp.ApplyTo(options);
+                options.HttpClientFactory = () => new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(options.TimeoutMilliseconds) };
+            })
             .Build();
-        return new Pushing(provider, meter);
+        return new Pushing(provider, new NodeMeter(node.Metrics));
     }
 
     /// <summary>The library takes the memory for all series of an instrument at once, some hundred bytes each.</summary>
@@ -54,6 +66,10 @@ internal static class MetricsPush
             : 0;
         return Math.Max(SeriesMaxDefault, others + 1);
     }
+
+    [LoggerMessage(EventId = 22, Level = LogLevel.Warning, Message =
+        "Metrics are not pushed: {Why}. Correct the OTEL_EXPORTER_OTLP_* variables and restart the node")]
+    private static partial void LogInvalid(ILogger logger, string why);
 
     private sealed class Pushing(IDisposable provider, IDisposable meter) : IDisposable
     {

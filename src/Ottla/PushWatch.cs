@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Ottla;
 
 /// <summary>Says when figures don't arrive, and when they do again: the library itself tells nobody.</summary>
-internal sealed partial class PushWatch(ILogger log) : DelegatingHandler(new HttpClientHandler())
+internal sealed partial class PushWatch(HttpMessageHandler inner, ILogger log) : DelegatingHandler(inner)
 {
     private bool _isFailing;
 
@@ -35,7 +35,7 @@ internal sealed partial class PushWatch(ILogger log) : DelegatingHandler(new Htt
 
     private static string? WhyOf(Exception fault) => fault switch
     {
-        HttpRequestException => fault.Message,
+        HttpRequestException => fault.GetBaseException().Message,
         OperationCanceledException => "no answer within OTEL_EXPORTER_OTLP_TIMEOUT",
         _ => null,
     };
@@ -67,7 +67,8 @@ internal sealed partial class PushWatch(ILogger log) : DelegatingHandler(new Htt
     }
 
     [LoggerMessage(EventId = 20, Level = LogLevel.Warning, Message =
-        "Metrics can't be pushed to {Address}: {Why}. It is tried again each OTEL_METRIC_EXPORT_INTERVAL; correct OTEL_EXPORTER_OTLP_ENDPOINT if it is wrong")]
+        "Metrics can't be pushed to {Address}: {Why}. The push is retried every OTEL_METRIC_EXPORT_INTERVAL. "
+        + "Check OTEL_EXPORTER_OTLP_ENDPOINT, and that OTEL_EXPORTER_OTLP_PROTOCOL (grpc or http/protobuf) matches the receiver")]
     private static partial void LogFailed(ILogger logger, Uri? address, string why);
 
     [LoggerMessage(EventId = 21, Level = LogLevel.Information, Message = "Metrics are pushed to {Address} again")]

@@ -44,7 +44,8 @@ internal static partial class Start
         using var stop = new CancellationTokenSource();
         AppDomain.CurrentDomain.UnhandledException += (_, fault) => Die((Exception)fault.ExceptionObject, logs, standardError);
         using var transport = new OsTransport();
-        var pushes = MetricsPush.IsWanted(Variables.OfProcess());
+        var otlp = new OtlpSettings(Variables.OfProcess());
+        var pushes = otlp.IsEnabled;
         var host = new BrokerHost(files, transport, TimeProvider.System, Machine.NewRandom(), logs, fault => Die(fault, logs, standardError))
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
@@ -72,7 +73,7 @@ internal static partial class Start
             Banner.Print(log, settings, broker, web);
             if (arguments.Container is not null) ContainerStart.TellRunning(log, settings.NodeId.Value);
             settling.Begun();
-            using var push = pushes ? MetricsPush.Begin(broker, settings, log) : null;
+            using var push = pushes ? MetricsPush.Begin(broker, settings, otlp, log) : null;
             return await ended.Task;
         }
         catch (OperationCanceledException)

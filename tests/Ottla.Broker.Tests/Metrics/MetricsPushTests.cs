@@ -1,5 +1,8 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Ottla.Broker.Telemetry;
 using Ottla.Broker.Tests.Nodes;
 
@@ -27,6 +30,44 @@ public sealed class MetricsPushTests
 
         await Patience.Until(() => NextPush(collector), samples => samples.Exists(sample =>
             sample is { Metric: "kafka_server_brokertopicmetrics_messagesin_total", Value: 3 } && sample.Labels.Contains(("topic", "events"))));
+    }
+
+    [Fact]
+    public async Task The_metrics_variables_override_the_general_ones_and_name_the_certificates()
+    {
+        using var key = ECDsa.Create();
+        var request = new CertificateRequest("CN=127.0.0.1", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        using var certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(200));
+        using var collector = new TcpListener(IPAddress.Loopback, 0);
+        collector.Start();
+        using var node = new NodeProcess
+        {
+            Variables =
+            {
+                ["OTEL_METRICS_EXPORTER"] = "prometheus, OTLP", ["OTEL_METRIC_EXPORT_INTERVAL"] = "200", ["no_proxy"] = "127.0.0.1",
+                ["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"https://{collector.LocalEndpoint}/general",
+                ["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] = $"https://{collector.LocalEndpoint}/own",
+                ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "grpc", ["OTEL_EXPORTER_OTLP_METRICS_PROTOCOL"] = "http/protobuf",
+                ["OTEL_EXPORTER_OTLP_HEADERS"] = "tenant=general", ["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "tenant=a%20b",
+                ["OTEL_EXPORTER_OTLP_METRICS_COMPRESSION"] = "gzip", ["OTEL_EXPORTER_OTLP_METRICS_TIMEOUT"] = "60000",
+            },
+        };
+        node.Variables["OTEL_EXPORTER_OTLP_CERTIFICATE"] = node.Variables["OTEL_EXPORTER_OTLP_METRICS_CLIENT_CERTIFICATE"] =
+            node.WriteFile("certificate.pem", certificate.ExportCertificatePem());
+        node.Variables["OTEL_EXPORTER_OTLP_METRICS_CLIENT_KEY"] = node.WriteFile("key.pem", key.ExportPkcs8PrivateKeyPem());
+        await node.Format();
+        await node.Start();
+
+        using var pusher = await collector.AcceptTcpClientAsync().WaitAsync(Patience.Long);
+        using var tls = new SslStream(pusher.GetStream(), false, (_, presented, _, _) => certificate.Equals(presented));
+        await tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate, ClientCertificateRequired = true });
+        using var text = new StreamReader(tls, System.Text.Encoding.Latin1);
+        var head = new HashSet<string>();
+        while (await text.ReadLineAsync() is { Length: > 0 } line) head.Add(line);
+        Assert.Superset(new HashSet<string> { "POST /own HTTP/1.1", "tenant: a b", "Content-Encoding: gzip" }, head);
     }
 
     private static async Task<List<ClientSample>> NextPush(TcpListener collector)

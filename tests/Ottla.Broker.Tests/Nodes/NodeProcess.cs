@@ -44,6 +44,14 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>What it has said in all its lives.</summary>
     public string Output => string.Join('\n', _lines);
 
+    /// <returns>The path of the file, which is deleted with the node.</returns>
+    public string WriteFile(string name, string text)
+    {
+        var path = Path.Combine(_folder, name);
+        File.WriteAllText(path, text);
+        return path;
+    }
+
     public async Task Format()
     {
         using var formatting = Run("storage", "format", "-t", "a-cluster-of-one", "-c", Properties);

@@ -1,0 +1,90 @@
+using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
+using OpenTelemetry.Exporter;
+
+namespace Ottla;
+
+/// <summary>The `OTEL_EXPORTER_OTLP_*` variables of the OpenTelemetry specification, as they apply to metrics.</summary>
+/// <remarks>`OTEL_EXPORTER_OTLP_METRICS_X` overrides `OTEL_EXPORTER_OTLP_X`, and an empty value counts as unset. The library's metrics
+/// exporter reads only the general variables, and ignores the certificates when it is given an HTTP client.</remarks>
+internal sealed class OtlpSettings(IReadOnlyDictionary<string, string> variables)
+{
+    private const string General = "OTEL_EXPORTER_OTLP_";
+    private const string OfMetrics = General + "METRICS_";
+    private const string MetricsPath = "/v1/metrics";
+    private const int HttpPort = 4318;
+
+    /// <summary>Whether `OTEL_METRICS_EXPORTER` lists `otlp`, or is unset while an endpoint is set.</summary>
+    public bool IsEnabled => !Is(Variable("OTEL_SDK_DISABLED"), "true") && (Variable("OTEL_METRICS_EXPORTER") is { } exporters
+        ? exporters.Split(',', StringSplitOptions.TrimEntries).Any(static exporter => Is(exporter, "otlp"))
+        : Option("ENDPOINT") is not null);
+
+    /// <exception cref="FormatException">The endpoint or the protocol is invalid.</exception>
+    public void ApplyTo(OtlpExporterOptions options)
+    {
+        var endpoint = Endpoint();
+        var isHttp = IsHttp(endpoint);
+        options.Protocol = isHttp ? OtlpExportProtocol.HttpProtobuf : OtlpExportProtocol.Grpc;
+        if (endpoint is not null) options.Endpoint = isHttp && Variable(OfMetrics + "ENDPOINT") is null ? WithMetricsPath(endpoint) : endpoint;
+        options.Headers = Option("HEADERS");
+        options.Compression = Is(Option("COMPRESSION"), "gzip") ? OtlpExportCompression.GZip : OtlpExportCompression.None;
+        if (int.TryParse(Option("TIMEOUT"), NumberStyles.None, CultureInfo.InvariantCulture, out var timeoutMs))
+            options.TimeoutMilliseconds = timeoutMs == 0 ? int.MaxValue : timeoutMs;
+    }
+
+    /// <summary>A handler that trusts `_CERTIFICATE` and presents `_CLIENT_CERTIFICATE`. Throws if a file cannot be read.</summary>
+    public HttpMessageHandler NewHandler()
+    {
+        var handler = new SocketsHttpHandler();
+        if (Option("CERTIFICATE") is { } trusted)
+        {
+            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            policy.CustomTrustStore.AddRange(ReadCertificates(trusted));
+            handler.SslOptions.CertificateChainPolicy = policy;
+        }
+
+        if (Option("CLIENT_CERTIFICATE") is { } own)
+        {
+            using var withKey = X509Certificate2.CreateFromPemFile(own, Option("CLIENT_KEY"));
+            // Windows cannot use a key that was loaded from PEM for TLS
+            var certificate = X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null);
+            handler.SslOptions.ClientCertificateContext =
+                System.Net.Security.SslStreamCertificateContext.Create(certificate, ReadCertificates(own), offline: true);
+        }
+
+        return handler;
+    }
+
+    private static X509Certificate2Collection ReadCertificates(string path)
+    {
+        var certificates = new X509Certificate2Collection();
+        certificates.ImportFromPemFile(path);
+        return certificates.Count > 0 ? certificates : throw new FormatException($"{path} contains no certificate in PEM format");
+    }
+
+    private static Uri WithMetricsPath(Uri endpoint) => endpoint.AbsolutePath.EndsWith(MetricsPath, StringComparison.Ordinal) ? endpoint
+        : new UriBuilder(endpoint) { Path = endpoint.AbsolutePath.TrimEnd('/') + MetricsPath }.Uri;
+
+    private static bool Is(string? value, string word) => word.Equals(value, StringComparison.OrdinalIgnoreCase);
+
+    private Uri? Endpoint()
+    {
+        if (Option("ENDPOINT") is not { } text) return null;
+        var url = text.Contains("://", StringComparison.Ordinal) ? text : $"{(Is(Option("INSECURE"), "true") ? "http" : "https")}://{text}";
+        return Uri.TryCreate(url, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https" ? endpoint
+            : throw new FormatException($"the endpoint {text} is not an http or https URL");
+    }
+
+    /// <summary>The default is gRPC, as in OpenTelemetry .NET, unless the endpoint has the port or the path of OTLP/HTTP.</summary>
+    private bool IsHttp(Uri? endpoint) => Option("PROTOCOL")?.ToLowerInvariant() switch
+    {
+        null => endpoint is not null && (endpoint.Port == HttpPort || endpoint.AbsolutePath.EndsWith(MetricsPath, StringComparison.Ordinal)),
+        "http/protobuf" => true,
+        "grpc" => false,
+        var other => throw new FormatException($"the protocol {other} is not supported, only grpc and http/protobuf"),
+    };
+
+    private string? Option(string name) => Variable(OfMetrics + name) ?? Variable(General + name);
+
+    private string? Variable(string name) => variables.GetValueOrDefault(name)?.Trim() is { Length: > 0 } value ? value : null;
+}
