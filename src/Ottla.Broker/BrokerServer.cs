@@ -12,6 +12,7 @@ using Ottla.Metadata.Service;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Messages;
+using Ottla.Runtime.Network;
 
 namespace Ottla.Broker;
 
@@ -86,7 +87,14 @@ public sealed partial class BrokerServer : IAsyncDisposable
 
         Net.Listener Bind(ListenerAddress address, Endpoints endpoints, ClientQuotas? quotas)
         {
-            var socket = host.Transport.Listen(address.Host, address.Port, settings.Network.ListenBacklog);
+            var tcp = new TcpOptions
+            {
+                SendBufferBytes = settings.Network.SendBufferBytes,
+                ReceiveBufferBytes = settings.Network.ReceiveBufferBytes,
+                // an IPv4 and an IPv6 listener may share a port (KIP-797)
+                IsSingleStack = address.Port != 0 && node.Listeners.Any(other => other.Name != address.Name && other.Port == address.Port),
+            };
+            var socket = host.Transport.Listen(address.Host, address.Port, settings.Network.ListenBacklog, tcp);
             return new(socket, address.Name, endpoints, limits, admission, quotas, host.Time, host.Logs, host.Fault, _stopping.Token) { Meter = _meter };
         }
     }

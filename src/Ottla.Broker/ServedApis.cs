@@ -26,7 +26,7 @@ internal sealed class ServedApis
         ClientTelemetry? telemetry, NewLeaders newLeaders)
     {
         var own = new OwnConfigs(cluster, settings);
-        var versionsForBrokers = new ApiVersions(cluster, forwarder is null ? null : forwarder.VersionsOf);
+        var versionsForBrokers = new ApiVersions(cluster, forwarder is null ? null : forwarder.VersionsOf, telemetry);
         ForBrokers = new Endpoints(
         [
             .. OfController(link),

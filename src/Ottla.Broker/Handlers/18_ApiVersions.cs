@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Net;
+using Ottla.Broker.Telemetry;
 using Ottla.Metadata.Features;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -15,9 +16,11 @@ namespace Ottla.Broker.Handlers;
 /// looks for its cluster anew. One of the two without the other is refused.
 /// What only the controller answers is promised as far as the active controller serves it, too: a request that it can't read would end the
 /// client's connection.
+/// Telemetry (KIP-714) is advertised only while a client-metrics subscription exists: librdkafka logs a line whenever it is offered.
 /// A version too high never comes here: <see cref="Connection"/> answers it in the form of version 0.
 /// </remarks>
-internal sealed class ApiVersions(PublishedMetadata cluster, Func<ApiKey, VersionRange?>? ofController = null) : IHandler<ApiVersionsRequest, ApiVersionsResponse>
+internal sealed class ApiVersions(PublishedMetadata cluster, Func<ApiKey, VersionRange?>? ofController = null, ClientTelemetry? telemetry = null)
+    : IHandler<ApiVersionsRequest, ApiVersionsResponse>
 {
     private Endpoints? _endpoints;
 
@@ -39,6 +42,7 @@ internal sealed class ApiVersions(PublishedMetadata cluster, Func<ApiKey, Versio
         var response = new ApiVersionsResponse();
         foreach (var (key, served) in _endpoints!.Advertised)
         {
+            if (key is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry && telemetry?.HasSubscriptions != true) continue;
             var versions = ForwardedApis.Contains(key) ? ForwardedApis.Common(served, ofController?.Invoke(key)) : served;
             if (versions is { } common) response.ApiKeys.Add(new() { ApiKey = (short)key, MinVersion = common.Min, MaxVersion = common.Max });
         }

@@ -71,6 +71,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             if (_end - _start >= LengthBytes)
             {
                 var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+                if (IsTlsHandshake(length) && length > frameBytesMax)
+                    throw new MalformedMessageException("a TLS handshake, but this listener is PLAINTEXT. Set security.protocol=PLAINTEXT in the client");
                 if (length <= 0) throw new MalformedMessageException($"a frame of {length} bytes");
                 if (length > frameBytesMax) throw new MalformedMessageException($"a frame of {length:N0} bytes; at most {frameBytesMax:N0} are taken (socket.request.max.bytes)");
                 if (_end - _start - LengthBytes >= length)
@@ -171,6 +173,9 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         memory.Take(Counted(grown));
         _large = grown;
     }
+
+    /// <summary>A handshake record starts with the bytes 22, 3 and a minor version of at most 4: a frame of 352 MiB.</summary>
+    private static bool IsTlsHandshake(int length) => length >> 8 is >= 0x160300 and <= 0x160304;
 
     private long Counted(byte[] buffer) => Math.Min(buffer.Length, memory.ShareBytesMax);
 

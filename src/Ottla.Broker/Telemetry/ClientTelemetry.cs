@@ -34,6 +34,8 @@ internal sealed class ClientTelemetry(int bytesMax, PushedMetrics metrics, Rando
 
     private long NowMs => (long)time.GetElapsedTime(_begun).TotalMilliseconds;
 
+    public bool HasSubscriptions => _subscriptions.Count > 0;
+
     /// <summary>From now on these subscriptions hold; clients learn of it at their next push.</summary>
     public void Obey(ConfigsImage configs) => _subscriptions = MetricSubscription.AllOf(configs);
 

@@ -32,9 +32,9 @@ internal static partial class Documentation
           to this.
         socket.connection.setup.timeout.ms How long the first attempt to connect to another node waits.
         socket.listen.backlog.size Connections that may wait to be accepted.
-        socket.receive.buffer.bytes The kernel's receive buffer of a connection; -1 leaves it to the system.
+        socket.receive.buffer.bytes The TCP receive buffer of accepted connections; the kernel tunes it if this is -1 or not set.
         socket.request.max.bytes The largest request that is read.
-        socket.send.buffer.bytes The kernel's send buffer of a connection; -1 leaves it to the system.
+        socket.send.buffer.bytes The TCP send buffer of accepted connections; the kernel tunes it if this is -1 or not set.
         controller.performance.always.log.threshold.ms A controller's event that takes longer than this is logged whenever it happens.
         controller.performance.sample.period.ms How often the controller logs how long its events took.
         controller.quorum.append.linger.ms How long the leading controller gathers records before it writes them to its disk.

@@ -20,8 +20,8 @@ internal static partial class Documentation
         replica.high.watermark.checkpoint.interval.ms How often the high watermarks of all partitions are written to disk.
         replica.lag.time.max.ms How long a follower may lag before it leaves the in-sync replicas.
         replica.selector.class How a consumer is sent to a replica near it: the class's name, of which that by rack is known.
-        replica.socket.receive.buffer.bytes The kernel's receive buffer of a follower's connection to its leader; -1 leaves it to the
-          system.
+        replica.socket.receive.buffer.bytes The TCP receive buffer of a follower's connection to its leader; the kernel tunes it if this
+          is -1 or not set.
         replica.socket.timeout.ms How long a follower waits for its leader's answer; at least replica.fetch.wait.max.ms.
         leader.replication.throttled.replicas Replicas whose leaders send at no more than the throttled rate, as PARTITION:BROKER, or * for
           all.

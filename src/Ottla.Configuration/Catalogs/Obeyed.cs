@@ -70,6 +70,7 @@ public static class Obeyed
         auto.leader.rebalance.enable leader.imbalance.check.interval.seconds unclean.leader.election.enable
         unclean.leader.election.interval.ms metadata.max.idle.interval.ms
         socket.request.max.bytes socket.listen.backlog.size connections.max.idle.ms fetch.max.bytes
+        socket.send.buffer.bytes socket.receive.buffer.bytes replica.socket.receive.buffer.bytes
         max.connections max.connections.per.ip max.connections.per.ip.overrides max.connection.creation.rate queued.max.request.bytes
         quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
         max.incremental.fetch.session.cache.slots max.request.partition.size.limit

@@ -17,7 +17,6 @@ public static class WithoutEffect
         num.replica.alter.log.dirs.threads moves between directories run beside all other work, as fast as replica.alter.log.dirs.io.max.bytes.per.second lets them
         fetch.purgatory.,producer.purgatory.,delete.records.purgatory. a request that waits leaves nothing behind that has to be purged
         queued.max.requests each connection has one request at work, and queued.max.request.bytes bounds what they hold together
-        socket.send.buffer.bytes,socket.receive.buffer.bytes,replica.socket.receive.buffer.bytes the system sizes the buffers of its sockets by what comes
         socket.connection.setup. an attempt to reach another node ends after ten seconds
         request.timeout.ms,controller.socket.timeout.ms what nodes ask one another has time-outs of its own, of half a minute at most
         controller.quorum.append.linger.ms the controller writes at once, and together what was decided while its disk was at work

@@ -16,6 +16,8 @@ public sealed class NetworkSettings
         _config = reader.Config;
         RequestMaxBytes = reader.Int("socket.request.max.bytes");
         ListenBacklog = reader.Int("socket.listen.backlog.size");
+        SendBufferBytes = reader.SocketBufferBytes("socket.send.buffer.bytes");
+        ReceiveBufferBytes = reader.SocketBufferBytes("socket.receive.buffer.bytes");
         ConnectionsMaxIdleMs = reader.Long("connections.max.idle.ms");
         MaxConnections = reader.Int("max.connections");
         MaxConnectionsPerIp = reader.Int("max.connections.per.ip");
@@ -29,6 +31,12 @@ public sealed class NetworkSettings
     public int RequestMaxBytes { get; }
 
     public int ListenBacklog { get; }
+
+    /// <summary>-1: tuned by the operating system.</summary>
+    public int SendBufferBytes { get; }
+
+    /// <summary>-1: tuned by the operating system.</summary>
+    public int ReceiveBufferBytes { get; }
 
     /// <summary>Negative: never.</summary>
     public long ConnectionsMaxIdleMs { get; }

@@ -15,6 +15,7 @@ public sealed class ReplicationSettings
         FetchWaitMaxMs = reader.Int("replica.fetch.wait.max.ms");
         FetchBackoffMs = reader.Int("replica.fetch.backoff.ms");
         SocketTimeoutMs = reader.Int("replica.socket.timeout.ms");
+        SocketReceiveBufferBytes = reader.SocketBufferBytes("replica.socket.receive.buffer.bytes");
         HighWatermarkCheckpointIntervalMs = reader.Long("replica.high.watermark.checkpoint.interval.ms");
         IsRackAware = reader.Text("replica.selector.class") == RackAwareSelector;
         LeaderThrottledRate = reader.Long("leader.replication.throttled.rate");
@@ -44,6 +45,9 @@ public sealed class ReplicationSettings
 
     /// <summary>After a fetch that failed.</summary>
     public int FetchBackoffMs { get; }
+
+    /// <summary>-1: tuned by the operating system.</summary>
+    public int SocketReceiveBufferBytes { get; }
 
     public int SocketTimeoutMs { get; }
 

@@ -64,6 +64,15 @@ public sealed class FrameReaderTests
     }
 
     [Theory]
+    [InlineData(0x16030100)]
+    [InlineData(0x16030301)]
+    public void A_TLS_handshake_is_named(int firstBytes)
+    {
+        using var reader = new FrameReader(new ScriptedStream(Length(firstBytes)), Memory.Of(1), FrameBytesMax);
+        Assert.Contains("TLS handshake", Assert.Throws<MalformedMessageException>(() => Next(reader)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(100)]
     [InlineData(100_000)]
     public void A_peer_that_closes_inside_a_frame_is_gone_without_a_word(int length)

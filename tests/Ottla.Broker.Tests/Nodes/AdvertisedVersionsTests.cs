@@ -19,7 +19,7 @@ public sealed class AdvertisedVersionsTests
     private const string ShareGroups = "share groups are not there yet";
     private const string StreamsGroups = "streams groups are not there yet";
 
-    private const string Telemetry = "where `ottla.http.listener` gives clients' metrics a way out; Kafka wants a plug-in for it";
+    private const string Telemetry = "only while a client-metrics subscription exists and the node exports metrics; Kafka needs a plug-in";
 
     private static readonly Dictionary<ApiKey, string> _reasons = new()
     {
@@ -62,10 +62,15 @@ public sealed class AdvertisedVersionsTests
         Assert.True(ReadMe().Contains(table.ToString(), StringComparison.Ordinal), $"README.md must have this table:\n{table}");
     }
 
-    private static async Task<Dictionary<ApiKey, string>> Advertised()
+    [Fact]
+    public async Task Telemetry_is_not_advertised_without_a_subscription() => Assert.Equal(
+        [ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry], (await Advertised()).Keys.Except((await Advertised(subscribes: false)).Keys));
+
+    private static async Task<Dictionary<ApiKey, string>> Advertised(bool subscribes = true)
     {
         await using var node = await TestNode.Start();
         using var client = await node.Connect();
+        if (subscribes) await client.SubscribeToClientMetrics();
         var response = await client.Ask<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, 4);
         return response.ApiKeys.ToDictionary(api => (ApiKey)api.ApiKey, api => $"{api.MinVersion}-{api.MaxVersion}");
     }

@@ -12,6 +12,7 @@ public sealed class EveryVersionTests
         await using var node = await TestNode.Start();
         using var client = await node.Connect();
         var trials = new MinimalRequests(await Events(client)).ByKey();
+        await client.SubscribeToClientMetrics();
         var advertised = await Advertised(client);
         Assert.Equal(advertised.Keys.Order(), trials.Keys.Order());
         var failures = new List<string>();

@@ -35,6 +35,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Of the listener that was opened last.</summary>
     public int LastPort => _sockets.Ports[^1];
 
+    /// <summary>The socket options of the listener that was opened last.</summary>
+    public TcpOptions LastOptions => _sockets.LastOptions;
+
     /// <summary>What would have ended the process; a test that brings one about takes it out.</summary>
     public ConcurrentQueue<Exception> Faults { get; }
 
@@ -114,13 +117,18 @@ internal sealed class TestNode : IAsyncDisposable
 
         public List<int> Ports { get; } = [];
 
+        public TcpOptions LastOptions { get; private set; }
+
         public TimeSpan? Busy => _system.Busy;
 
         public void Dispose() => _system.Dispose();
 
-        public IServerSocket Listen(string host, int port, int backlog)
+        public IServerSocket Listen(string host, int port, int backlog) => Listen(host, port, backlog, default);
+
+        public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)
         {
-            var socket = _system.Listen(host, port, backlog);
+            LastOptions = options;
+            var socket = _system.Listen(host, port, backlog, options);
             Ports.Add(socket.Port);
             return socket;
         }

@@ -84,4 +84,7 @@ internal static class TopicClient
         var response = await client.Ask<IncrementalAlterConfigsResponse>(request, 1);
         Assert.Equal(ErrorCode.None, Assert.Single(response.Responses).ErrorCode);
     }
+
+    /// <summary>Makes the broker advertise the telemetry APIs.</summary>
+    public static Task SubscribeToClientMetrics(this WireClient client) => client.SetConfig(16, "all", "metrics", "*");
 }

@@ -20,7 +20,6 @@ public sealed class ClusterConfigsTests
         early.start.listeners server.max.startup.time.ms
         internal.metadata.max.batch.size.in.bytes
         num.replica.alter.log.dirs.threads
-        replica.socket.receive.buffer.bytes
         """;
 
     [Fact]

@@ -43,7 +43,12 @@ internal sealed class FetcherContext
             BackoffMs = settings.Replication.FetchBackoffMs,
         },
         RequestTimeoutMs = settings.Replication.SocketTimeoutMs,
-        LinkOptions = new LinkOptions { ClientId = $"broker-{settings.NodeId}-fetcher", ReconnectBackoffMaxMs = settings.Replication.FetchBackoffMs },
+        LinkOptions = new LinkOptions
+        {
+            ClientId = $"broker-{settings.NodeId}-fetcher",
+            ReconnectBackoffMaxMs = settings.Replication.FetchBackoffMs,
+            Tcp = new() { ReceiveBufferBytes = settings.Replication.SocketReceiveBufferBytes },
+        },
         Platform = new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault),
         Throttles = throttles,
         Log = host.Logs.CreateLogger(nameof(ReplicaFetchers)),
