@@ -71,6 +71,8 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
 
     public FileStatus? Status(string path) => inner.Status(path);
 
+    public void SetLastWriteTime(string path, DateTimeOffset time) => inner.SetLastWriteTime(path, time);
+
     public byte[] ReadAll(string path, int maxBytes)
     {
         before(new(FileOperation.Open, path));

@@ -18,9 +18,11 @@ public interface IFileSystem
     void DeleteFile(string path);
 
     /// <summary>Removes a directory with all that is in it; nothing happens where there is none.</summary>
+    /// <exception cref="FileInUseException">On Windows: a file in it is open. Part of its contents may be gone.</exception>
     void DeleteDirectory(string path);
 
     /// <summary>Renames a file or directory within its file system, atomically; a file of the new name is replaced.</summary>
+    /// <exception cref="FileInUseException">On Windows: a file in the directory, or the file to be replaced, is open.</exception>
     void Rename(string from, string to);
 
     /// <summary>What lies directly in the directory, in no order.</summary>
@@ -28,6 +30,11 @@ public interface IFileSystem
 
     /// <summary>A file or directory by its name; null where there is none.</summary>
     FileStatus? Status(string path);
+
+    /// <summary>Sets <see cref="FileStatus.LastWriteTime"/>. A file system that keeps no times ignores the call.</summary>
+    void SetLastWriteTime(string path, DateTimeOffset time)
+    {
+    }
 
     /// <summary>The whole file.</summary>
     /// <exception cref="IOException">There is none, or it is longer than <paramref name="maxBytes"/>.</exception>
@@ -77,7 +84,11 @@ public enum OpenFor
 /// <param name="IsDirectory">Or a file.</param>
 /// <param name="Length">In bytes, 0 for a directory.</param>
 /// <param name="ChangedAt">Another one after each change: of the bytes of a file, of the names in a directory. To be compared, not to be read.</param>
-public readonly record struct FileStatus(bool IsDirectory, long Length, long ChangedAt);
+public readonly record struct FileStatus(bool IsDirectory, long Length, long ChangedAt)
+{
+    /// <summary>When the file was last written; null if the file system keeps no times.</summary>
+    public DateTimeOffset? LastWriteTime { get; init; }
+}
 
 /// <summary>One name in a directory; length in bytes, 0 for a directory.</summary>
 public sealed record FileEntry(string Name, bool IsDirectory, long Length);

@@ -18,13 +18,23 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
     public const int PageBytesDefault = 4096;
 
     private readonly Lock _gate = new();
-    private readonly MemoryDirectory _root = new();
+    private readonly MemoryDirectory _root = new(StringComparer.Ordinal);
     private readonly HashSet<string> _locks = new(StringComparer.Ordinal);
     private long _usedBytes;
     private int _openFiles;
 
     /// <summary>Bytes that fit; a write beyond them fails as on a full disk.</summary>
     public long CapacityBytes { get; set; } = 1L << 50;
+
+    /// <summary>The clock for files' last write times; without one the file system keeps no times.</summary>
+    public TimeProvider? Time { get; init; }
+
+    /// <summary>
+    /// Follows Windows' documented rules for files that are open with FILE_SHARE_DELETE. An open file can be renamed but not replaced. If it is
+    /// deleted, its name stays, and cannot be opened, until the last handle is closed. A directory with an open file can be neither renamed nor
+    /// removed. Names below the top-level directories ignore case, as they also do on macOS.
+    /// </summary>
+    public bool HasWindowsRules { get; init; }
 
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
@@ -64,6 +74,8 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
             }
 
             if (node is not MemoryFile file) throw new IOException($"'{path}' is a directory");
+            if (file.PendingDelete is not null) throw new IOException($"Access to the path '{path}' is denied.");
+            file.Handles++;
             Interlocked.Increment(ref _openFiles);
             return new Handle(this, file, path, mode != OpenFor.Reading);
         }
@@ -88,7 +100,7 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
             {
                 if (!at.Entries.TryGetValue(part, out var next))
                 {
-                    next = new MemoryDirectory();
+                    next = new MemoryDirectory(HasWindowsRules ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
                     at.Set(part, next, canCrash);
                 }
 
@@ -104,8 +116,14 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
             if (Find(path) is not { } node) return;
             if (node is not MemoryFile file) throw new IOException($"'{path}' is a directory");
             var (parent, name) = Parent(path);
-            parent.Set(name, null, canCrash);
-            Interlocked.Add(ref _usedBytes, -file.Length);
+            if (IsInUse(file)) file.PendingDelete = Delete;
+            else Delete();
+
+            void Delete()
+            {
+                parent.Set(name, null, canCrash);
+                Interlocked.Add(ref _usedBytes, -file.Length);
+            }
         }
     }
 
@@ -115,6 +133,7 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         {
             if (Find(path) is not { } node) return;
             if (node is not MemoryDirectory directory) throw new IOException($"'{path}' is a file");
+            if (IsInUse(directory)) throw new FileInUseException(path);
             var files = new List<MemoryFile>();
             Collect(directory, files);
             var (parent, name) = Parent(path);
@@ -128,11 +147,13 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         lock (_gate)
         {
             var node = Find(from) ?? throw new FileNotFoundException($"Could not find '{from}'.", from);
+            if (node is MemoryDirectory or MemoryFile { PendingDelete: not null } && IsInUse(node)) throw new FileInUseException(from);
             var (oldParent, oldName) = Parent(from);
             var (newParent, newName) = Parent(to);
             if (newParent.Entries.TryGetValue(newName, out var there))
             {
                 if (there is MemoryDirectory || node is MemoryDirectory) throw new IOException($"Cannot create '{to}' because it already exists.");
+                if (IsInUse(there)) throw new FileInUseException(to);
                 if (!ReferenceEquals(there, node)) Interlocked.Add(ref _usedBytes, -((MemoryFile)there).Length);
             }
 
@@ -163,10 +184,19 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         {
             return Find(path) switch
             {
-                MemoryFile file => new(false, file.Length, file.Changes),
+                MemoryFile file => new(false, file.Length, file.Changes) { LastWriteTime = file.LastWriteTime },
                 MemoryDirectory directory => new(true, 0, directory.Changes),
                 _ => null,
             };
+        }
+    }
+
+    public void SetLastWriteTime(string path, DateTimeOffset time)
+    {
+        lock (_gate)
+        {
+            var file = Find(path) as MemoryFile ?? throw new FileNotFoundException($"Could not find file '{path}'.", path);
+            file.LastWriteTime = time;
         }
     }
 
@@ -260,6 +290,20 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         }
     }
 
+    private bool IsInUse(MemoryNode node) =>
+        HasWindowsRules && (node is MemoryFile file ? file.Handles > 0 : ((MemoryDirectory)node).Entries.Values.Any(IsInUse));
+
+    private void Close(MemoryFile file)
+    {
+        lock (_gate)
+        {
+            Interlocked.Decrement(ref _openFiles);
+            if (--file.Handles > 0) return;
+            file.PendingDelete?.Invoke();
+            file.PendingDelete = null;
+        }
+    }
+
     private MemoryNode? Find(string path) => Walk(Path.GetFullPath(path));
 
     private MemoryNode? Walk(ReadOnlySpan<char> fullPath)
@@ -315,7 +359,7 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
 
         public void Dispose()
         {
-            if (Interlocked.Exchange(ref _disposed, 1) == 0) Interlocked.Decrement(ref owner._openFiles);
+            if (Interlocked.Exchange(ref _disposed, 1) == 0) owner.Close(file);
         }
 
         private MemoryFile Opened()

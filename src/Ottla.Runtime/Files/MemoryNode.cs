@@ -9,11 +9,11 @@ internal abstract class MemoryNode
 
 /// <summary>A directory: its names, and where crashes are played, what to put back for each change of a name that is not flushed, in their order.</summary>
 /// <remarks>Under the file system's lock.</remarks>
-internal sealed class MemoryDirectory : MemoryNode
+internal sealed class MemoryDirectory(StringComparer names) : MemoryNode
 {
     private readonly List<Action> _undo = [];
 
-    public SortedDictionary<string, MemoryNode> Entries { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, MemoryNode> Entries { get; } = new(names);
 
     public void Set(string name, MemoryNode? node, bool canCrash)
     {
@@ -64,6 +64,25 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
     private readonly List<Undo> _undo = [];
     private byte[] _bytes = [];
     private long _length;
+    private DateTimeOffset? _lastWriteTime = owner.Time?.GetUtcNow();
+
+    /// <summary>Open handles. Guarded by the file system's lock.</summary>
+    public int Handles { get; set; }
+
+    /// <summary>Under Windows' rules: removes the name of a deleted file when its last handle is closed.</summary>
+    public Action? PendingDelete { get; set; }
+
+    public DateTimeOffset? LastWriteTime
+    {
+        get
+        {
+            lock (_gate) return _lastWriteTime;
+        }
+        set
+        {
+            lock (_gate) _lastWriteTime = value;
+        }
+    }
 
     public long Length
     {
@@ -159,6 +178,7 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
     private void Remember(long from, long to)
     {
         Changes++;
+        _lastWriteTime = owner.Time?.GetUtcNow();
         if (canCrash) _undo.Add(new(from, to, from < _length ? _bytes[(int)from..(int)Math.Min(to, _length)] : [], _length));
     }
 

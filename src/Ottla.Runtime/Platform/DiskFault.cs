@@ -18,11 +18,15 @@ public static class DiskFault
     private const int InputOutput = 5;
     private const int WindowsDiskFull = unchecked((int)0x80070070);
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
+    private const int WindowsQuota = unchecked((int)0x8007050F);
+    private const int WindowsTooManyFiles = unchecked((int)0x80070004);
+    private const int WindowsNoMemory = unchecked((int)0x80070008);
+    private const int WindowsNoResources = unchecked((int)0x800705AA);
 
     /// <summary>No room on the volume, or none within the quota. Never a flush that failed: what it should have made durable may be lost.</summary>
     public static bool IsFull(Exception fault) => fault is IOException and not FlushFailedException && fault.HResult switch
     {
-        WindowsDiskFull or WindowsHandleDiskFull => true,
+        WindowsDiskFull or WindowsHandleDiskFull or WindowsQuota => true,
         NoSpace => !OperatingSystem.IsWindows(),
         LinuxQuota => OperatingSystem.IsLinux(),
         MacQuota => OperatingSystem.IsMacOS(),
@@ -31,11 +35,16 @@ public static class DiskFault
 
     /// <summary>The process or the system has no file descriptor or no memory left for the call: nothing is wrong with the disk, and the next try may
     /// succeed.</summary>
-    public static bool IsShortage(Exception fault) =>
-        fault is IOException && !OperatingSystem.IsWindows() && fault.HResult is TooManyFiles or TooManyFilesInSystem or NoMemory;
+    public static bool IsShortage(Exception fault) => fault is IOException && fault.HResult switch
+    {
+        WindowsTooManyFiles or WindowsNoMemory or WindowsNoResources => true,
+        TooManyFiles or TooManyFilesInSystem or NoMemory => !OperatingSystem.IsWindows(),
+        _ => false,
+    };
 
     /// <summary>The fault of a process that may open no more files, for file systems of our own making.</summary>
-    public static IOException Shortage(string path) => new($"Too many open files: '{path}'", TooManyFiles);
+    public static IOException Shortage(string path) =>
+        new($"Too many open files: '{path}'", OperatingSystem.IsWindows() ? WindowsTooManyFiles : TooManyFiles);
 
     /// <summary>The fault of a full volume, for file systems of our own making.</summary>
     public static IOException Full(string path) =>

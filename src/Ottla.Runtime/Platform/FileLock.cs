@@ -1,46 +1,59 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
 namespace Ottla.Runtime.Platform;
 
 /// <summary>
-/// An advisory lock on a file, of the kind that Java's FileChannel takes: so Ottla and Apache Kafka keep each other out of a log directory.
+/// The lock that Java's FileChannel takes on a whole file, so that Ottla and Apache Kafka keep each other out of a log directory.
 /// </summary>
 /// <remarks>
-/// The system's lock belongs to the process: a second one taken by the same process succeeds, and closing any handle of the file drops the
-/// first. So those that this process holds are remembered by path, and a second is refused before the file is touched.
+/// On Unix this is a POSIX record lock. It belongs to the process: a second one in the same process succeeds, and closing any handle of the
+/// file drops the first. So the paths that this process holds are remembered, and a second lock is refused before the file is touched.
+/// People delete lock files that they believe to be stale. On Unix the directory is therefore locked as well (flock); on Windows the open
+/// file cannot be deleted.
 /// </remarks>
-internal sealed class FileLock : IDisposable
+internal sealed partial class FileLock : IDisposable
 {
+    // the same values on Linux and macOS
+    private const int TryLockCommand = 2;
+    private const int ExclusiveWithoutWaiting = 2 | 4;
+    private const int Unlock = 8;
+    private const int AccessDenied = 13;
+    private const int WindowsLockViolation = unchecked((int)0x80070021);
+
     private static readonly HashSet<string> Held = new(StringComparer.Ordinal);
     private static readonly Lock Gate = new();
 
     private readonly string _path;
+    private SafeFileHandle? _directory;
     private FileStream? _stream;
 
-    private FileLock(string path, FileStream stream)
-    {
-        _path = path;
-        _stream = stream;
-    }
+    private FileLock(string path) => _path = path;
 
-    /// <exception cref="IOException">The file can't be opened or made.</exception>
+    /// <summary>EAGAIN, which is also EWOULDBLOCK.</summary>
+    private static int WouldBlock => OperatingSystem.IsLinux() ? 11 : 35;
+
+    /// <returns>Null if somebody else holds the lock.</returns>
+    /// <exception cref="IOException">The file cannot be opened or created, or its file system has no locks.</exception>
     public static FileLock? TryTake(string path)
     {
-        path = Path.GetFullPath(path);
+        var candidate = new FileLock(Path.GetFullPath(path));
         lock (Gate)
         {
-            if (Held.Contains(path)) return null;
-            var stream = Open(path);
+            if (Held.Contains(candidate._path)) return null;
+            var isTaken = false;
             try
             {
-                if (!OperatingSystem.IsMacOS()) stream.Lock(0, 0);
+                isTaken = candidate.TryLockDirectory() && candidate.TryLockFile();
             }
-            catch (IOException)
+            finally
             {
-                stream.Dispose();
-                return null;
+                if (!isTaken) candidate.Release();
             }
 
-            Held.Add(path);
-            return new FileLock(path, stream);
+            if (!isTaken) return null;
+            Held.Add(candidate._path);
+            return candidate;
         }
     }
 
@@ -50,20 +63,55 @@ internal sealed class FileLock : IDisposable
         {
             if (_stream is null) return;
             Held.Remove(_path);
-            _stream.Dispose();
-            _stream = null;
+            Release();
         }
     }
 
-    private static FileStream Open(string path)
+    /// <summary>A file system that cannot lock a directory (NFS) leaves the decision to the file's lock.</summary>
+    private bool TryLockDirectory()
+    {
+        if (OperatingSystem.IsWindows()) return true;
+        _directory = UnixDirectory.Open(Path.GetDirectoryName(_path)!);
+        return FLock(_directory, ExclusiveWithoutWaiting) == 0 || Marshal.GetLastPInvokeError() != WouldBlock;
+    }
+
+    private bool TryLockFile()
     {
         try
         {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, 1);
+            _stream = new FileStream(_path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite, 1);
+            // LockFile takes the length literally: zero bytes lock nothing
+            if (OperatingSystem.IsWindows()) _stream.Lock(0, long.MaxValue);
+        }
+        catch (IOException held) when (held.HResult == WindowsLockViolation)
+        {
+            return false;
         }
         catch (UnauthorizedAccessException refused)
         {
             throw new IOException(refused.Message, refused);
         }
+
+        // FileStream.Lock is not supported on macOS, and fcntl is variadic, which P/Invoke cannot call on Apple silicon
+        if (OperatingSystem.IsWindows() || LockF(_stream.SafeFileHandle, TryLockCommand, length: 0) == 0) return true;
+        var error = Marshal.GetLastPInvokeError();
+        return error == WouldBlock || error == AccessDenied ? false : throw DiskFault.FromErrno(error, $"{_path} cannot be locked");
     }
+
+    private void Release()
+    {
+        _stream?.Dispose();
+        _stream = null;
+        if (_directory is null) return;
+        // closing is not enough: a child process shares the descriptor between fork and exec
+        _ = FLock(_directory, Unlock);
+        _directory.Dispose();
+        _directory = null;
+    }
+
+    [LibraryImport("libc", EntryPoint = "lockf", SetLastError = true)]
+    private static partial int LockF(SafeHandle file, int command, nint length);
+
+    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
+    private static partial int FLock(SafeHandle file, int operation);
 }

@@ -8,7 +8,14 @@ namespace Ottla.Runtime.Platform;
 /// <summary>The operating system's files.</summary>
 public sealed partial class OsFileSystem : IFileSystem
 {
-    private const int NoSuchEntry = 2;
+    private const int WindowsSharingViolation = unchecked((int)0x80070020);
+    private const int WindowsAccessDenied = unchecked((int)0x80070005);
+    private const int WindowsDirectoryNotEmpty = unchecked((int)0x80070091);
+
+    /// <summary>Virus scanners and indexers open a new file for a few milliseconds.</summary>
+    private const int InUseAttempts = 5;
+
+    private const int InUsePauseMs = 10;
 
     public IStorageFile Open(string path, OpenFor mode)
     {
@@ -31,11 +38,7 @@ public sealed partial class OsFileSystem : IFileSystem
     {
         try
         {
-            Guard(path, p =>
-            {
-                File.Delete(p);
-                return true;
-            });
+            ChangeName(path, File.Delete);
         }
         catch (DirectoryNotFoundException)
         {
@@ -47,11 +50,7 @@ public sealed partial class OsFileSystem : IFileSystem
     {
         try
         {
-            Guard(path, p =>
-            {
-                Directory.Delete(p, recursive: true);
-                return true;
-            });
+            ChangeName(path, static p => Directory.Delete(p, recursive: true));
         }
         catch (DirectoryNotFoundException)
         {
@@ -59,17 +58,16 @@ public sealed partial class OsFileSystem : IFileSystem
         }
     }
 
-    public void Rename(string from, string to) => Guard(from, f =>
+    public void Rename(string from, string to) => ChangeName(from, f =>
     {
         if (Directory.Exists(f)) Directory.Move(f, to);
         else File.Move(f, to, overwrite: true);
-        return true;
     });
 
     // the listing itself says what is a directory, and only a file is asked for its length: a node with 100,000 partitions starts with as many listings
     public IEnumerable<FileEntry> List(string directory) => Guard(directory, static d => new FileSystemEnumerable<FileEntry>(
         d,
-        static (ref FileSystemEntry entry) => new(entry.FileName.ToString(), entry.IsDirectory, entry.IsDirectory ? 0 : entry.Length),
+        static (ref FileSystemEntry entry) => new(entry.FileName.ToString(), entry.IsDirectory, entry.IsDirectory ? 0 : LengthOf(ref entry)),
         new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false }));
 
     public FileStatus? Status(string path) => Guard<FileStatus?>(path, static p =>
@@ -78,7 +76,14 @@ public sealed partial class OsFileSystem : IFileSystem
         var attributes = info.Attributes;
         if ((int)attributes == -1) return null;
         var isDirectory = (attributes & FileAttributes.Directory) != 0;
-        return new FileStatus(isDirectory, isDirectory ? 0 : info.Length, info.LastWriteTimeUtc.Ticks);
+        var written = info.LastWriteTimeUtc;
+        return new FileStatus(isDirectory, isDirectory ? 0 : info.Length, written.Ticks) { LastWriteTime = written };
+    });
+
+    public void SetLastWriteTime(string path, DateTimeOffset time) => Guard(path, p =>
+    {
+        File.SetLastWriteTimeUtc(p, time.UtcDateTime);
+        return true;
     });
 
     public byte[] ReadAll(string path, int maxBytes)
@@ -111,19 +116,30 @@ public sealed partial class OsFileSystem : IFileSystem
     public void FlushDirectory(string path)
     {
         if (OperatingSystem.IsWindows()) return;
-        OnDescriptor(path, FSync);
+        Flush(path, FileFlush.ToDisk);
     }
 
     public bool TryFlushVolume(string path)
     {
         if (!OperatingSystem.IsLinux()) return false;
-        OnDescriptor(path, SyncFs);
+        Flush(path, static directory =>
+        {
+            if (SyncFs(directory) != 0) throw DiskFault.FromErrno(Marshal.GetLastPInvokeError(), "syncfs");
+        });
         return true;
     }
 
     public VolumeSpace Space(string path) => Guard(path, p =>
     {
-        var volume = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(Path.GetFullPath(p))! : Path.GetFullPath(p));
+        // on Windows DriveInfo knows only drive letters: neither network shares nor volumes that are mounted in a folder
+        if (OperatingSystem.IsWindows())
+        {
+            return GetDiskFreeSpace(Path.TrimEndingDirectorySeparator(Path.GetFullPath(p)) + '\\', out var usable, out var total, out _)
+                ? new VolumeSpace(total, usable)
+                : throw new IOException($"The free space of {p} is unknown: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+
+        var volume = new DriveInfo(Path.GetFullPath(p));
         return new VolumeSpace(volume.TotalSize, volume.AvailableFreeSpace);
     });
 
@@ -156,39 +172,52 @@ public sealed partial class OsFileSystem : IFileSystem
         }
     }
 
-    private static void OnDescriptor(string path, Func<int, int> flush)
+    /// <summary>Renames or deletes. On Windows a file in use is retried briefly, then reported as <see cref="FileInUseException"/>.</summary>
+    private static void ChangeName(string path, Action<string> change)
     {
-        var descriptor = Open(path, flags: 0);
-        if (descriptor < 0)
+        for (var attempt = 1; ; attempt++)
         {
-            var error = Marshal.GetLastPInvokeError();
-            throw error == NoSuchEntry
-                ? new DirectoryNotFoundException($"{path} is not there any more")
-                : DiskFault.FromErrno(error, $"{path} can't be opened to be flushed");
-        }
-
-        try
-        {
-            if (flush(descriptor) != 0)
-                throw new FlushFailedException(path, DiskFault.FromErrno(Marshal.GetLastPInvokeError(), "fsync"));
-        }
-        finally
-        {
-            _ = Close(descriptor);
+            try
+            {
+                change(path);
+                return;
+            }
+            catch (Exception refused) when (OperatingSystem.IsWindows()
+                && refused.HResult is WindowsSharingViolation or WindowsAccessDenied or WindowsDirectoryNotEmpty)
+            {
+                if (attempt == InUseAttempts) throw new FileInUseException(path, refused);
+                Thread.Sleep(InUsePauseMs);
+            }
+            catch (UnauthorizedAccessException refused)
+            {
+                throw new IOException(refused.Message, refused);
+            }
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Open(string path, int flags);
+    /// <summary>NTFS updates the length in a directory entry only when a handle is closed, so after a power loss it may be too small.</summary>
+    private static long LengthOf(ref FileSystemEntry entry) =>
+        OperatingSystem.IsWindows() && new FileInfo(entry.ToFullPath()) is { Exists: true } file ? file.Length : entry.Length;
 
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int FSync(int descriptor);
+    private static void Flush(string path, Action<SafeFileHandle> flush)
+    {
+        using var directory = UnixDirectory.Open(path);
+        try
+        {
+            flush(directory);
+        }
+        catch (IOException fault)
+        {
+            throw new FlushFailedException(path, fault);
+        }
+    }
 
     [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
-    private static partial int SyncFs(int descriptor);
+    private static partial int SyncFs(SafeHandle directory);
 
-    [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
-    private static partial int Close(int descriptor);
+    [LibraryImport("kernel32", EntryPoint = "GetDiskFreeSpaceExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool GetDiskFreeSpace(string directory, out long usableBytes, out long totalBytes, out long freeBytes);
 }
 
 /// <summary>A file of the operating system.</summary>

@@ -8,6 +8,9 @@ public static partial class ProcessMemory
 {
     private const int DontNeed = 4;
 
+    /// <summary>The most that the managed heap can hold: its hard limit, 75 % of a container's limit, or the machine's memory.</summary>
+    public static long HeapBytesMax { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
     /// <summary>Collects all that nobody needs and gives its pages back to the system. It stops the process for as long as its live objects take to
     /// be gone through, some 100 ms for 100,000 partitions: for after the storm.</summary>
     public static void GiveBack() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);

@@ -23,6 +23,41 @@ public sealed class OsFileSystemSpaceAndLockTests : IDisposable
     }
 
     [Fact]
+    public void A_locked_directory_stays_locked_under_another_path_and_without_its_lock_file()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows does not delete the open lock file");
+        var data = Directory.CreateDirectory(Path.Combine(_directory, "data")).FullName;
+        var link = Directory.CreateSymbolicLink(Path.Combine(_directory, "link"), data).FullName;
+        using (var first = _files.TryLock(Path.Combine(data, ".lock")))
+        {
+            Assert.NotNull(first);
+            File.Delete(Path.Combine(data, ".lock"));
+            Assert.Null(_files.TryLock(Path.Combine(link, ".lock")));
+        }
+
+        using var again = _files.TryLock(Path.Combine(link, ".lock"));
+        Assert.NotNull(again);
+    }
+
+    /// <summary>Java's FileChannel.tryLock takes a POSIX write lock on the whole file.</summary>
+    [Fact]
+    public void The_lock_is_the_kind_that_Apache_Kafka_takes()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "/proc/locks is Linux's");
+        using var held = _files.TryLock(Path.Combine(_directory, ".lock"));
+        Assert.Matches($@"POSIX +ADVISORY +WRITE +{Environment.ProcessId} \S+ 0 EOF", File.ReadAllText("/proc/locks"));
+    }
+
+    [Fact]
+    public void The_last_write_time_of_a_file_is_set_and_read()
+    {
+        var (path, time) = (Path.Combine(_directory, "a"), DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_000));
+        _files.Replace(path, "a"u8, flush: false);
+        _files.SetLastWriteTime(path, time);
+        Assert.Equal(time, _files.Status(path)!.Value.LastWriteTime);
+    }
+
+    [Fact]
     public void A_lock_in_a_directory_that_is_not_there_is_a_fault()
     {
         Assert.ThrowsAny<IOException>(() => _files.TryLock(Path.Combine(_directory, "none", ".lock")));
