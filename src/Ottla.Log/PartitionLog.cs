@@ -358,12 +358,17 @@ public sealed class PartitionLog
 
     /// <summary>Moves the directory, before it is deleted or once a copy of the log has caught up. Handles that readers hold stay
     /// good.</summary>
-    public void RenameTo(string directory)
+    public void RenameTo(string directory) => MoveDirectory(directory, _log.Context.Files.Rename);
+
+    /// <summary>As <see cref="RenameTo"/> for a log that is no longer needed: also works on Windows while readers have files open.</summary>
+    internal void Retire(string directory) => MoveDirectory(directory, (from, to) => RetiredDirectory.Move(_log.Context.Files, from, to));
+
+    private void MoveDirectory(string directory, Action<string, string> move)
     {
         foreach (var segment in _log.Segments) segment.CloseHandles();
         lock (_log.Folder)
         {
-            if (_log.HasDirectory) _log.Context.Files.Rename(_log.Folder.Path, directory);
+            if (_log.HasDirectory) move(_log.Folder.Path, directory);
             _log.Folder.Path = directory;
         }
 

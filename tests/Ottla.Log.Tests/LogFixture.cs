@@ -21,7 +21,7 @@ internal sealed class LogFixture
 
     public LogFixture(bool canCrash = false, Action<FileCall>? before = null, int handlesMax = 8)
     {
-        Disk = new MemoryFileSystem(canCrash, pageBytes: 64);
+        Disk = new MemoryFileSystem(canCrash, pageBytes: 64) { Time = Clock };
         _files = before is null ? Disk : new FaultyFileSystem(Disk, before);
         Disk.CreateDirectory("/data");
         Disk.FlushDirectory("/");

@@ -174,6 +174,7 @@ internal static class LogAppender
         {
             ref readonly var header = ref batches[accepted.Index].Header;
             segment.Index(accepted.LastOffset, header.MaxTimestamp, position, header.SizeInBytes, log.Settings.IndexIntervalBytes);
+            if (header.MaxTimestamp < 0) segment.NoteAppendWithoutTimestamp();
             if (accepted.Completed is { IsAborted: true } aborted) segment.NoteAborted(aborted);
             if (accepted.LeaderEpoch > log.Epochs.Latest) log.Epochs.Assign(accepted.LeaderEpoch, new Offset(accepted.BaseOffset));
             position += header.SizeInBytes;

@@ -39,7 +39,7 @@ internal static class CompactionRules
     {
         for (var i = 0; i < count; i++)
         {
-            if (segments[i].Bytes > 0 && segments[i].Latest.Timestamp > youngFromMs) return i;
+            if (segments[i].Bytes > 0 && segments[i].LatestOrLastWriteMs > youngFromMs) return i;
         }
 
         return count;
@@ -50,7 +50,8 @@ internal static class CompactionRules
         long longest = 0;
         foreach (var segment in dirty)
         {
-            if (segment.FirstTimestamp() is > 0 and var first) longest = Math.Max(longest, untilMs - first);
+            if (segment.Bytes == 0) continue;
+            longest = Math.Max(longest, untilMs - (segment.FirstTimestamp() is > 0 and var first ? first : segment.LastWriteMs));
         }
 
         return longest;

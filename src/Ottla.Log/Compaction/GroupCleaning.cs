@@ -119,6 +119,7 @@ internal sealed class GroupCleaning : IDisposable
     private void Finish()
     {
         Cleaned.Seal();
+        Cleaned.InheritLastWrite(Originals[^1]);
         Cleaned.Flush(isSealed: true);
         Cleaned.Publish(Cleaned.End with { NextOffset = _nextBase });
     }

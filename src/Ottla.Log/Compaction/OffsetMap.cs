@@ -54,8 +54,7 @@ internal sealed class OffsetMap
         {
             if (Count == _countMax)
             {
-                if (_slots.Length == _slotsMax) return false;
-                Grow();
+                if (_doublingsLeft == 0 || !TryGrow()) return false;
                 slot = ref Find(_slots, hash);
             }
 
@@ -83,9 +82,20 @@ internal sealed class OffsetMap
 
     private int CountMax(int slots) => Math.Min((int)(slots * _loadFactor), slots - 1);
 
-    private void Grow()
+    /// <summary>False if the heap has no room for the larger table: the map then counts as full.</summary>
+    private bool TryGrow()
     {
-        var larger = new Slot[_slotsMax >> --_doublingsLeft];
+        Slot[] larger;
+        try
+        {
+            larger = new Slot[_slotsMax >> --_doublingsLeft];
+        }
+        catch (OutOfMemoryException)
+        {
+            _doublingsLeft = 0;
+            return false;
+        }
+
         foreach (ref readonly var slot in _slots.AsSpan())
         {
             if (slot.OffsetPlusOne != 0) Find(larger, slot.Hash) = slot;
@@ -93,6 +103,7 @@ internal sealed class OffsetMap
 
         _slots = larger;
         _countMax = CountMax(larger.Length);
+        return true;
     }
 
     // else padded to 32 bytes, for a UInt128 is aligned to 16

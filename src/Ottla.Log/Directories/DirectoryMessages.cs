@@ -26,6 +26,15 @@ internal static partial class DirectoryMessages
         + "or fewer connections (max.connections).")]
     public static partial void Shortage(ILogger logger, string directory, string what, string cause);
 
+    [LoggerMessage(3114, LogLevel.Warning,
+        "Log directory {Directory}: {What} failed because {Cause}. No data is lost. If this continues, exclude the directory from virus scans and backups.")]
+    public static partial void InUse(ILogger logger, string directory, string what, string cause);
+
+    [LoggerMessage(3115, LogLevel.Error,
+        "Cannot create {Partition} in {Directory}: this file system ignores case, and {Owner} already has that name. {Owner} is not affected. "
+        + "Delete one of the two topics, or use a case-sensitive file system.")]
+    public static partial void NameTaken(ILogger logger, string partition, string directory, string owner);
+
     [LoggerMessage(3103, LogLevel.Information, "Loading logs: {Loaded} of {Total} partitions.")]
     public static partial void Loading(ILogger logger, int loaded, int total);
 

@@ -80,7 +80,7 @@ internal sealed class HostedDirectories
         try
         {
             log.Close(clean: false);
-            log.RenameTo(directory.File(NewName(log.Partition, kind)));
+            log.Retire(directory.File(NewName(log.Partition, kind)));
             directory.HasDirtyNames = true;
             if (kind == DirectoryKind.Deleted) directory.Deletions.Add(log.Directory, isDirectory: true, log.Settings.FileDeleteDelayMs);
             return ErrorCode.None;
@@ -91,12 +91,14 @@ internal sealed class HostedDirectories
         }
     }
 
-    public void SetAsStray(LogPlace place)
+    /// <returns>False if the directory could not be renamed.</returns>
+    public bool SetAsStray(LogPlace place)
     {
         var (log, _) = place;
         var before = log.Directory;
-        if (PutAside(place, DirectoryKind.Stray) == ErrorCode.None)
-            DirectoryMessages.Stray(Context.Logger, log.Partition.ToString(), before, log.TopicId.ToString(), log.Directory);
+        if (PutAside(place, DirectoryKind.Stray) != ErrorCode.None) return false;
+        DirectoryMessages.Stray(Context.Logger, log.Partition.ToString(), before, log.TopicId.ToString(), log.Directory);
+        return true;
     }
 
     /// <summary>Runs something on an online directory; a fault goes to it.</summary>

@@ -1,3 +1,4 @@
+using Ottla.Log.Checkpoints;
 using Ottla.Log.Compaction;
 using Ottla.Log.Durability;
 using Ottla.Protocol.Primitives;
@@ -140,6 +141,15 @@ public sealed class LogDirectories
         foreach (var hosted in _loading.Moving) _moving.GoOn(hosted);
     }
 
+    /// <summary>Before <see cref="Load"/>: those of these tiered partitions that have records only in remote storage. Writes nothing.</summary>
+    public IReadOnlyList<RemoteOnlyRange> FindRemoteOnly(IReadOnlyCollection<TopicPartition> tiered)
+    {
+        var found = new List<RemoteOnlyRange>();
+        foreach (var directory in _hosted.All)
+            HostedDirectories.Try(directory, "looking for tiered partitions", d => found.AddRange(RemoteOnlyRange.Find(d, tiered)));
+        return found;
+    }
+
     /// <summary>The partition's log: the one that is there, or a new one in the directory with the fewest.</summary>
     /// <param name="partition">Which.</param>
     /// <param name="topicId">Of its topic.</param>
@@ -161,6 +171,12 @@ public sealed class LogDirectories
             {
                 try
                 {
+                    if (OwnerOfName(directory, partition) is { } owner)
+                    {
+                        directory.WarnNameTaken(partition, owner);
+                        continue;
+                    }
+
                     if (directory.MayHaveStaleCheckpoints(partition)) _checkpoints.Write(directory);
                     var log = Create(directory, partition, topicId, settings);
                     directory.NoteCreated(log.Directory);
@@ -283,6 +299,16 @@ public sealed class LogDirectories
         return [.. _hosted.All.Select(d => new DirectoryDescription(d, d.Space(), logs[d]))];
     }
 
+    /// <summary>The other partition whose directory has this one's name, as `orders-0` has that of `Orders-0` on macOS and Windows.</summary>
+    private TopicPartition? OwnerOfName(LogDirectory directory, TopicPartition partition)
+    {
+        var (files, path) = (_hosted.Context.Files, Path.Combine(directory.File(DirectoryName.Current(partition)), PartitionMetadataFile.FileName));
+        return files.FileExists(path) && PartitionMetadataFile.TryParse(files.ReadAll(path, PartitionMetadataFile.FileBytesMax), out var topicId, out _)
+            && _hosted.Logs.Find(topicId, partition.Partition) is { } hosted && hosted.Directory == directory
+            ? hosted.Partition
+            : null;
+    }
+
     /// <summary>A directory of the name that is not one of the logs is somebody else's: it is set aside, not written to.</summary>
     private PartitionLog Create(LogDirectory directory, TopicPartition partition, Uuid topicId, LogSettings settings)
     {
@@ -292,7 +318,7 @@ public sealed class LogDirectories
             var found = PartitionLog.Open(
                 directory.Context, path, partition, null, settings, logStartOffset: Offset.Zero, recoveryPoint: Offset.Zero, cleanShutdown: false);
             if (found.TopicId == topicId) return found;
-            _hosted.SetAsStray(new(found, directory));
+            if (!_hosted.SetAsStray(new(found, directory))) throw new FileInUseException(path);
         }
 
         try

@@ -103,6 +103,7 @@ public sealed class LogDirectory
     {
         if (DiskFault.IsFull(fault)) WarnFull(what);
         else if (DiskFault.IsShortage(fault)) WarnShortage(fault, what);
+        else if (fault is FileInUseException) WarnInUse(fault, what);
         else Fail(fault);
         return ErrorCode.KafkaStorageError;
     }
@@ -270,6 +271,17 @@ public sealed class LogDirectory
     private void WarnShortage(IOException fault, string what)
     {
         if (MayWarn()) DirectoryMessages.Shortage(_logger, Path, what, fault.Message);
+    }
+
+    private void WarnInUse(IOException fault, string what)
+    {
+        if (MayWarn()) DirectoryMessages.InUse(_logger, Path, what, fault.Message);
+    }
+
+    /// <summary>This file system ignores case, and another partition's directory has the name.</summary>
+    internal void WarnNameTaken(TopicPartition partition, TopicPartition owner)
+    {
+        if (MayWarn()) DirectoryMessages.NameTaken(_logger, partition.ToString(), Path, owner.ToString());
     }
 
     private bool MayWarn()

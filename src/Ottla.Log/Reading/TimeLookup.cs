@@ -29,7 +29,7 @@ internal static class TimeLookup
     {
         foreach (var segment in log.Segments)
         {
-            if (OnSegment(segment, timestampMs, log.Start, FindIn) is { } found) return found;
+            if (OnSegment(segment, of => FindIn(of, timestampMs, log.Start, log.Settings.DecompressedBytesMax)) is { } found) return found;
         }
 
         return null;
@@ -44,7 +44,7 @@ internal static class TimeLookup
             var latest = LatestTimestamp.None;
             foreach (var segment in log.Segments)
             {
-                if (segment.Bytes == 0 || OnSegment<LatestTimestamp>(segment, 0, 0, static (of, _, _) => of.Latest) is not { } other) continue;
+                if (segment.Bytes == 0 || OnSegment<LatestTimestamp>(segment, static of => of.Latest) is not { } other) continue;
 
                 // where no record has a timestamp, the first one stands for all
                 if (newest is null || other.Timestamp > latest.Timestamp) (newest, latest) = (segment, other);
@@ -52,7 +52,7 @@ internal static class TimeLookup
 
             if (newest is null && replacements != log.Replacements) continue;
             if (newest is null) return null;
-            if (OnSegment(newest, Math.Max(latest.Offset, newest.BaseOffset), log.Start, FindLatest) is { } found) return found;
+            if (OnSegment(newest, of => FindLatest(of, Math.Max(latest.Offset, of.BaseOffset), log.Settings.DecompressedBytesMax)) is { } found) return found;
 
             // retention or a truncation took it meanwhile: what is left has another latest; else it holds no such record
             if (!newest.IsDeleted) return null;
@@ -60,12 +60,12 @@ internal static class TimeLookup
     }
 
     /// <summary>Null where the segment went away meanwhile.</summary>
-    private static T? OnSegment<T>(Segment segment, long what, long start, Func<Segment, long, long, T?> look)
+    private static T? OnSegment<T>(Segment segment, Func<Segment, T?> look)
         where T : struct
     {
         try
         {
-            return segment.IsDeleted ? null : look(segment, what, start);
+            return segment.IsDeleted ? null : look(segment);
         }
         catch (IOException fault) when (segment.IsGone(fault))
         {
@@ -82,16 +82,18 @@ internal static class TimeLookup
         }
     }
 
-    private static TimestampedOffset? FindLatest(Segment segment, long lastOffset, long start)
+    private static TimestampedOffset? FindLatest(Segment segment, long lastOffset, int decompressedBytesMax)
     {
         var end = segment.End;
         using var lease = segment.Acquire();
         if (!segment.TryLocate(lease.File, lastOffset, end, out var position, out _)) return null;
         using var scan = new BatchScanner(lease.File, position, end.Bytes);
-        return scan.Next() ? FirstRecord(scan, scan.Header.MaxTimestamp, long.MinValue) : throw new CorruptBatchException(segment.Path, position, scan.End);
+        return scan.Next()
+            ? FirstRecord(scan, scan.Header.MaxTimestamp, long.MinValue, decompressedBytesMax)
+            : throw new CorruptBatchException(segment.Path, position, scan.End);
     }
 
-    private static TimestampedOffset? FindIn(Segment segment, long timestampMs, long start)
+    private static TimestampedOffset? FindIn(Segment segment, long timestampMs, long start, int decompressedBytesMax)
     {
         var end = segment.End;
         if (end.Bytes == 0 || end.NextOffset <= start || segment.Latest.Timestamp < timestampMs) return null;
@@ -102,7 +104,7 @@ internal static class TimeLookup
         while (scan.Next())
         {
             if (scan.Header.MaxTimestamp < timestampMs || scan.Header.LastOffset.Value < start) continue;
-            if (FirstRecord(scan, timestampMs, start) is { } found) return found;
+            if (FirstRecord(scan, timestampMs, start, decompressedBytesMax) is { } found) return found;
         }
 
         if (scan.End != BatchesEnd.Whole) throw new CorruptBatchException(segment.Path, scan.NextPosition, scan.End);
@@ -111,12 +113,14 @@ internal static class TimeLookup
 
     /// <summary>The first record of the batch, not before <paramref name="start"/>, that is that late. A batch that can't be opened counts
     /// as one record.</summary>
-    private static TimestampedOffset? FirstRecord(BatchScanner scan, long timestampMs, long start)
+    private static TimestampedOffset? FirstRecord(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
     {
         ref readonly var header = ref scan.Header;
         try
         {
-            return header.Magic < BatchHeader.MagicLatest ? FirstLegacyRecord(scan, timestampMs, start) : FirstOf(scan, timestampMs, start);
+            return header.Magic < BatchHeader.MagicLatest
+                ? FirstLegacyRecord(scan, timestampMs, start, decompressedBytesMax)
+                : FirstOf(scan, timestampMs, start, decompressedBytesMax);
         }
         catch (MalformedMessageException)
         {
@@ -124,9 +128,9 @@ internal static class TimeLookup
         }
     }
 
-    private static TimestampedOffset? FirstOf(BatchScanner scan, long timestampMs, long start)
+    private static TimestampedOffset? FirstOf(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
     {
-        using var records = BatchRecords.Open(scan.Bytes);
+        using var records = BatchRecords.Open(scan.Bytes, decompressedBytesMax);
         foreach (var record in records)
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= start) return new(record.Timestamp, record.Offset, scan.Header.PartitionLeaderEpoch);
@@ -136,9 +140,9 @@ internal static class TimeLookup
     }
 
     /// <summary>A wrapper of magic 1 has the offset of the last message in it.</summary>
-    private static TimestampedOffset? FirstLegacyRecord(BatchScanner scan, long timestampMs, long start)
+    private static TimestampedOffset? FirstLegacyRecord(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
     {
-        foreach (var record in LegacyMessages.Read(scan.Bytes))
+        foreach (var record in LegacyMessages.Read(scan.Bytes, decompressedBytesMax))
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= start) return new(record.Timestamp, record.Offset, LeaderEpoch.None);
         }

@@ -9,6 +9,9 @@ namespace Ottla.Log.Retention;
 /// </remarks>
 public sealed class FileDeletions(IFileSystem files, TimeProvider time)
 {
+    /// <summary>How long to wait for a reader to close a file that Windows cannot remove yet.</summary>
+    private const long InUseRetryMs = 5_000;
+
     private readonly Lock _lock = new();
     private readonly PriorityQueue<(string Path, bool IsDirectory), DateTimeOffset> _waiting = new();
 
@@ -37,7 +40,7 @@ public sealed class FileDeletions(IFileSystem files, TimeProvider time)
     public int RunDue()
     {
         var now = time.GetUtcNow();
-        for (var gone = 0; ; gone++)
+        for (var gone = 0; ;)
         {
             (string Path, bool IsDirectory) next;
             lock (_lock)
@@ -46,8 +49,16 @@ public sealed class FileDeletions(IFileSystem files, TimeProvider time)
                 _waiting.Dequeue();
             }
 
-            if (next.IsDirectory) files.DeleteDirectory(next.Path);
-            else files.DeleteFile(next.Path);
+            try
+            {
+                if (next.IsDirectory) files.DeleteDirectory(next.Path);
+                else files.DeleteFile(next.Path);
+                gone++;
+            }
+            catch (FileInUseException)
+            {
+                Add(next.Path, next.IsDirectory, InUseRetryMs);
+            }
         }
     }
 }

@@ -54,10 +54,10 @@ internal static class RetentionRules
     /// <summary>The time index says so, and the last batches say nothing else: one byte of an index that a disk has changed must not cost
     /// the records.</summary>
     private static bool IsOlderThan(Segment segment, long ms, long nowMs) =>
-        CountsFromMs(segment) is { } from && nowMs - from > ms && NewestAtEndMs(segment) is { } newest && (newest < 0 || nowMs - newest > ms);
+        CountsFromMs(segment) is { } from && nowMs - from > ms && NewestAtEndMs(segment) is { } newest && nowMs - newest > ms;
 
-    /// <summary>The newest time that the batches behind the last entry of the offset index tell; -1 where they have none, null where the
-    /// segment has just gone.</summary>
+    /// <summary>The newest time that the batches behind the last entry of the offset index tell; null where the segment has just gone.
+    /// A batch without a timestamp counts as written last.</summary>
     private static long? NewestAtEndMs(Segment segment)
     {
         try
@@ -67,11 +67,11 @@ internal static class RetentionRules
             Span<byte> buffer = stackalloc byte[HeaderWalk.BufferBytes];
             var (newest, bytes) = (-1L, segment.Bytes);
             var walk = new HeaderWalk(lease.File, segment.Indexes().Offsets.Last()?.Position ?? 0, bytes, buffer);
-            while (walk.Next()) newest = Math.Max(newest, walk.Header.MaxTimestamp);
+            while (walk.Next()) newest = Math.Max(newest, TimeOf(walk.Header, segment));
             if (walk.End == BatchesEnd.Whole) return newest;
             // that index is wrong, too
             walk = new HeaderWalk(lease.File, 0, bytes, buffer);
-            while (walk.Next()) newest = Math.Max(newest, walk.Header.MaxTimestamp);
+            while (walk.Next()) newest = Math.Max(newest, TimeOf(walk.Header, segment));
             return newest;
         }
         catch (IOException fault) when (segment.IsGone(fault))
@@ -80,14 +80,15 @@ internal static class RetentionRules
         }
     }
 
-    /// <summary>From when on a segment's age counts: its newest record; where no record has a time, its file, as far as this process
-    /// knows.</summary>
+    private static long TimeOf(in BatchHeader batch, Segment segment) => batch.MaxTimestamp >= 0 ? batch.MaxTimestamp : segment.LastWriteMs;
+
+    /// <summary>From when on a segment's age counts: its newest record, or its last write if no record has a timestamp.</summary>
     /// <returns>Null where compaction or a truncation took it meanwhile; the next turn looks at what is there then.</returns>
     private static long? CountsFromMs(Segment segment)
     {
         try
         {
-            return segment.Bytes > 0 && segment.Latest.Timestamp is >= 0 and var latest ? latest : segment.CreatedMs;
+            return segment.Bytes > 0 ? segment.LatestOrLastWriteMs : segment.CreatedMs;
         }
         catch (IOException fault) when (segment.IsGone(fault))
         {

@@ -38,6 +38,7 @@ internal sealed class Segment
     private int _sequence;
     private SegmentEnd _end;
     private long _firstTimestamp = long.MinValue;
+    private long _lastWriteMs = long.MinValue;
     private int _bytesSinceIndexEntry;
     private int _toldPosition = -1;
     private int _toldIndex;
@@ -65,8 +66,25 @@ internal sealed class Segment
 
     public long BaseOffset { get; }
 
-    /// <summary>When it was made or found, in ms since 1970: what its age counts from where its first batch has no timestamp.</summary>
+    /// <summary>When it was created or opened, in ms since 1970: `segment.ms` counts from here if its first batch has no timestamp.</summary>
     public long CreatedMs { get; }
+
+    /// <summary>The age of records without a timestamp counts from here, in ms since 1970. Any thread.</summary>
+    /// <remarks>The last append of such a batch; after a restart the file's last write time, as in Kafka.</remarks>
+    public long LastWriteMs
+    {
+        get
+        {
+            if (Volatile.Read(ref _lastWriteMs) is not long.MinValue and var known) return known;
+            FileStatus? status;
+            lock (_folder) status = _context.Files.Status(Path);
+            Interlocked.CompareExchange(ref _lastWriteMs, status?.LastWriteTime?.ToUnixTimeMilliseconds() ?? CreatedMs, long.MinValue);
+            return Volatile.Read(ref _lastWriteMs);
+        }
+    }
+
+    /// <summary>The latest timestamp of its records, or <see cref="LastWriteMs"/> if none has one.</summary>
+    public long LatestOrLastWriteMs => Bytes > 0 && Latest.Timestamp is >= 0 and var latest ? latest : LastWriteMs;
 
     /// <summary>Which of its files lie on the disk.</summary>
     public SegmentParts Parts { get; set; }
@@ -227,6 +245,16 @@ internal sealed class Segment
         }
 
         _bytesSinceIndexEntry += sizeInBytes;
+    }
+
+    /// <summary>Writer: a batch without a timestamp was appended just now.</summary>
+    public void NoteAppendWithoutTimestamp() => Volatile.Write(ref _lastWriteMs, _context.NowMs);
+
+    /// <summary>Writer: a compacted segment keeps the last write time of the segment that its newest records came from.</summary>
+    public void InheritLastWrite(Segment original)
+    {
+        Volatile.Write(ref _lastWriteMs, original.LastWriteMs);
+        lock (_folder) _context.Files.SetLastWriteTime(Path, DateTimeOffset.FromUnixTimeMilliseconds(_lastWriteMs));
     }
 
     /// <summary>Writer: lets readers see what was written.</summary>
@@ -438,18 +466,38 @@ internal sealed class Segment
         CloseHandles();
         lock (_folder)
         {
+            var logEnding = SegmentFiles.Deleted;
             foreach (var (part, suffix) in SegmentFiles.Parts)
             {
                 var path = _folder.File(SegmentFiles.Name(BaseOffset, suffix + Stage));
                 if ((Parts & part) == 0 || !_context.Files.FileExists(path)) continue;
-                _context.Files.Rename(path, path + SegmentFiles.Deleted);
-                _context.Deletions.Add(path + SegmentFiles.Deleted, isDirectory: false, delayMs);
+                var ending = RenameToDeleted(path);
+                _context.Deletions.Add(path + ending, isDirectory: false, delayMs);
+                if (part == SegmentParts.Log) logEnding = ending;
             }
 
-            _log.Suffix = SegmentFiles.Log + Stage + SegmentFiles.Deleted;
+            _log.Suffix = SegmentFiles.Log + Stage + logEnding;
         }
 
         RemoveNote(NotedBytes);
+    }
+
+    /// <summary>Returns the ending that the file got. Windows cannot replace an earlier `.deleted` file that a reader still has open.</summary>
+    private string RenameToDeleted(string path)
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            var ending = attempt == 0 ? SegmentFiles.Deleted : $".{attempt}{SegmentFiles.Deleted}";
+            try
+            {
+                _context.Files.Rename(path, path + ending);
+                return ending;
+            }
+            catch (FileInUseException) when (_context.Files.FileExists(path + ending))
+            {
+                // the next name; the loop ends at the first that is free
+            }
+        }
     }
 
     /// <summary>Writer: renames the files to the next stage of a compaction, the log first: what a crash leaves half done, the next start ends by it.</summary>

@@ -10,9 +10,9 @@ namespace Ottla.Log.Tests.Compaction;
 /// <summary>A broker's directories with one compacted log, all of whose closed segments may be compacted at once.</summary>
 internal sealed class CompactionFixture
 {
-    public CompactionFixture(int directories = 1)
+    public CompactionFixture(int directories = 1, bool windowsRules = false)
     {
-        Node = new DirectoriesFixture(directories)
+        Node = new DirectoriesFixture(directories, windowsRules: windowsRules)
         {
             Settings = LogSettings.Default with
             {

@@ -19,9 +19,9 @@ internal sealed class DirectoriesFixture
     private readonly FaultyFileSystem _files;
     private int _starts;
 
-    public DirectoriesFixture(int directories = 1, bool canCrash = true)
+    public DirectoriesFixture(int directories = 1, bool canCrash = true, bool windowsRules = false)
     {
-        Disk = new MemoryFileSystem(canCrash, pageBytes: 64);
+        Disk = new MemoryFileSystem(canCrash, pageBytes: 64) { Time = Clock, HasWindowsRules = windowsRules };
         _files = new FaultyFileSystem(Disk, call =>
         {
             Before?.Invoke(call);

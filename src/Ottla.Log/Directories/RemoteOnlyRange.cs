@@ -1,0 +1,44 @@
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Log.Directories;
+
+/// <summary>Offsets of a tiered partition (KIP-405) that Apache Kafka has copied to remote storage and removed from the local disk.</summary>
+/// <remarks>
+/// Such a log must not be opened. Opening moves its start to the first local segment and drops the older leader epochs, and Apache Kafka deletes
+/// the remote segments for either reason.
+/// </remarks>
+/// <param name="Partition">The tiered partition.</param>
+/// <param name="Directory">Its local directory.</param>
+/// <param name="LogStart">The first offset of the partition.</param>
+/// <param name="LocalStart">The first offset on the local disk.</param>
+public sealed record RemoteOnlyRange(TopicPartition Partition, string Directory, Offset LogStart, Offset LocalStart)
+{
+    internal static IEnumerable<RemoteOnlyRange> Find(LogDirectory directory, IEnumerable<TopicPartition> tiered)
+    {
+        var files = directory.Context.Files;
+        var logStarts = directory.ReadCheckpoint(OffsetCheckpoint.LogStartFile, "that only leader epochs show where tiered partitions start");
+        foreach (var partition in tiered)
+        {
+            var path = directory.File(DirectoryName.Current(partition));
+            if (!files.DirectoryExists(path)) continue;
+            // Kafka keeps both at the start of the whole log when it removes local segments; either may lag behind retention
+            var start = Offset.Max(logStarts.GetValueOrDefault(partition, Offset.None), FirstEpochStart(files, path));
+            var localStart = FirstSegment(files, path);
+            if (start != Offset.None && start < localStart) yield return new(partition, path, start, localStart);
+        }
+    }
+
+    private static Offset FirstEpochStart(IFileSystem files, string directory)
+    {
+        var path = Path.Combine(directory, LeaderEpochCheckpoint.FileName);
+        return files.FileExists(path) && LeaderEpochCheckpoint.TryParse(files.ReadAll(path, LeaderEpochCheckpoint.FileBytesMax), out var epochs, out _)
+            && epochs is [var first, ..] ? first.StartOffset : Offset.None;
+    }
+
+    private static Offset FirstSegment(IFileSystem files, string directory) => new(files.List(directory)
+        .Min(entry => SegmentFiles.TryParse(entry.Name, out var offset, out var suffix) && suffix.SequenceEqual(SegmentFiles.Log) ? offset : (long?)null)
+        ?? Offset.None.Value);
+}
