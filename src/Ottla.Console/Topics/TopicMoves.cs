@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
+using Ottla.Protocol.Placement;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Topics;
@@ -43,12 +44,12 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
     public async Task<PlanRow[]> Plan(PlanRequest request, CancellationToken cancellation)
     {
         var metadata = await cluster.Admin.DescribeCluster(cancellation).ConfigureAwait(false);
-        Place[] places = [.. request.Brokers.Distinct().Select(id => metadata.Brokers.TryGetValue(id, out var node)
-            ? new Place(id, node.Rack) : throw new RefusedException($"Broker {id} does not answer: nothing can be moved there."))];
+        PlacementBroker[] places = [.. request.Brokers.Distinct().Select(id => metadata.Brokers.TryGetValue(id, out var node)
+            ? new PlacementBroker(id, node.Rack) : throw new RefusedException($"Broker {id} does not answer: nothing can be moved there."))];
         if (request.Replicas < 1 || request.Replicas > places.Length)
             throw new RefusedException($"{request.Replicas} replicas need as many brokers; {(places.Length == 1 ? "one is" : $"{places.Length} are")} chosen.");
         var partitions = await Partitions(request.Name, cancellation).ConfigureAwait(false);
-        var planned = EvenAssignment.Of([.. partitions.Select(partition => partition.Replicas)], places, request.Replicas);
+        var planned = ReplicaAssignor.Rebalance(partitions.Select(partition => partition.Replicas), places, request.Replicas);
         return
         [
             .. partitions.Zip(planned).Where(pair => !pair.First.Replicas.SequenceEqual(pair.Second))

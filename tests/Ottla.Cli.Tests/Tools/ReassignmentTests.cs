@@ -86,17 +86,15 @@ public sealed class ReassignmentTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
-    public void Replicas_lie_in_as_many_racks_as_there_are_and_leaders_are_spread()
+    public void A_plan_needs_a_rack_for_every_broker_or_for_none()
     {
-        NodeDescription[] nodes = [Node(1, "a"), Node(2, "a"), Node(3, "b"), Node(4, "b")];
-        var spread = new RackSpread(nodes, ignoreRacks: false, start: 2);
-        var partitions = Enumerable.Range(0, 8).Select(_ => spread.Next(2)).ToList();
-        Assert.All(partitions, p => Assert.Equal(2, p.Select(id => id > 2).Distinct().Count()));
-        Assert.All(partitions.GroupBy(p => p[0]), leader => Assert.Equal(2, leader.Count()));
-        Assert.Equal([1, 2, 3, 4], new RackSpread(nodes, ignoreRacks: true, start: 0).Next(4).Order());
+        List<NodeDescription> nodes = [Node(1, "a"), Node(2, "b"), Node(3, null)];
+        Assert.Contains("--disable-rack-aware", Assert.Throws<ToolException>(() => ReassignPartitions.PlacementBrokers(nodes, ignoreRacks: false)).Message);
+        Assert.All(ReassignPartitions.PlacementBrokers(nodes, ignoreRacks: true), broker => Assert.Null(broker.Rack));
+        Assert.Equal(["a", "b"], ReassignPartitions.PlacementBrokers(nodes[..2], ignoreRacks: false).Select(broker => broker.Rack));
     }
 
-    private static NodeDescription Node(int id, string rack) => new(id, "h", 1, rack, IsFenced: false);
+    private static NodeDescription Node(int id, string? rack) => new(id, "h", 1, rack, IsFenced: false);
 
     private Task<ToolRun> Run(string json, params string[] args)
     {

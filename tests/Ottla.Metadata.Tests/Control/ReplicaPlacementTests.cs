@@ -19,6 +19,24 @@ public sealed class ReplicaPlacementTests
         Assert.All(placed.GroupBy(replicas => replicas[0]), led => Assert.Equal(10, led.Count()));
     }
 
+    [Theory]
+    [InlineData(40, 4, 0)]
+    [InlineData(1, 160, 0)]
+    [InlineData(160, 1, 15)]
+    [InlineData(54, 3, 15)]
+    public void Brokers_of_one_rack_share_its_replicas_evenly(int topics, int partitions, int tolerance)
+    {
+        var (cluster, random, replicas) = (Cluster(["a", "b", "c", "a"]), new Random(1), new List<int>());
+        for (var topic = 0; topic < topics; topic++)
+        {
+            Assert.Null(ReplicaPlacement.Place(cluster, partitions, 3, random, out var placed));
+            replicas.AddRange(placed.SelectMany(brokers => brokers));
+        }
+
+        var half = topics * partitions / 2;
+        Assert.All([1, 4], broker => Assert.InRange(replicas.Count(id => id == broker), half - tolerance, half + tolerance));
+    }
+
     [Fact]
     public void With_fewer_racks_than_replicas_every_rack_has_one_and_no_broker_two()
     {

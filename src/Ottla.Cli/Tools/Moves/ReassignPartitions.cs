@@ -3,6 +3,7 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Protocol.Placement;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Moves;
@@ -101,6 +102,7 @@ internal sealed class ReassignPartitions : OptionTool
         if (wanted.Distinct().Count() != wanted.Count) throw new ToolException("Broker list contains duplicate entries");
         var current = await CurrentReplicas.Of(admin, names, context.Cancelled);
         var nodes = (await admin.Nodes.Describe(cancellation: context.Cancelled)).Nodes.Where(n => wanted.Contains(n.Id)).ToList();
+        var brokers = PlacementBrokers(nodes, ignoreRacks: options.Has(_options.NoRacks));
         var proposed = new Dictionary<TopicPartition, IReadOnlyList<int>>();
         foreach (var topic in current.Replicas.GroupBy(r => r.Key.Topic))
         {
@@ -108,8 +110,9 @@ internal sealed class ReassignPartitions : OptionTool
             if (factor > nodes.Count)
                 throw new ToolException(
                     $"The target replication factor of {factor} cannot be reached because only {nodes.Count} broker(s) of the list are registered.");
-            var spread = new RackSpread(nodes, options.Has(_options.NoRacks), context.Random.Next(nodes.Count));
-            foreach (var partition in topic.Select(t => t.Key).Order(ReassignmentPlan.ByName)) proposed[partition] = spread.Next(factor);
+            var partitions = topic.Select(t => t.Key).Order(ReassignmentPlan.ByName).ToList();
+            foreach (var (partition, replicas) in partitions.Zip(ReplicaAssignor.Assign(brokers, partitions.Count, factor, context.Random)))
+                proposed[partition] = replicas;
         }
 
         context.Out.WriteLine("Current partition replica assignment");
@@ -117,5 +120,15 @@ internal sealed class ReassignPartitions : OptionTool
         context.Out.WriteLine();
         context.Out.WriteLine("Proposed partition reassignment configuration");
         context.Out.WriteLine(ReassignmentPlan.Text(proposed, static (_, _) => null));
+    }
+
+    /// <exception cref="ToolException">Some of the brokers have a rack and some have none.</exception>
+    internal static List<PlacementBroker> PlacementBrokers(List<NodeDescription> nodes, bool ignoreRacks)
+    {
+        var brokers = nodes.ConvertAll(node => new PlacementBroker(node.Id, ignoreRacks ? null : node.Rack));
+        return brokers.Exists(broker => broker.Rack is null) && brokers.Exists(broker => broker.Rack is not null)
+            ? throw new ToolException(
+                "Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information.")
+            : brokers;
     }
 }
