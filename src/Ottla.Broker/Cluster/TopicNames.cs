@@ -1,3 +1,5 @@
+using Ottla.Metadata.Control;
+
 namespace Ottla.Broker.Cluster;
 
 /// <summary>Topics that the broker itself writes to.</summary>
@@ -7,5 +9,5 @@ internal static class TopicNames
     public const string TransactionState = "__transaction_state";
     public const string ShareGroupState = "__share_group_state";
 
-    public static bool IsInternal(string name) => name is ConsumerOffsets or TransactionState or ShareGroupState;
+    public static bool IsInternal(string name) => TopicName.IsOfCoordinator(name);
 }

@@ -10,6 +10,9 @@ public static class TopicName
     /// <summary>The topic of the metadata log itself, which nobody may create.</summary>
     public const string ClusterMetadata = "__cluster_metadata";
 
+    /// <summary>The topics in which coordinators store their state, by the hash of a group or transactional ID.</summary>
+    public static bool IsOfCoordinator(string name) => name is "__consumer_offsets" or "__transaction_state" or "__share_group_state";
+
     /// <summary>What is wrong with the name, in the words that tools look for; null where nothing is.</summary>
     public static string? WhyInvalid(string name)
     {

@@ -204,6 +204,21 @@ public sealed class TopicScenarios
           + partition a-4 replicas 1 isr 1 leader 1
         """);
 
+    [Theory]
+    [InlineData("__consumer_offsets")]
+    [InlineData("__transaction_state")]
+    [InlineData("__share_group_state")]
+    public void A_coordinator_topic_gets_no_more_partitions(string topic) => Scenario.Check(
+        $"""
+        create {topic}/1/1
+          {topic} 1x1
+          + topic {topic}
+          + partition {topic}-0 replicas 1 isr 1 leader 1
+        grow {topic} 2
+          INVALID_REQUEST Cannot add partitions to the internal topic {topic}: \
+            its partition count decides where the state of each group or transactional ID is stored, so existing state would no longer be found.
+        """);
+
     [Fact]
     public void Of_a_feature_that_is_named_twice_the_last_update_holds() => Scenario.Check(
         """
