@@ -38,8 +38,24 @@ internal sealed class TransactionEnds(TransactionTable table, int partition, Lea
         if (known.IsAwaitedBy(request.Producer)) decision.Answer(reply, ProducerAnswer.Refused(ErrorCode.ConcurrentTransactions));
         else if (known.Producer != request.Producer && !isRepeated) decision.Answer(reply, ProducerAnswer.Refused(ErrorCode.InvalidProducerIdMapping));
         else if (!isRepeated && !known.IsOf(request.Epoch)) decision.Answer(reply, ProducerAnswer.Refused(ErrorCode.ProducerFenced));
-        else if (AnswerOf(request, known, isRepeated) is { } answer) decision.Answer(reply, answer);
-        else End(request, known, fresh, reply, decision);
+        else if (AnswerOf(request, known, isRepeated) is not { } answer) End(request, known, fresh, reply, decision);
+        else if (answer is { Error: ErrorCode.None, Epoch: Transaction.FencingEpochMax }) ReplaceProducerId(known, fresh, reply, decision);
+        else decision.Answer(reply, answer);
+    }
+
+    /// <summary>The coordinator aborted the transaction with the last epoch, which no producer may use: it continues with a new id.</summary>
+    private static void ReplaceProducerId(Transaction aborted, ProducerId fresh, Reply<ProducerAnswer> reply, Decision decision)
+    {
+        Invariant.That(!aborted.Status.IsPrepared());
+        if (fresh == ProducerId.None)
+        {
+            decision.Answer(reply, ProducerAnswer.AskAgain);
+            return;
+        }
+
+        var replaced = aborted with { Producer = fresh, PreviousProducer = aborted.Producer, Epoch = 0, UpdatedMs = decision.NowMs };
+        decision.Append(new CoordinatorRecord(replaced.Id, replaced));
+        decision.Answer(reply, ProducerAnswer.Of(replaced));
     }
 
     /// <summary>Shuts the producer out with a higher epoch and aborts what it has begun. Another one has come, so it may not ask for that

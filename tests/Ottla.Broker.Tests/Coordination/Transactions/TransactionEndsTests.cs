@@ -110,6 +110,25 @@ public sealed class TransactionEndsTests
         Assert.Equal(ErrorCode.None, _scene.Add("t", 101, 0, V2));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_abort_after_a_timeout_at_the_last_epoch_returns_a_new_producer_id(bool failover)
+    {
+        _scene.Put(_scene.Shard.Find("t")! with { Epoch = Transaction.ExhaustedEpoch });
+        _scene.Add("t", 100, Transaction.ExhaustedEpoch, V2);
+        _scene.Advance(80_000);
+        Assert.Equal(nameof(ErrorCode.ConcurrentTransactions), _scene.End("t", 100, Transaction.ExhaustedEpoch, commits: false, V2));
+        _scene.Complete();
+        if (failover) _scene.Restart();
+        Assert.Equal(nameof(ErrorCode.InvalidTxnState), _scene.End("t", 100, Transaction.ExhaustedEpoch, commits: true, V2));
+        Assert.Equal("101/0", _scene.End("t", 100, Transaction.ExhaustedEpoch, commits: false, V2));
+        if (failover) _scene.Restart();
+        Assert.Equal("101/0", _scene.End("t", 100, Transaction.ExhaustedEpoch, commits: false, V2));
+        Assert.Equal(ErrorCode.None, _scene.Add("t", 101, 0, V2));
+        Assert.Equal("101/1", _scene.End("t", 101, 0, version: V2));
+    }
+
     [Fact]
     public void Each_record_names_the_producer_id_before_its_step_as_those_of_apache_kafka_do()
     {
