@@ -173,6 +173,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             if (found.IsRead || !IsQuiet(entry, partition))
             {
                 seen.Answer = Read(entry, partition, seen.Seen, isFirst: !found.IsRead);
+                if (seen.Answer.ErrorCode != ErrorCode.None && partition.IsDeleted) seen.Answer = Failed(WhyDeleted(entry));
                 seen.Seen = seen.Seen with { HighWatermark = seen.Answer.HighWatermark };
                 seen.Bytes = seen.Answer.Records.Length;
                 seen.IsUrgent = IsUrgent(entry, seen.Answer);
@@ -195,6 +196,10 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         return error == ErrorCode.UnknownTopicId && entry.FoundAs is { } name ? finder.WhyGone(name) : error;
     }
 
+    /// <summary>If a new topic takes the name, the old partitions are closed while the published metadata still show them.</summary>
+    private ErrorCode WhyDeleted(FetchEntry entry) =>
+        byId && WhyNot(entry) is not ErrorCode.NotLeaderOrFollower and var error ? error : ErrorCode.UnknownTopicOrPartition;
+
     private bool IsUrgent(FetchEntry entry, FetchResponse.PartitionData answer) =>
         answer.ErrorCode != ErrorCode.None || answer.DivergingEpoch.Epoch != -1 || answer.PreferredReadReplica != -1
         || (source.IsFollower && entry.LacksHighWatermark(answer.HighWatermark));
@@ -214,7 +219,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     private FetchResponse.PartitionData Read(FetchEntry entry, Partition partition, in QuietState before, bool isFirst)
     {
         var refusal = source.MayReadFollowers ? partition.CheckReplica(entry.CurrentLeaderEpoch) : partition.CheckLeader(entry.CurrentLeaderEpoch);
-        if (refusal != ErrorCode.None) return Failed(byId && refusal == ErrorCode.UnknownTopicOrPartition ? WhyNot(entry) : refusal);
+        if (refusal != ErrorCode.None) return Failed(refusal);
         if (partition.Log is not { } log) return Failed(ErrorCode.KafkaStorageError);
         var answer = new FetchResponse.PartitionData
         {

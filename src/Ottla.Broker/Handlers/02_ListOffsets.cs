@@ -68,7 +68,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
     {
         if (finder.Find(topic, asked.PartitionIndex) is not { } partition) return Failed(finder.WhyNot(topic, asked.PartitionIndex));
         if (partition.CheckLeader(new(asked.CurrentLeaderEpoch)) is not ErrorCode.None and var refusal) return Failed(refusal);
-        if (partition.Log is not { } log) return Failed(ErrorCode.KafkaStorageError);
+        if (partition.Log is not { } log) return Failed(partition.ClosedOr(ErrorCode.KafkaStorageError));
         if (!IsKnown(asked.Timestamp, version)) return Failed(ErrorCode.UnsupportedVersion);
         try
         {

@@ -44,14 +44,14 @@ internal sealed partial class Partition
     /// <summary>A follower fetches: it has all that lies below. NOT_LEADER_OR_FOLLOWER where it is no replica of this partition.</summary>
     public ErrorCode NoteFollower(in FollowerFetch fetch)
     {
-        if (_inSync is not { } replicas || _hosted is not { } hosted || Log is not { } log) return ErrorCode.NotLeaderOrFollower;
+        if (_inSync is not { } replicas || _hosted is not { } hosted || Log is not { } log) return ClosedOr(ErrorCode.NotLeaderOrFollower);
         var registered = context.RegisteredEpoch(fetch.Broker);
         bool isHigher;
         IsrProposal? proposal;
         lock (replicas)
         {
             // another leader, or another epoch, since we looked
-            if (_inSync != replicas) return ErrorCode.NotLeaderOrFollower;
+            if (_inSync != replicas) return ClosedOr(ErrorCode.NotLeaderOrFollower);
             if (replicas.Note(fetch, registered, log.LogEndOffset, context.NowMs) is not ErrorCode.None and var refusal) return refusal;
             isHigher = Advance(hosted, log, replicas);
             proposal = replicas.Expand(fetch.Broker, context.RegisteredEpoch(context.Self.Value), registered, hosted.HighWatermark);
@@ -130,10 +130,10 @@ internal sealed partial class Partition
         start = Offset.None;
         everywhere = OffsetWaits.Passed;
         if (CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var refusal) return refusal;
-        if (_hosted is not { } hosted) return ErrorCode.KafkaStorageError;
+        if (_hosted is not { } hosted) return ClosedOr(ErrorCode.KafkaStorageError);
         lock (hosted.Writer)
         {
-            if (Log is not { } log) return ErrorCode.KafkaStorageError;
+            if (Log is not { } log) return ClosedOr(ErrorCode.KafkaStorageError);
             var upTo = requested == -1 ? HighWatermark.Value : new Offset(requested);
             if (upTo < Offset.Zero || upTo > HighWatermark.Value) return ErrorCode.OffsetOutOfRange;
             try
@@ -267,7 +267,7 @@ internal sealed partial class Partition
     /// <summary>Completes when all that stands in the log now is committed, or with the error that ended the wait.</summary>
     public Task<ErrorCode> WhenCommitted(LeaderEpoch believed)
     {
-        if (_hosted is not { } hosted) return Task.FromResult(ErrorCode.NotLeaderOrFollower);
+        if (_hosted is not { } hosted) return Task.FromResult(ClosedOr(ErrorCode.NotLeaderOrFollower));
         Task<ErrorCode> committed;
         lock (hosted.Writer)
         {

@@ -27,6 +27,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     private volatile InSyncReplicas? _inSync;
     private RefusedBatches? _refused;
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
+    private volatile bool _isClosed;
 
     public TopicPartition Name => name;
 
@@ -41,6 +42,9 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     public LeaderEpoch LeaderEpoch => _registration?.LeaderEpoch ?? LeaderEpoch.None;
 
     public bool IsLeader => _registration?.Leader == context.Self.Value;
+
+    /// <summary>Its topic was deleted.</summary>
+    public bool IsDeleted => _isClosed && _closedWith == ErrorCode.UnknownTopicOrPartition;
 
     /// <summary>First offset that is not yet on every in-sync replica; consumers read below it.</summary>
     public HighWatermark HighWatermark => new(_hosted?.HighWatermark ?? Offset.Zero);
@@ -88,6 +92,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     public void Close(ErrorCode why)
     {
         _closedWith = why;
+        _isClosed = true;
         if (_hosted is { } hosted)
         {
             lock (hosted.Writer)
@@ -102,6 +107,9 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         EndWaits(why);
         _fetches.Wake(FetchSignal.Both);
     }
+
+    /// <summary>The error for a request that failed after its checks: if the partition was closed meanwhile, that is the cause.</summary>
+    public ErrorCode ClosedOr(ErrorCode error) => _isClosed ? _closedWith : error;
 
     /// <summary>Whether this broker leads under the epoch that the client believes in (KIP-320); -1 is "whatever it is".</summary>
     public ErrorCode CheckLeader(LeaderEpoch believed)
@@ -119,7 +127,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
 
     private ErrorCode Check(PartitionRegistration registration, LeaderEpoch believed)
     {
-        if (Log is null) return _registration is null ? _closedWith : ErrorCode.KafkaStorageError;
+        if (Log is null) return ClosedOr(ErrorCode.KafkaStorageError);
         if (believed == LeaderEpoch.None) return ErrorCode.None;
         if (believed < registration.LeaderEpoch) return ErrorCode.FencedLeaderEpoch;
         return believed > registration.LeaderEpoch ? ErrorCode.UnknownLeaderEpoch : ErrorCode.None;
@@ -205,7 +213,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     public ErrorCode Failed(PartitionLog log, IOException fault, string what)
     {
         if (_hosted?.Place is { } place && place.Log == log) place.Directory.Report(fault, $"{what} ({name})");
-        return ErrorCode.KafkaStorageError;
+        return ClosedOr(ErrorCode.KafkaStorageError);
     }
 
     void IRangeOwner.Failed(IOException fault)

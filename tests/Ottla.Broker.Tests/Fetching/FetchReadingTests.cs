@@ -12,7 +12,7 @@ namespace Ottla.Broker.Tests.Fetching;
 /// <summary>A session of one partition, led by broker 1 and followed by 2.</summary>
 public sealed class FetchReadingTests : IHostedTopics
 {
-    private readonly ReplicaScene _scene = new(new MemoryFileSystem());
+    private readonly ReplicaScene _scene;
     private readonly FetchSessions _sessions;
     private readonly PartitionFinder _finder;
     private readonly Partition _partition;
@@ -20,9 +20,11 @@ public sealed class FetchReadingTests : IHostedTopics
     private int _epoch;
     private int _looked;
     private bool _wasEnough;
+    private Action<FileCall>? _beforeFileCall;
 
     public FetchReadingTests()
     {
+        _scene = new(new FaultyFileSystem(new MemoryFileSystem(), call => _beforeFileCall?.Invoke(call)));
         _partition = _scene.Host("weather", [1, 2]);
         _sessions = new FetchSessions(10, _scene.Time, new Random(1));
         var unlimited = new ReplicationThrottle(new(_scene.Time, QuotaWindow.Default), () => ByteBudget.Unlimited, policy => policy.ThrottledLeaders);
@@ -143,6 +145,26 @@ public sealed class FetchReadingTests : IHostedTopics
         Assert.False(confirmed!.IsCompleted);
         Read(follower: 2);
         Assert.True(confirmed.IsCompleted);
+    }
+
+    [Fact]
+    public void A_fetch_whose_topic_is_deleted_during_the_read_reports_the_deletion()
+    {
+        ReplicaScene.Append(_partition, "a");
+        _beforeFileCall = call =>
+        {
+            _partition.Close(ErrorCode.UnknownTopicOrPartition);
+            throw new DirectoryNotFoundException(call.Path);
+        };
+        Assert.Equal(nameof(ErrorCode.UnknownTopicOrPartition), Read(follower: 2));
+    }
+
+    [Fact]
+    public async Task Other_requests_to_a_deleted_partition_report_the_deletion()
+    {
+        _partition.Close(ErrorCode.UnknownTopicOrPartition);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, _partition.NoteFollower(new FollowerFetch(2, new(102), Offset.Zero, Offset.Zero, null)));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, await _partition.WhenCommitted(new(0)));
     }
 
     HostedTopic? IHostedTopics.Find(string topic) => _partition.Topic;
