@@ -4,6 +4,7 @@ namespace Ottla.Configuration.Catalogs;
 public static class JavaClasses
 {
     private const string OwnReporter = "org.apache.kafka.common.metrics.JmxReporter";
+    private const string DefaultPrincipalBuilder = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
     private const string Policy =
         "policies are classes of Java, and without them requests would pass that they refuse. Take the line out, and let only those make topics and alter "
         + "configs who may; defaults and limits are configs of the broker";
@@ -15,6 +16,16 @@ public static class JavaClasses
         "create.topic.policy.class.name" or "alter.config.policy.class.name" => Policy,
         "client.quota.callback.class" =>
             "it is a class of Java. Take the line out, and set quotas for users and client ids: configs --alter --entity-type users --add-config producer_byte_rate=...",
+        "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
+            "Ottla cannot run this Java class, so every client would be User:ANONYMOUS and per-user quotas would not apply. Remove the setting",
+        _ => null,
+    };
+
+    /// <summary>The built-in assignor that an item of `group.consumer.assignors` names, by name or class; null for any other.</summary>
+    internal static string? AssignorName(string item) => item.Trim() switch
+    {
+        "uniform" or "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => "uniform",
+        "range" or "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => "range",
         _ => null,
     };
 
@@ -23,6 +34,8 @@ public static class JavaClasses
     {
         "metric.reporters" or "kafka.metrics.reporters" when value.Split(',').Any(item => item.Trim() is not ("" or OwnReporter)) =>
             "reporters are classes of Java and are passed over",
+        "group.consumer.assignors" when value.Split(',').Any(item => AssignorName(item) is null) =>
+            "Ottla has only the assignors uniform and range; the others are ignored",
         "transaction.two.phase.commit.enable" when value.Trim() == "true" =>
             "two-phase commit needs InitProducerId 6, which a stock Apache Kafka 4.4.0 does not offer either; it has no effect",
         _ => null,

@@ -17,6 +17,11 @@ public static class Obeyed
 
     public static bool ByTopic(string name) => (_ofTopics ??= Read(OfTopics)).Contains(name);
 
+    public static bool ByGroup(string name) => name is "consumer.session.timeout.ms" or "consumer.heartbeat.interval.ms" or "consumer.assignment.interval.ms";
+
+    /// <summary>A broker config with or without a `listener.name.` prefix.</summary>
+    internal static bool ByBrokerOrListener(string name) => ListenerConfigs.BaseNameOf(name) is var baseName && baseName != name ? ByListener(baseName) : ByBroker(name);
+
     internal static IReadOnlyCollection<string> AllOfBrokers => _ofBrokers ??= Read(OfBrokers);
 
     internal static IReadOnlyCollection<string> AllOfTopics => _ofTopics ??= Read(OfTopics);
@@ -36,7 +41,7 @@ public static class Obeyed
         num.partitions default.replication.factor auto.create.topics.enable delete.topic.enable
         offsets.topic.num.partitions offsets.topic.replication.factor offsets.topic.segment.bytes offset.metadata.max.bytes
         offsets.retention.minutes offsets.retention.check.interval.ms offsets.commit.timeout.ms offsets.load.buffer.size
-        group.coordinator.append.linger.ms telemetry.max.bytes
+        group.coordinator.append.linger.ms group.coordinator.rebalance.protocols telemetry.max.bytes
         group.initial.rebalance.delay.ms group.min.session.timeout.ms group.max.session.timeout.ms group.max.size
         group.consumer.session.timeout.ms group.consumer.heartbeat.interval.ms group.consumer.assignment.interval.ms group.consumer.max.size
         group.consumer.min.session.timeout.ms group.consumer.min.heartbeat.interval.ms group.consumer.min.assignment.interval.ms

@@ -12,7 +12,7 @@ public static class WithoutEffect
         delegation.token. there are no delegation tokens yet, as there is no authentication
         remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. there is no tiered storage yet: records stay in log.dirs
         group.share.,share.,errors.deadletterqueue. there are no share groups yet
-        group.streams. there are no streams groups yet
+        group.streams.,streams. there are no streams groups yet
         num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. as many threads as there are processors share all work
         num.replica.alter.log.dirs.threads moves between directories run beside all other work, as fast as replica.alter.log.dirs.io.max.bytes.per.second lets them
         fetch.purgatory.,producer.purgatory.,delete.records.purgatory. a request that waits leaves nothing behind that has to be purged
@@ -27,13 +27,16 @@ public static class WithoutEffect
         log.preallocate,preallocate a segment's file grows with its records
         offsets.topic.compression.codec committed offsets are stored as they are, and compacted
         group.coordinator.cached.buffer.max.bytes coordinators share their buffers with everybody
-        group.coordinator.rebalance.protocols groups of the classic and the consumer protocol are always served
-        group.consumer.assignor.offload. the loop that owns a group works its assignment out
+        group.consumer.assignor.offload.,consumer.assignor.offload. the loop that owns a group works its assignment out
         unstable. only what is stable is served
         kafka.metrics.,metric.,metrics. metrics are read at ottla.http.listener, or pushed by OpenTelemetry
         create.topic.policy.,alter.config.policy.,client.quota.callback. it names a class of Java; a node that is given one does not start
+        zookeeper. Ottla keeps its metadata in a KRaft quorum and does not use ZooKeeper
         transaction.two.phase.commit.enable a stock Apache Kafka offers no two-phase commit either
         """;
+
+    /// <summary>For a config that is applied to the whole broker but was given with a `listener.name.` prefix.</summary>
+    internal const string NotPerListener = "it cannot be set per listener";
 
     private static Dictionary<string, string>? _reasons;
 

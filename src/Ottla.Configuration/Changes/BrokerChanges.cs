@@ -26,6 +26,7 @@ public static class BrokerChanges
         var merged = ChangeMerger.Merge(
             current, changes, RefuseList, name => BrokerConfigs.Catalog[ListenerConfigs.BaseNameOf(name)].DefaultText, out var refusal);
         refusal ??= RefuseNames(merged.Keys, isClusterDefault) ?? RefuseValues(merged);
+        if (config is not null) refusal ??= RefuseJavaClasses(changes);
         if (refusal is null && isElrEnabled) refusal = RefuseMinInsyncReplicas(changes, isClusterDefault);
         if (refusal is null && config is not null)
         {
@@ -87,6 +88,18 @@ public static class BrokerChanges
             // nobody could connect to take it back
             if (definition.Name == "max.connections" && value.AsInt() == 0)
                 return ConfigRefusal.InvalidRequest($"Invalid {Quote.Of(name)} 0: it would let nobody in");
+        }
+
+        return null;
+    }
+
+    /// <summary>Only at a broker: a controller also stores the configs of brokers that run Apache Kafka.</summary>
+    private static ConfigRefusal? RefuseJavaClasses(IReadOnlyList<ConfigChange> changes)
+    {
+        foreach (var change in changes)
+        {
+            if (change.Operation == ConfigOperation.Set && JavaClasses.WhyRefused(ListenerConfigs.BaseNameOf(change.Name), change.Value ?? "") is { } why)
+                return ConfigRefusal.InvalidConfig($"Cannot set {Quote.Of(change.Name)}: {why}.");
         }
 
         return null;

@@ -12,7 +12,7 @@ public static partial class ConfigurationLog
         foreach (var line in loaded.Errors) Refused(logger, line);
     }
 
-    [LoggerMessage(2001, LogLevel.Information, "{Finding}")]
+    [LoggerMessage(2001, LogLevel.Warning, "{Finding}")]
     private static partial void WithoutEffect(ILogger logger, string finding);
 
     [LoggerMessage(2002, LogLevel.Warning, "{Finding}")]

@@ -1,3 +1,5 @@
+using Ottla.Configuration.Catalogs;
+
 namespace Ottla.Configuration.Settings;
 
 /// <summary>Committed offsets and their topic.</summary>
@@ -61,16 +63,20 @@ public sealed class ConsumerGroupSettings
 {
     internal ConsumerGroupSettings(ConfigReader reader)
     {
+        IsEnabled = reader.List("group.coordinator.rebalance.protocols").Contains("consumer");
         SessionTimeoutMs = reader.Int("group.consumer.session.timeout.ms");
         HeartbeatIntervalMs = reader.Int("group.consumer.heartbeat.interval.ms");
         AssignmentIntervalMs = reader.Int("group.consumer.assignment.interval.ms");
         MinSessionTimeoutMs = reader.Int("group.consumer.min.session.timeout.ms");
         MaxSessionTimeoutMs = reader.Int("group.consumer.max.session.timeout.ms");
         MaxSize = reader.Int("group.consumer.max.size");
-        Assignors = reader.List("group.consumer.assignors");
+        Assignors = [.. reader.List("group.consumer.assignors").Select(JavaClasses.AssignorName).OfType<string>().DefaultIfEmpty("uniform")];
         MigrationPolicy = reader.Text("group.consumer.migration.policy")!.ToLowerInvariant();
         RegexRefreshIntervalMs = reader.Int("group.consumer.regex.refresh.interval.ms");
     }
+
+    /// <summary>`group.coordinator.rebalance.protocols` includes `consumer`.</summary>
+    public bool IsEnabled { get; }
 
     public int SessionTimeoutMs { get; }
 

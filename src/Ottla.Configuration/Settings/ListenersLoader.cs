@@ -32,6 +32,8 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
         }
 
         foreach (var listener in all) CheckProtocol(listener);
+        if (!isController && controllerNames is [var toControllers, ..] && protocols.Find(toControllers) is { } used and not SecurityProtocol.Plaintext)
+            findings.Refuse("controller.listener.names", $"{toControllers} uses {ListenerParser.NameOf(used)}, and Ottla supports only PLAINTEXT");
         var (advertised, ofControllers) = LoadAdvertised(all, controllerNames, protocols);
         if (findings.Errors.Count > 0) return null;
         var interBroker = LoadInterBrokerName(advertised, controllerNames, protocols);

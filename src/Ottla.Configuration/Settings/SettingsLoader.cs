@@ -7,9 +7,21 @@ namespace Ottla.Configuration.Settings;
 /// <summary>Judges a static config: every name, every value, and what must fit together.</summary>
 internal static class SettingsLoader
 {
+    private const string ZooKeeperMode =
+        "this configuration is for ZooKeeper mode, and Ottla, like Apache Kafka 4, runs only in KRaft mode. For a new cluster, replace it with "
+        + "process.roles, node.id, controller.listener.names and controller.quorum.voters, or run `ottla start` without a file. To keep existing "
+        + "topics, first migrate the cluster to KRaft with Apache Kafka 3.9";
+
     public static LoadedSettings Load(StaticConfig config)
     {
         var findings = new Findings(config);
+        if (config["zookeeper.connect"] is not null && config["process.roles"] is null)
+        {
+            // everything else that is wrong with such a file follows from this
+            findings.Refuse("zookeeper.connect", ZooKeeperMode);
+            return new LoadedSettings(null, findings.Errors, findings.Warnings, findings.WithoutEffect);
+        }
+
         foreach (var (name, value) in config.Values) JudgeOne(name, value, findings);
         RequireAll(config, findings);
         AuthorizerCheck.Judge(config, findings);
@@ -19,6 +31,7 @@ internal static class SettingsLoader
         // A value of the wrong type would be taken for its default below and raise complaints of its own.
         if (findings.Errors.Count == 0) node = new NodeLoader(effective, findings).Load();
         if (findings.Errors.Count == 0) RelationChecks.Judge(effective, findings);
+        if (node is { IsBroker: true }) RefuseTieredStorage(effective, findings);
         if (findings.Errors.Count == 0 && node is not null)
         {
             foreach (var doubt in RelationChecks.Doubts(effective, node)) findings.Warn(doubt);
@@ -26,6 +39,16 @@ internal static class SettingsLoader
 
         var settings = findings.Errors.Count == 0 && node is not null ? new BrokerSettings(effective, node) : null;
         return new LoadedSettings(settings, findings.Errors, findings.Warnings, findings.WithoutEffect);
+    }
+
+    /// <summary>A controller stores no records: it only needs the setting to accept tiered topics for brokers that run Apache Kafka.</summary>
+    private static void RefuseTieredStorage(EffectiveConfig config, Findings findings)
+    {
+        const string name = "remote.log.storage.system.enable";
+        if (!config.ValueOf(name).AsBoolean()) return;
+        var plugin = config.Static["remote.log.storage.manager.class.name"] is { Length: > 0 } named ? $"the plugin {named}" : "a storage plugin";
+        findings.Refuse(name, $"Ottla does not support tiered storage and cannot read the segments of {plugin}. Run Apache Kafka on this broker, "
+            + "or remove the setting if the broker has no replicas of topics with remote.storage.enable=true");
     }
 
     private static void JudgeOne(string name, StaticValue value, Findings findings)
@@ -41,16 +64,17 @@ internal static class SettingsLoader
         {
             if (!definition.TryParse(value.Text, out _, out var error)) findings.Refuse(error);
             if (value.Origin.Kind is OriginKind.BuiltIn or OriginKind.Derived) return;
-            if (JavaClasses.WhyRefused(name, value.Text) is { } why) findings.Refuse(name, why);
+            if (JavaClasses.WhyRefused(baseName, value.Text) is { } why) findings.Refuse(name, why);
             else if (JavaClasses.Instead(name, value.Text) is { } instead) findings.Warn($"{name}={value.Text}: {instead}. ({value.Origin})");
-            else if (name == baseName ? !Obeyed.ByBroker(name) : !Obeyed.ByListener(baseName)) findings.WithoutEffect.Add(Idle(name, value));
+            else if (!Obeyed.ByBrokerOrListener(name)) findings.WithoutEffect.Add(Idle(name, value));
         }
         else if (name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal)) return;
-        else if (IsOfPlugIn(name)) findings.WithoutEffect.Add(Idle(name, value));
+        else if (IsOfPlugIn(name) || name.StartsWith("zookeeper.", StringComparison.Ordinal)) findings.WithoutEffect.Add(Idle(name, value));
         else findings.Warn(Unknown(name, value, "Apache Kafka"));
     }
 
-    private static string Idle(string name, StaticValue value) => $"{name} has no effect: {WithoutEffect.Reason(ListenerConfigs.BaseNameOf(name))}. ({value.Origin})";
+    private static string Idle(string name, StaticValue value) =>
+        $"{name} has no effect: {WithoutEffect.Reason(ListenerConfigs.BaseNameOf(name)) ?? WithoutEffect.NotPerListener}. ({value.Origin})";
 
     private static string Unknown(string name, StaticValue value, string whose)
     {

@@ -4,8 +4,8 @@ namespace Ottla.Configuration.Sources;
 
 /// <summary>What `ottla start` assumes without a properties file: one node, reachable from this machine alone, data in `./data`.</summary>
 /// <remarks>
-/// Only names that nobody gave are filled. Replication factors of internal topics are 1 where there is one node; the first rebalance of a
-/// group does not wait. Controllers listen on the port after the clients' unless they are given a listener.
+/// Only names that nobody gave are filled. Replication factors of internal topics are 1 unless the config expects more brokers.
+/// The first rebalance of a group does not wait. Controllers listen on the port after the clients' unless they are given a listener.
 /// </remarks>
 public static class EmbeddedDefaults
 {
@@ -17,7 +17,12 @@ public static class EmbeddedDefaults
 
     private const string ControllerListener = "CONTROLLER";
 
-    internal static void Fill(Dictionary<string, StaticValue> values)
+    /// <summary>Kafka's default for internal topics.</summary>
+    private const int KafkaReplicationFactor = 3;
+
+    /// <param name="values">What was given.</param>
+    /// <param name="brokersMin">The number of brokers that the caller has reason to expect.</param>
+    internal static void Fill(Dictionary<string, StaticValue> values, int brokersMin = 1)
     {
         if (!values.ContainsKey("broker.id")) Give(values, "node.id", "1");
         Give(values, "process.roles", "broker,controller");
@@ -27,11 +32,7 @@ public static class EmbeddedDefaults
         if (!values.ContainsKey("log.dir")) Give(values, "log.dirs", DataDirectory);
         var isOneOfSeveral = IsOneOfSeveral(values);
         if (!values.ContainsKey("controller.quorum.bootstrap.servers")) Give(values, "controller.quorum.voters", VoterOf(values));
-        if (!isOneOfSeveral)
-        {
-            foreach (var name in OneReplica) Give(values, name, "1");
-        }
-
+        if (!isOneOfSeveral) SizeInternalTopics(values, Math.Max(brokersMin, BrokersExpected(values)));
         Give(values, "group.initial.rebalance.delay.ms", "0");
         Give(values, "ottla.http.listener", $"{Host}:{HttpPort}");
     }
@@ -42,11 +43,28 @@ public static class EmbeddedDefaults
         || (values.TryGetValue("controller.quorum.bootstrap.servers", out var servers) && servers.Text.Contains(','))
         || !values["process.roles"].Text.Contains(',');
 
-    private static readonly string[] OneReplica =
-    [
-        "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-        "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
-    ];
+    /// <summary>A sole voter cannot see the brokers that will join it, but its replication settings show how many are expected.</summary>
+    private static int BrokersExpected(Dictionary<string, StaticValue> values) => Math.Max(
+        ReplicationFactors.Append("default.replication.factor").Max(name => NumberOf(values, name)),
+        MinIsrs.Max(name => BrokersFor(values, name)));
+
+    /// <summary>A minimum ISR above 1 is meant to survive the loss of one more replica.</summary>
+    internal static int BrokersFor(Dictionary<string, StaticValue> values, string minIsrName) => NumberOf(values, minIsrName) > 1 ? KafkaReplicationFactor : 1;
+
+    private static void SizeInternalTopics(Dictionary<string, StaticValue> values, int brokers)
+    {
+        if (brokers >= KafkaReplicationFactor) return;
+        foreach (var name in ReplicationFactors) Give(values, name, brokers.ToString(CultureInfo.InvariantCulture));
+        foreach (var name in MinIsrs) Give(values, name, "1");
+    }
+
+    private static int NumberOf(Dictionary<string, StaticValue> values, string name) =>
+        values.TryGetValue(name, out var value) && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number) ? number : 1;
+
+    private static readonly string[] ReplicationFactors =
+        ["offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor"];
+
+    private static readonly string[] MinIsrs = ["transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"];
 
     private static void Give(Dictionary<string, StaticValue> values, string name, string text) =>
         values.TryAdd(name, new StaticValue(text, ConfigOrigin.BuiltIn));

@@ -66,7 +66,8 @@ public sealed class StaticConfigBuilder
     public StaticConfigBuilder AddContainerDefaults(string dataDirectory)
     {
         ContainerDefaults.Fill(_values, dataDirectory);
-        return AddEmbeddedDefaults();
+        EmbeddedDefaults.Fill(_values, EmbeddedDefaults.BrokersFor(_values, "min.insync.replicas"));
+        return this;
     }
 
     /// <summary>

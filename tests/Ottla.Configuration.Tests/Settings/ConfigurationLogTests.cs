@@ -10,7 +10,7 @@ public sealed class ConfigurationLogTests
     {
         var log = new Lines();
         ConfigurationLog.Report(log, new LoadedSettings(null, ["bad"], ["odd"], ["idle", "idle too"]));
-        Assert.Equal(["Information idle", "Information idle too", "Warning odd", "Error bad"], log.Written);
+        Assert.Equal(["Warning idle", "Warning idle too", "Warning odd", "Error bad"], log.Written);
     }
 
     private sealed class Lines : ILogger

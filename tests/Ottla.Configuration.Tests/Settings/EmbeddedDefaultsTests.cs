@@ -53,6 +53,24 @@ public sealed class EmbeddedDefaultsTests
         Assert.Equal(4, settings.Node.Id.Value);
     }
 
+    [Theory]
+    [InlineData("default.replication.factor", "3", 3, 2)]
+    [InlineData("default.replication.factor", "5", 3, 2)]
+    [InlineData("default.replication.factor", "2", 2, 1)]
+    [InlineData("default.replication.factor", "1", 1, 1)]
+    [InlineData("offsets.topic.replication.factor", "3", 3, 2)]
+    [InlineData("transaction.state.log.min.isr", "2", 3, 2)]
+    [InlineData("min.insync.replicas", "2", 3, 2)]
+    public void Internal_topics_of_a_sole_voter_are_replicated_if_its_configs_expect_more_brokers(string name, string value, int factor, int minIsr)
+    {
+        var builder = new StaticConfigBuilder();
+        Assert.Null(builder.AddOverride($"{name}={value}"));
+        var settings = BrokerSettings.Load(builder.AddContainerDefaults("/data").Build()).Settings!;
+        Assert.Equal(
+            (factor, factor, minIsr),
+            (settings.Offsets.TopicReplicationFactor, settings.Transactions.StateLogReplicationFactor, settings.Transactions.StateLogMinIsr));
+    }
+
     [Fact]
     public void Nothing_that_is_built_in_is_said_to_have_no_effect() =>
         Assert.Empty(BrokerSettings.Load(new StaticConfigBuilder().AddEmbeddedDefaults().Build()).WithoutEffect);

@@ -219,6 +219,55 @@ public sealed class SettingsTests
         if (!starts) Assert.Contains("there are no ACLs yet", Assert.Single(loaded.Errors));
     }
 
+    [Theory]
+    [InlineData("remote.log.storage.system.enable=true", "does not support tiered storage")]
+    [InlineData("remote.log.storage.system.enable=TRUE\nremote.log.storage.manager.class.name=com.example.S3", "com.example.S3")]
+    [InlineData("principal.builder.class=com.example.ByAddress", "Java class")]
+    [InlineData("authorizer.class.name=com.example.Ranger\nallow.everyone.if.no.acl.found=true", "Java class")]
+    public void A_config_that_is_unsafe_to_ignore_is_refused(string lines, string reason)
+    {
+        var loaded = Load(OneNode + "\n" + lines);
+        Assert.Null(loaded.Settings);
+        Assert.Contains(reason, Assert.Single(loaded.Errors));
+    }
+
+    [Theory]
+    [InlineData("remote.log.storage.system.enable=false\nremote.log.storage.manager.class.name=com.example.S3")]
+    [InlineData("principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder")]
+    public void The_harmless_value_of_such_a_config_is_accepted(string lines) => Assert.Empty(Load(OneNode + "\n" + lines).Errors);
+
+    [Theory]
+    [InlineData("com.example.Zonal,range", "range", 1)]
+    [InlineData("com.example.Zonal", "uniform", 1)]
+    [InlineData("org.apache.kafka.coordinator.group.assignor.RangeAssignor", "range", 0)]
+    public void A_custom_assignor_is_ignored_with_a_warning(string assignors, string used, int warnings)
+    {
+        var loaded = Load($"{OneNode}\ngroup.consumer.assignors={assignors}");
+        Assert.Equal((used, warnings), (Assert.Single(loaded.Settings!.ConsumerGroups.Assignors), loaded.Warnings.Count));
+    }
+
+    [Fact]
+    public void A_broker_does_not_start_if_its_controllers_need_TLS()
+    {
+        var loaded = Load("""
+            process.roles=broker
+            node.id=2
+            listeners=PLAINTEXT://:9092
+            controller.listener.names=CONTROLLER
+            controller.quorum.voters=1@localhost:9093
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL
+            """);
+        Assert.Contains("CONTROLLER uses SSL", Assert.Single(loaded.Errors));
+    }
+
+    [Fact]
+    public void A_file_for_ZooKeeper_mode_gets_one_error_that_names_the_cause()
+    {
+        var error = Assert.Single(Load("broker.id=0\nlog.dirs=/tmp/kafka-logs\nzookeeper.connect=localhost:2181").Errors);
+        Assert.Matches("ZooKeeper.*KRaft.*line 3", error);
+        Assert.Contains("ZooKeeper", Assert.Single(Load(OneNode + "\nzookeeper.connect=localhost:2181").WithoutEffect));
+    }
+
     [Fact]
     public void A_reporter_of_Java_is_passed_over_with_a_warning_and_the_usual_one_without()
     {
@@ -360,7 +409,6 @@ public sealed class SettingsTests
     [InlineData("advertised.listeners=PLAINTEXT://h:9092,CONTROLLER://h:9093")]
     [InlineData("controller.quorum.bootstrap.servers=h:9093")]
     [InlineData("controller.listener.names=CONTROLLER,OTHER")]
-    [InlineData("controller.listener.names=SSL")]
     public void What_a_broker_alone_may_say_is_taken(string line) => Assert.Empty(Load(OneBroker + "\n" + line).Errors);
 
     [Theory]

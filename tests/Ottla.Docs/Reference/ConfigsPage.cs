@@ -25,7 +25,7 @@ internal static class ConfigsPage
             _ => "all",
         }, Obeyed.ByBroker);
         Add(page, "Of a topic", TopicConfigs.Catalog, static _ => "yes", Obeyed.ByTopic);
-        Add(page, "Of a group", GroupConfigs.Catalog, static _ => "yes", static _ => true);
+        Add(page, "Of a group", GroupConfigs.Catalog, static _ => "yes", Obeyed.ByGroup);
         Add(page, "Of clients that push metrics", ClientMetricsConfigs.Catalog, static _ => "yes", static _ => true);
         page.Append("## Ottla's own, in server.properties\n\n| Config | Default | |\n|---|---|---|\n");
         foreach (var own in OwnConfig.All) page.Append($"| `{own.Name}` | {own.Default ?? "none"} | {Cell(own.Documentation)} |\n");

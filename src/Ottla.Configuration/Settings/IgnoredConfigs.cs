@@ -1,0 +1,23 @@
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Effective;
+
+namespace Ottla.Configuration.Settings;
+
+/// <summary>Decides which dynamic configs are accepted and stored but not applied.</summary>
+public static class IgnoredConfigs
+{
+    /// <summary>Why the config has no effect on that kind of resource, with its punctuation; null if it is applied.</summary>
+    public static string? Reason(ConfigResourceType type, string name)
+    {
+        if (type != ConfigResourceType.Broker)
+        {
+            var isIgnored = type == ConfigResourceType.Topic ? !Obeyed.ByTopic(name) : type == ConfigResourceType.Group && !Obeyed.ByGroup(name);
+            return isIgnored ? $"{WithoutEffect.Reason(name) ?? "Ottla does not know it"}." : null;
+        }
+
+        if (Obeyed.ByBrokerOrListener(name)) return null;
+        var baseName = ListenerConfigs.BaseNameOf(name);
+        if (BrokerConfigs.Catalog.Knows(baseName)) return $"{WithoutEffect.Reason(baseName) ?? WithoutEffect.NotPerListener}.";
+        return "it is not a known broker config." + (NearestName.To(name) is { } near ? $" Did you mean {near}?" : "");
+    }
+}
