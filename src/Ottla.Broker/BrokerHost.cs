@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Runtime;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
@@ -25,6 +26,9 @@ public sealed record BrokerHost(IFileSystem Files, ITransport Transport, TimePro
 
     /// <summary>Files and sockets that the process may have open.</summary>
     public int OpenFilesMax { get; init; } = int.MaxValue;
+
+    /// <summary>The heap that the node's buffers must fit into.</summary>
+    public MemoryBudget Memory { get; init; } = new(ProcessMemory.HeapBytesMax);
 }
 
 /// <summary>A node could not start; the message is for the user: what, why, and what to do.</summary>

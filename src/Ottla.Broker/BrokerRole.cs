@@ -67,7 +67,7 @@ internal sealed partial class BrokerRole
     {
         (_host, _cluster, _member, _transactionMsMax) = (host, cluster, member, settings.Transactions.MaxTimeoutMs);
         Quotas = new ClientQuotas(host.Time, QuotaWindow.Of(settings.Network.QuotaWindowNum, settings.Network.QuotaWindowSizeSeconds));
-        var policies = new TopicPolicies(dynamic);
+        var policies = new TopicPolicies(dynamic, host.Memory);
         _logs = directories.OpenLogs(settings, host, DirectoryFailed);
         _assignments = new DirectoryAssignments(AssignDirectories, () => (_cluster.Self, OwnEpoch()), host.Time, host.Fault);
         _logs.OnMoved = moved =>
@@ -104,7 +104,7 @@ internal sealed partial class BrokerRole
             host.Logs.CreateLogger(nameof(GroupCoordinator)), host.Fault, host.Loops);
         if (settings.Log.CleanerEnable)
         {
-            _logs.Cleaner.Options = DynamicSettings.OfCleaner(settings);
+            _logs.Cleaner.Options = DynamicSettings.OfCleaner(settings, host.Memory);
             _cleaners = new Cleaners(_logs, host.Time, host.Fault, host.Loops);
         }
 
@@ -114,7 +114,7 @@ internal sealed partial class BrokerRole
         _transactions = new TransactionRole(
             settings, dynamic, host, _cluster, finder, new ProducerIdBlocks(link, _cluster), _groups, offsetsLog,
             LogOf(TopicNames.TransactionState, settings.Transactions.StateLogLoadBufferBytes), topics);
-        _pushed = host.IsMeasured ? new PushedMetrics(host.Time) : null;
+        _pushed = host.IsMeasured ? new PushedMetrics(host.Time, host.Memory.ClientMetricBytes) : null;
         var telemetry = _pushed is null ? null
             : new ClientTelemetry(settings.Requests.TelemetryMaxBytes, _pushed, new Random(host.Random.Next()), host.Time);
         _applier = new MetadataApplier(
@@ -129,7 +129,7 @@ internal sealed partial class BrokerRole
             ClientMetricsChanged = telemetry is null ? null : image => telemetry.Obey(image.Configs),
             SettingsChanged = current =>
             {
-                _cleaners?.Obey(DynamicSettings.OfCleaner(current));
+                _cleaners?.Obey(DynamicSettings.OfCleaner(current, host.Memory));
                 if (_logs.Cordon(current.Log.CordonedLogDirs)) _member.Broker?.Cordoned(CordonedDirectories);
             },
         };

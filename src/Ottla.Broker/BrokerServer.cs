@@ -66,8 +66,13 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var connectionsMax = ConnectionLimits.ConnectionsFor(host.OpenFilesMax);
         var log = host.Logs.CreateLogger(nameof(BrokerServer));
         if (connectionsMax < settings.Network.MaxConnections) LogConnections(log, connectionsMax, host.OpenFilesMax);
-        _requestMemory = new RequestMemory(ConnectionLimits.RequestBytesMax(settings.Network), host.Time, log);
-        var limits = ConnectionLimits.Of(settings.Network, _requestMemory);
+        _requestMemory = new RequestMemory(ConnectionLimits.RequestBytesMax(settings.Network, host.Memory), host.Time, log) { Budget = host.Memory };
+        var limits = ConnectionLimits.Of(settings.Network, _requestMemory, host.Memory);
+        if (limits.FrameBytesMax < settings.Network.RequestMaxBytes || host.Memory.CleanerKeyBytes < settings.Log.CleanerDedupeBufferBytes)
+        {
+            LogSmallHeap(log, host.Memory.HeapBytes >> 20, limits.FrameBytesMax, Math.Min(host.Memory.CleanerKeyBytes, settings.Log.CleanerDedupeBufferBytes));
+        }
+
         var hosts = new HostLimits(host.Transport, host.Time, log, host.Fault);
         hosts.Learn(settings.Network.MaxConnectionsPerIpOverrides);
         var admission = new ConnectionAdmission(() => _dynamic.Current.Network, connectionsMax, ListenersOfNodes(node), hosts, _broker?.Quotas, host.Time);
@@ -196,6 +201,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         Invariant.That(_broker is not null);
         _member.ControllerDied += _controller.ConfirmedDead;
         _controller.Subscribe(_member);
+        WarnOfIgnoredConfigs();
         var membership = JoinAsBroker(_broker, addresses);
         _controller.Subscribe(_broker.Applier);
         var registered = await _controller.Start(new SelfRegistration
@@ -225,7 +231,12 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private async Task JoinOthers(AdvertisedAddresses addresses, CancellationToken cancellation)
     {
         _member.ControllerDied += _controller.ConfirmedDead;
-        if (_broker is null) _controller.Subscribe(new CommittedSettings(_cluster, _dynamic));
+        if (_broker is null)
+        {
+            _controller.Subscribe(new CommittedSettings(_cluster, _dynamic));
+            WarnOfIgnoredConfigs();
+        }
+
         _controller.Subscribe(_member);
         // what others ask finds a quorum that has begun: their connections wait for it in the accept queue
         _controller.Start();
@@ -238,12 +249,16 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await Step(membership.Registered, cancellation).ConfigureAwait(false);
         _host.Status.WaitsFor("The node reads the cluster's metadata and opens the logs of its partitions.");
         await Step(_member.Committed(new Offset(membership.Epoch.Value + 1)), cancellation).ConfigureAwait(false);
+        WarnOfIgnoredConfigs();
         _controller.Subscribe(_broker.Applier);
         await Step(_broker.Ready, cancellation).ConfigureAwait(false);
         membership.Ready();
         _host.Status.WaitsFor("The node waits until the controller lets it in.");
         await Step(membership.Unfenced, cancellation).ConfigureAwait(false);
     }
+
+    private void WarnOfIgnoredConfigs() =>
+        _controller.Subscribe(new IgnoredConfigWarnings(_settings, _host.Logs.CreateLogger(nameof(IgnoredConfigWarnings))));
 
     /// <summary>Waits for a step of the start, or for what makes it vain.</summary>
     private async Task Step(Task step, CancellationToken cancellation)
@@ -269,4 +284,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message =
         "Up to {Connections} connections: the system lets this process have {Files} files open (ulimit -n), and the log keeps its share of them")]
     private static partial void LogConnections(ILogger logger, int connections, int files);
+
+    [LoggerMessage(EventId = 1003, Level = LogLevel.Information, Message =
+        "The heap is limited to {HeapMiB} MiB, so socket.request.max.bytes is {RequestBytes} and log.cleaner.dedupe.buffer.size is {CleanerBytes}")]
+    private static partial void LogSmallHeap(ILogger logger, long heapMiB, int requestBytes, long cleanerBytes);
 }

@@ -23,6 +23,7 @@ internal static class CoordinatorSettings
         AppendLingerMs = settings.Groups.AppendLingerMs,
         OffsetsRetentionMs = settings.Offsets.RetentionMs,
         OffsetsRetentionCheckIntervalMs = settings.Offsets.RetentionCheckIntervalMs,
+        IsConsumerProtocolEnabled = settings.ConsumerGroups.IsEnabled,
         ConsumerSessionTimeoutMs = settings.ConsumerGroups.SessionTimeoutMs,
         ConsumerHeartbeatIntervalMs = settings.ConsumerGroups.HeartbeatIntervalMs,
         ConsumerMaxSize = settings.ConsumerGroups.MaxSize,

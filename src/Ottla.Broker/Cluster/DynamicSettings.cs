@@ -1,6 +1,7 @@
 using Ottla.Configuration.Settings;
 using Ottla.Log.Compaction;
 using Ottla.Metadata.Image;
+using Ottla.Runtime;
 
 namespace Ottla.Broker.Cluster;
 
@@ -17,13 +18,13 @@ internal sealed class DynamicSettings(BrokerSettings atStart)
     public BrokerSettings Current => _current;
 
     /// <summary>What the cleaners obey of them.</summary>
-    public static CleanerOptions OfCleaner(BrokerSettings settings) => new()
+    public static CleanerOptions OfCleaner(BrokerSettings settings, MemoryBudget memory) => new()
     {
         Threads = settings.Log.CleanerThreads,
         BackoffMs = settings.Log.CleanerBackoffMs,
-        DedupeBufferBytes = settings.Log.CleanerDedupeBufferBytes,
+        DedupeBufferBytes = Math.Min(settings.Log.CleanerDedupeBufferBytes, memory.CleanerKeyBytes),
         LoadFactor = settings.Log.CleanerIoBufferLoadFactor,
-        IoBufferBytes = settings.Log.CleanerIoBufferBytes,
+        IoBufferBytes = Math.Min(settings.Log.CleanerIoBufferBytes, memory.CleanerIoBytes),
         BytesPerSecondMax = settings.Log.CleanerIoMaxBytesPerSecond,
     };
 

@@ -42,6 +42,7 @@ internal sealed class MetadataApplier(
     public Action<BrokerSettings>? SettingsChanged { get; init; }
 
     /// <summary>The first image is applied: everything that this broker leads can be served.</summary>
+    /// <exception cref="BrokerStartException">It holds <see cref="UnsupportedState"/>; no image is applied then.</exception>
     public Task Ready => _ready.Task;
 
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta) => _loop.Post(() => Apply(image, delta));
@@ -62,6 +63,9 @@ internal sealed class MetadataApplier(
 
     private void Apply(MetadataImage image, MetadataDelta delta)
     {
+        if (!_ready.Task.IsCompleted && UnsupportedState.Find(image, settings.Current, directories) is { } unsupported)
+            _ready.SetException(new BrokerStartException(unsupported));
+        if (_ready.Task.IsFaulted) return;
         if (ChangesBroker(delta))
         {
             settings.Apply(image);

@@ -41,9 +41,11 @@ internal sealed class NodeDirectories : IDisposable
         var locks = DirectoryLocks.TryTake(host.Files, [.. paths, metadataDir], out var problem, out var refused) ?? throw new BrokerStartException(problem!);
         try
         {
+            if (refused.GetValueOrDefault(metadataDir) is { } denied) throw Unwritable(metadataDir, denied);
             var properties = MetaPropertiesEnsemble.Load(host.Files, paths, metadataDir, refused);
             if (properties.ClusterId is null && formatIfNeeded)
             {
+                if (refused.FirstOrDefault() is ({ } directory, var fault)) throw Unwritable(directory, fault);
                 Format(settings, host);
                 properties = MetaPropertiesEnsemble.Load(host.Files, paths, metadataDir, refused);
             }
@@ -69,11 +71,24 @@ internal sealed class NodeDirectories : IDisposable
             var context = new LogContext(host.Files, host.Time, cache, logger, new FileDeletions(host.Files, host.Time));
             return new NodeDirectories(locks, properties, paths, context);
         }
+        catch (IOException fault)
+        {
+            locks.Dispose();
+            throw Unwritable(string.Join(", ", paths.Append(metadataDir).Distinct()), fault);
+        }
         catch
         {
             locks.Dispose();
             throw;
         }
+    }
+
+    private static BrokerStartException Unwritable(string directory, IOException fault)
+    {
+        var remedy = fault.InnerException is UnauthorizedAccessException
+            ? "Give this user write access (chown -R), or set log.dirs to a directory that it can write."
+            : "Fix that, or set log.dirs to another directory.";
+        return new($"Cannot write to {directory}: {fault.Message.TrimEnd('.')}. {remedy}", fault);
     }
 
     /// <summary>The id of the directory that holds the metadata log; zero where it has none.</summary>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
+using Ottla.Configuration.Sources;
 using Ottla.Metadata.Service;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -129,6 +130,14 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
     private CreateTopicsRequest.CreatableTopic Plain(string topic) =>
         new() { Name = topic, NumPartitions = settings.Current.Topics.NumPartitions, ReplicationFactor = (short)settings.Current.Topics.DefaultReplicationFactor };
 
+    /// <summary>A sole voter's built-in factor assumes that it is alone. If brokers have joined, it rises towards Kafka's default.</summary>
+    private short ReplicationFactor(string name, short configured)
+    {
+        const int kafkaDefault = 3;
+        if (settings.Current.Config.Static.OriginOf(name)?.Kind != OriginKind.BuiltIn) return configured;
+        return (short)Math.Clamp(cluster.Image.Cluster.Brokers.Values.Count(broker => broker.IsActive), configured, kafkaDefault);
+    }
+
     private CreateTopicsRequest.CreatableTopic Offsets()
     {
         var offsets = settings.Current.Offsets;
@@ -136,7 +145,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
         {
             Name = TopicNames.ConsumerOffsets,
             NumPartitions = offsets.TopicNumPartitions,
-            ReplicationFactor = offsets.TopicReplicationFactor,
+            ReplicationFactor = ReplicationFactor(OffsetsFactor, offsets.TopicReplicationFactor),
             Configs =
             [
                 new() { Name = "compression.type", Value = "producer" },
@@ -153,7 +162,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
         {
             Name = TopicNames.TransactionState,
             NumPartitions = transactions.StateLogNumPartitions,
-            ReplicationFactor = transactions.StateLogReplicationFactor,
+            ReplicationFactor = ReplicationFactor(TransactionsFactor, transactions.StateLogReplicationFactor),
             Configs =
             [
                 new() { Name = "compression.type", Value = "uncompressed" },

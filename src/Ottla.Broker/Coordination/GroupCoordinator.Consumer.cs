@@ -10,7 +10,8 @@ public sealed partial class GroupCoordinator
     /// <remarks>A heartbeat that comes alone is decided on its connection's thread. Those that come in a crowd are left to the shard's: they
     /// share appends there, while the next ones are read.</remarks>
     public Task<ConsumerGroupHeartbeatResponse> ConsumerHeartbeat(ConsumerGroupHeartbeatRequest request, Caller context) =>
-        OfGroup<ConsumerGroupHeartbeatResponse>(request.GroupId, context, static error => new() { ErrorCode = error },
+        !settings.IsConsumerProtocolEnabled ? Task.FromResult(ProtocolDisabled())
+        : OfGroup<ConsumerGroupHeartbeatResponse>(request.GroupId, context, static error => new() { ErrorCode = error },
             (shard, reply, decision) => shard.Consumer.Heartbeat(request, context, reply, decision),
             isShort: context.IsOneOfMany ? null : shard => shard.Consumer.ConcernsOneMember(request, time.GetUtcNow().ToUnixTimeMilliseconds()),
             // who joins or leaves may take another one's place, or end the group
@@ -22,8 +23,15 @@ public sealed partial class GroupCoordinator
         Groups = [.. await Task.WhenAll(request.GroupIds.Select(id => DescribeConsumerGroup(id, context))).ConfigureAwait(false)],
     };
 
+    private static ConsumerGroupHeartbeatResponse ProtocolDisabled() => new()
+    {
+        ErrorCode = ErrorCode.UnsupportedVersion,
+        ErrorMessage = "The consumer group protocol is disabled by group.coordinator.rebalance.protocols. Use group.protocol=classic.",
+    };
+
     private Task<ConsumerGroupDescribeResponse.DescribedGroup> DescribeConsumerGroup(string groupId, Caller context)
     {
+        if (!settings.IsConsumerProtocolEnabled) return Task.FromResult(Refused(ErrorCode.UnsupportedVersion));
         return groupId.Length == 0
             ? Task.FromResult(Refused(ErrorCode.InvalidGroupId))
             : OfGroup<ConsumerGroupDescribeResponse.DescribedGroup>(groupId, context, Refused,

@@ -36,6 +36,9 @@ public sealed record GroupSettings
     /// <summary>`offsets.retention.check.interval.ms`</summary>
     public long OffsetsRetentionCheckIntervalMs { get; init; } = 600_000;
 
+    /// <summary>`group.coordinator.rebalance.protocols` includes `consumer`.</summary>
+    public bool IsConsumerProtocolEnabled { get; init; } = true;
+
     /// <summary>`group.consumer.session.timeout.ms`</summary>
     public int ConsumerSessionTimeoutMs { get; init; } = 45_000;
 

@@ -21,7 +21,7 @@ internal sealed class AnswerQueue(IByteStream stream, RequestMemory memory, Acti
     /// <summary>Some flushes of small answers. A connection that got a large one once need not hold on to its memory.</summary>
     private const int KeptBytesMax = 2 * FlushBytes;
 
-    private readonly MessageWriter _writer = new() { OnError = onError };
+    private readonly MessageWriter _writer = new() { OnError = onError, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
 
     public bool IsFull => _writer.TotalLength >= FlushBytes;
 

@@ -1,4 +1,5 @@
 using Ottla.Configuration.Settings;
+using Ottla.Runtime;
 
 namespace Ottla.Broker.Net;
 
@@ -19,14 +20,15 @@ internal sealed record ConnectionLimits(int FrameBytesMax, RequestMemory Memory,
     /// <summary>What of them a node alone holds, and some more: without a descriptor the runtime can't even start a thread, and the process ends.</summary>
     private const int OtherFilesMin = 96;
 
-    public static ConnectionLimits Of(NetworkSettings network, RequestMemory memory) => new(
-        network.RequestMaxBytes,
+    public static ConnectionLimits Of(NetworkSettings network, RequestMemory memory, MemoryBudget budget) => new(
+        Math.Min(network.RequestMaxBytes, budget.RequestBytes),
         memory,
         network.ConnectionsMaxIdleMs < 0 || network.ConnectionsMaxIdleMs > TimeSpan.MaxValue.TotalMilliseconds / 2
             ? TimeSpan.MaxValue
             : TimeSpan.FromMilliseconds(network.ConnectionsMaxIdleMs));
 
-    public static long RequestBytesMax(NetworkSettings network) => network.QueuedMaxRequestBytes > 0 ? network.QueuedMaxRequestBytes : RequestBytesInFlightMax;
+    public static long RequestBytesMax(NetworkSettings network, MemoryBudget budget) =>
+        Math.Min(network.QueuedMaxRequestBytes > 0 ? network.QueuedMaxRequestBytes : RequestBytesInFlightMax, budget.QueuedRequestBytes);
 
     /// <summary>Connections that the system's limit of open files has room for beside the log, which must never lack one: each may be sent a range of a
     /// file that the log itself does not use any more.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Network;
@@ -36,6 +37,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     private int _lent;
     private int _expected;
     private int _received;
+    private long _reserved;
     private bool _isAlone;
 
     /// <summary>Whether the next frame has come already, so that its answer can go out together with this one's.</summary>
@@ -160,6 +162,14 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     private async ValueTask GrowLarge(int bytes, ReadOnlyMemory<byte> filled)
     {
+        if (bytes > FirstLargeBytes && _reserved == 0)
+        {
+            // pooled buffers come in powers of two
+            var share = Math.Min(BitOperations.RoundUpToPowerOf2((uint)_expected), memory.ShareBytesMax);
+            await memory.Reserve(this, share).ConfigureAwait(false);
+            _reserved = share;
+        }
+
         var mustBeAlone = bytes > memory.ShareBytesMax && !_isAlone;
         if (mustBeAlone)
         {
@@ -189,6 +199,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     private void ReleaseLarge()
     {
         GiveBackLarge();
+        if (_reserved > 0) memory.Unreserve(_reserved);
+        _reserved = 0;
         if (!_isAlone) return;
         _isAlone = false;
         memory.LeaveAlone(this);

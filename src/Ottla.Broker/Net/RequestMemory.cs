@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Net;
@@ -24,6 +25,8 @@ internal interface IUpload
 /// back-pressure. What has begun may finish, so nobody waits for a neighbour that waits for it. Each counts up to <see cref="ShareBytesMax"/>; what
 /// goes beyond that is for one at a time, and outside of the bound. So memory stays below the bound, a share for each that began just below it, and
 /// one `socket.request.max.bytes`. What counts is buffers filled by bytes that came, not lengths that were announced.
+/// Many requests can begin below the bound and then grow. So that they fit the heap, each reserves its whole share from the
+/// <see cref="Budget"/> once it has filled its first buffer, and waits if that is used up.
 /// The slow do not keep the fast waiting: while somebody waits there is a look each second, and the upload that would take longest at the rate of the
 /// last second is given up, if that is more than <see cref="PatienceSeconds"/>. While nobody waits an upload may be as slow as it likes.
 /// Requests that wait for others have given their frames back (<see cref="RequestContext.ReleaseFrame"/>). Thread-safe.
@@ -46,6 +49,7 @@ internal sealed partial class RequestMemory : IDisposable
     private readonly Lock _gate = new();
     private readonly Queue<TaskCompletionSource> _waiting = new();
     private readonly Queue<(IUpload Upload, TaskCompletionSource Ready)> _waitingGiants = new();
+    private readonly OrderedDictionary<IUpload, (long Bytes, TaskCompletionSource Ready)> _waitingToGrow = [];
     private readonly Dictionary<IUpload, long> _uploads = [];
     private readonly long _bytesMax;
     private readonly ILogger _log;
@@ -54,6 +58,7 @@ internal sealed partial class RequestMemory : IDisposable
     private readonly LargeBuffers _large;
     private IUpload? _giant;
     private long _used;
+    private long _reserved;
     private long _dropped;
     private int _isKeeping;
     private bool _isLooking;
@@ -65,6 +70,8 @@ internal sealed partial class RequestMemory : IDisposable
         _looks = time.CreateTimer(static memory => ((RequestMemory)memory!).Look(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _collection = time.CreateTimer(static memory => ((RequestMemory)memory!).Collect(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    public MemoryBudget Budget { get; init; } = MemoryBudget.Unlimited;
 
     /// <summary>Bytes that large requests may take together.</summary>
     public long Max => _bytesMax;
@@ -93,6 +100,33 @@ internal sealed partial class RequestMemory : IDisposable
     public void End(IUpload upload)
     {
         lock (_gate) _uploads.Remove(upload);
+    }
+
+    /// <summary>Waits until the heap has room for an upload to grow to this size; to be followed by <see cref="Unreserve"/>.</summary>
+    public ValueTask Reserve(IUpload upload, long bytes)
+    {
+        lock (_gate)
+        {
+            if (_waitingToGrow.Count == 0 && TryReserve(bytes)) return ValueTask.CompletedTask;
+            var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waitingToGrow.Add(upload, (bytes, ready));
+            LookSoon();
+            return new ValueTask(ready.Task);
+        }
+    }
+
+    public void Unreserve(long bytes)
+    {
+        lock (_gate)
+        {
+            _reserved -= bytes;
+            Invariant.That(_reserved >= 0);
+            while (_waitingToGrow.Count > 0 && _waitingToGrow.GetAt(0).Value is var next && TryReserve(next.Bytes))
+            {
+                _waitingToGrow.RemoveAt(0);
+                next.Ready.SetResult();
+            }
+        }
     }
 
     /// <summary>Waits until an upload may hold more than a share; to be followed by <see cref="LeaveAlone"/>.</summary>
@@ -173,6 +207,13 @@ internal sealed partial class RequestMemory : IDisposable
         _collection.Dispose();
     }
 
+    private bool TryReserve(long bytes)
+    {
+        if (_reserved > 0 && _reserved + bytes > Budget.QueuedRequestBytes) return false;
+        _reserved += bytes;
+        return true;
+    }
+
     private void LetNextIn()
     {
         lock (_gate)
@@ -195,7 +236,8 @@ internal sealed partial class RequestMemory : IDisposable
         long inLastSecond = 0;
         lock (_gate)
         {
-            if (_waiting.Count + _waitingGiants.Count == 0)
+            var waiting = _waiting.Count + _waitingToGrow.Count;
+            if (waiting + _waitingGiants.Count == 0)
             {
                 _isLooking = false;
                 return;
@@ -205,9 +247,9 @@ internal sealed partial class RequestMemory : IDisposable
             foreach (var (upload, before) in _uploads)
             {
                 var received = upload.Received;
-                _uploads[upload] = received;
+                _uploads[upload] = _waitingToGrow.ContainsKey(upload) ? -1 : received;
                 // those who wait have nothing that could be given back, and those that came since the last look are not known yet
-                if (before < 0 || received == 0 || (_waiting.Count == 0 && upload != _giant)) continue;
+                if (before < 0 || received == 0 || _uploads[upload] < 0 || (waiting == 0 && upload != _giant)) continue;
                 var seconds = (upload.Expected - received) / Math.Max(received - before, 1d);
                 if (seconds <= longest) continue;
                 (slowest, longest, inLastSecond) = (upload, seconds, received - before);

@@ -7,7 +7,7 @@ namespace Ottla.Broker.Replication;
 /// configs of their own share one.</summary>
 internal sealed class TopicPolicy
 {
-    public TopicPolicy(TopicSettings settings, int producerIdExpirationMs)
+    public TopicPolicy(TopicSettings settings, int producerIdExpirationMs, int decompressedBytesMax = int.MaxValue)
     {
         Rules = new BatchRules
         {
@@ -56,7 +56,7 @@ internal sealed class TopicPolicy
             MinCleanableDirtyRatio = settings.MinCleanableDirtyRatio,
             MinCompactionLagMs = settings.MinCompactionLagMs,
             MaxCompactionLagMs = settings.MaxCompactionLagMs,
-            DecompressedBytesMax = (int)Math.Min(settings.MaxDecompressedMessageBytes,
+            DecompressedBytesMax = (int)Math.Min(Math.Min(settings.MaxDecompressedMessageBytes, decompressedBytesMax),
                 Math.Max(BatchRecords.DecompressedBytesMaxDefault, (long)Recompressor.RatioMax * settings.MaxMessageBytes)),
             ProducerIdExpirationMs = producerIdExpirationMs,
         };

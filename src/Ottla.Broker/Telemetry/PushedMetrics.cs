@@ -17,15 +17,16 @@ internal sealed class PushedMetrics : IMetricSource
     private static readonly TimeSpan _kept = TimeSpan.FromMinutes(70);
 
     private readonly TimeProvider _time;
+    private readonly int _charactersMax;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Pushed> _byClient = [];
     private long _characters;
     private long _leftOut;
     private long _unknownSubscriptions;
 
-    public PushedMetrics(TimeProvider time)
+    public PushedMetrics(TimeProvider time, int bytesMax = int.MaxValue)
     {
-        _time = time;
+        (_time, _charactersMax) = (time, Math.Min(CharactersMax, bytesMax / sizeof(char)));
         Metrics =
         [
             Metric.Gauge("kafka_client_telemetry", "What clients have sent of their metrics (KIP-714), by the client's name for it.", Write),
@@ -57,8 +58,8 @@ internal sealed class PushedMetrics : IMetricSource
         {
             if (_byClient.Remove(client.InstanceId, out var before)) _characters -= before.Characters;
             if (samples.Count == 0) return;
-            if (_characters + characters > CharactersMax) Forget();
-            if (_characters + characters > CharactersMax)
+            if (_characters + characters > _charactersMax) Forget();
+            if (_characters + characters > _charactersMax)
             {
                 _leftOut += samples.Count;
                 return;

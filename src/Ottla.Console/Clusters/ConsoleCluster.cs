@@ -5,6 +5,7 @@ using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Http;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Console.Clusters;
@@ -17,7 +18,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     private const int PatienceMs = 8_000;
 
     /// <summary>Of an answer to a search. Many may run, and each has two of every leader in memory.</summary>
-    public const int ReadMaxBytes = 8 << 20;
+    public static readonly int ReadMaxBytes = Math.Min(8 << 20, new MemoryBudget(ProcessMemory.HeapBytesMax).ReceivedFetchBytes);
 
     private static readonly TimeSpan _soon = TimeSpan.FromSeconds(1);
 

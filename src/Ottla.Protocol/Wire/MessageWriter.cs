@@ -194,6 +194,9 @@ public sealed class MessageWriter : IDisposable
         else WriteRecords(value, flexible);
     }
 
+    /// <summary>Once the buffer is this long, even small ranges of files are spliced instead of copied into it.</summary>
+    public int CopiesRecordsUpTo { get; init; } = int.MaxValue;
+
     /// <summary>Null is written as no records at all.</summary>
     /// <exception cref="IOException">Records of a file that are copied can't be read.</exception>
     public void WriteRecords(Records value, bool flexible)
@@ -205,7 +208,7 @@ public sealed class MessageWriter : IDisposable
             return;
         }
 
-        if (value.Length <= CopiedRecordsBytes)
+        if (value.Length == 0 || (value.Length <= CopiedRecordsBytes && _length < CopiesRecordsUpTo))
         {
             using var source = value.Source;
             if (source.ReadInto(Take(value.Length)) != value.Length) throw new IOException("The records that were to be sent are not there any more");

@@ -27,6 +27,7 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly LogSink _logs;
     private readonly Dictionary<int, string> _roles;
     private readonly (string Name, string Value)[] _configs;
+    private int _starts;
 
     private TestCluster(Dictionary<int, string> roles, (string Name, string Value)[] configs)
     {
@@ -81,7 +82,9 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task Start(int id)
     {
         var sockets = new MortalSockets(_ports);
-        var host = new BrokerHost(_disks[id], sockets, TimeProvider.System, new Random(id), _logs, Faults.Enqueue);
+        // each run of a node needs an incarnation ID of its own
+        var random = new Random(Interlocked.Increment(ref _starts));
+        var host = new BrokerHost(_disks[id], sockets, TimeProvider.System, random, _logs, Faults.Enqueue);
         var node = new Node(await BrokerServer.Start(Settings(id), host), sockets);
         lock (_nodes) _nodes[id] = node;
     }

@@ -37,7 +37,7 @@ internal sealed class FetcherContext
         Limits = new FollowerLimits
         {
             PartitionBytesMax = settings.Replication.FetchMaxBytes,
-            ResponseBytesMax = settings.Replication.FetchResponseMaxBytes,
+            ResponseBytesMax = Math.Min(settings.Replication.FetchResponseMaxBytes, host.Memory.ReceivedFetchBytes),
             BytesMin = settings.Replication.FetchMinBytes,
             WaitMaxMs = settings.Replication.FetchWaitMaxMs,
             BackoffMs = settings.Replication.FetchBackoffMs,

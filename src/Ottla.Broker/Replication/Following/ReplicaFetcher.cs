@@ -48,7 +48,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         (_leader, _number, _address, _context) = (leader, number, address, context);
         _brain = new FollowerBrain(context.Self, context.SelfEpoch, context.Limits)
         {
-            ThrottledForMs = ThrottledForMs, Refused = (key, error) => LogNotGiven(context.Log, _partitions[key].Name, leader, error.ProtocolName()),
+            ThrottledForMs = ThrottledForMs, Refused = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
         _link = NewLink();
         _running = Run();
@@ -250,6 +250,12 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         }
     }
 
+    private void LogFetchError(TopicPartition partition, ErrorCode error)
+    {
+        if (error == ErrorCode.OffsetMovedToTieredStorage) LogTiered(_context.Log, partition, _leader);
+        else LogNotGiven(_context.Log, partition, _leader, error.ProtocolName());
+    }
+
     /// <summary>Asks where the leader's logs begin and end: two questions, since a partition can stand in a request but once.</summary>
     private async Task FindOffsets(List<(FollowKey Key, LeaderEpoch Epoch)> lost)
     {
@@ -347,6 +353,11 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     [LoggerMessage(EventId = 1305, Level = LogLevel.Information, Message =
         "{Partition} begins anew at offset {Start}: what it lacks is deleted at its leader, node {Leader}")]
     private static partial void LogStartedAnew(ILogger logger, TopicPartition partition, int leader, Offset start);
+
+    [LoggerMessage(EventId = 1307, Level = LogLevel.Error, Message =
+        "Cannot replicate {Partition}: its leader, node {Leader}, has moved the next records to remote storage, which Ottla cannot read. "
+        + "This replica stays out of the ISR. Reassign it to a broker that runs Apache Kafka")]
+    private static partial void LogTiered(ILogger logger, TopicPartition partition, int leader);
 
     [LoggerMessage(EventId = 1306, Level = LogLevel.Warning, Message =
         "{Partition} falls behind: its leader, node {Leader}, answers each fetch with {Error}. It is tried again; the log of node {Leader} may say why")]
