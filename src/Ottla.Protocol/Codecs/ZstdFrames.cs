@@ -11,6 +11,9 @@ internal static class ZstdFrames
     /// <summary>The default limit of libzstd's streaming decoder.</summary>
     private const long WindowBytesMax = 1 << 27;
 
+    /// <summary>Kafka reads 16 KiB at a time. Declared content that fits into the first read is decoded without a window.</summary>
+    private const int FirstReadBytes = 16 << 10;
+
     private const int BlockBytesMax = 128 << 10;
     private const int RunLengthBlock = 1;
     private const int CompressedBlock = 2;
@@ -28,7 +31,7 @@ internal static class ZstdFrames
             }
             else
             {
-                if (magic != Magic || ReadFrame(ref source) is not (>= 0 and var bound)) return -1;
+                if (magic != Magic || ReadFrame(ref source, isFirst: total == 0) is not (>= 0 and var bound)) return -1;
                 total += bound;
             }
         }
@@ -36,7 +39,7 @@ internal static class ZstdFrames
         return total;
     }
 
-    private static long ReadFrame(ref ReadOnlySpan<byte> source)
+    private static long ReadFrame(ref ReadOnlySpan<byte> source, bool isFirst)
     {
         if (!TryRead(ref source, 1, out var flags)) return -1;
         var isSingleSegment = (flags & 0x20) != 0;
@@ -46,7 +49,8 @@ internal static class ZstdFrames
             || !TryRead(ref source, contentSizeBytes, out var contentSize)) return -1;
         if (contentSizeBytes == 2) contentSize += 256;
         var window = isSingleSegment ? contentSize : (8 + (descriptor & 7)) << (7 + (int)(descriptor >> 3));
-        if (window > WindowBytesMax) return -1;
+        var needsWindow = !isFirst || contentSizeBytes == 0 || contentSize > FirstReadBytes;
+        if (needsWindow && window > WindowBytesMax) return -1;
 
         var blockBytesMax = Math.Min(window, BlockBytesMax);
         ulong bound = 0;

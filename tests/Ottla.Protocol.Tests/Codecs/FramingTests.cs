@@ -16,6 +16,7 @@ public sealed class FramingTests
     [InlineData(Zstd + "0088" + LastRawBlock, true)] // a window of 2^27
     [InlineData(Zstd + "0089" + LastRawBlock, false)] // an eighth more
     [InlineData(Zstd + "0090" + LastRawBlock, false)] // 2^28
+    [InlineData(Zstd + "809003000000" + LastRawBlock, true)] // 2^28, not needed for a small declared size
     [InlineData(Zstd + "2003" + LastRawBlock, true)] // a single segment
     [InlineData(Zstd + "0050010000" + Zstd + "0090" + LastRawBlock, false)] // 2^28 in the second frame
     [InlineData("502a4d180100000078" + Zstd + "0050" + LastRawBlock, true)] // after a skippable frame
