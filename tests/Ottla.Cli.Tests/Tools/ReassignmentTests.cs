@@ -1,4 +1,5 @@
 using System.Text;
+using Ottla.Cli.Options;
 using Ottla.Cli.Tools.Moves;
 using Ottla.Client.Admin;
 using Ottla.Client.Tests.EndToEnd;
