@@ -60,7 +60,7 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
         builder.AddEnvironment(environment);
         if (isContainer) builder.AddContainerDefaults(ContainerPlaces.DataDirectory(files));
         else if (file is null) builder.AddEmbeddedDefaults();
-        builder.ResolveReferences(files, environment);
+        builder.ResolveReferences(files, environment).CheckLogDirectories(files);
         return new(file, file is null, BrokerSettings.Load(builder.Build()))
         {
             Container = isContainer ? ContainerVariables.Read(environment) : null,

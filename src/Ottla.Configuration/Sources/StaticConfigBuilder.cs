@@ -1,5 +1,7 @@
+using System.Text.Unicode;
 using Ottla.Configuration.Containers;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Configuration.Sources;
 
@@ -11,23 +13,21 @@ public sealed class StaticConfigBuilder
     private readonly List<string> _warnings = [];
 
     /// <summary>The bytes of a properties file; <paramref name="fileName"/> is for messages only.</summary>
-    public StaticConfigBuilder AddFile(string fileName, byte[] bytes) => AddFile(fileName, PropertiesReader.Decode(bytes));
+    public StaticConfigBuilder AddFile(string fileName, byte[] bytes)
+    {
+        try
+        {
+            return AddFile(fileName, TextDecoder.Decode(bytes), Utf8.IsValid(bytes));
+        }
+        catch (TextFormatException invalid)
+        {
+            _errors.Add($"{ConfigOrigin.InFile(fileName, invalid.Line)}: {invalid.Message}.");
+            return this;
+        }
+    }
 
     /// <summary>The text of a properties file; <paramref name="fileName"/> is for messages only.</summary>
-    public StaticConfigBuilder AddFile(string fileName, string text)
-    {
-        var lines = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (var property in PropertiesReader.Read(text))
-        {
-            if (lines.TryGetValue(property.Name, out var earlier))
-                _warnings.Add($"{property.Name} is given twice in {fileName}: line {property.Line} holds, line {earlier} does not.");
-            lines[property.Name] = property.Line;
-            if (property.Fault is { } fault) _errors.Add($"{property.Name}: {fault}. ({fileName}, line {property.Line})");
-            Add(property.Name, property.Value, ConfigOrigin.InFile(fileName, property.Line));
-        }
-
-        return this;
-    }
+    public StaticConfigBuilder AddFile(string fileName, string text) => AddFile(fileName, text, isUtf8: false);
 
     /// <summary>The variables of the process; those that mean no config are passed over.</summary>
     public StaticConfigBuilder AddEnvironment(IEnumerable<KeyValuePair<string, string>> variables)
@@ -88,6 +88,13 @@ public sealed class StaticConfigBuilder
         return this;
     }
 
+    /// <summary>Adds an error if Apache Kafka reads a log directory's name differently and has formatted that directory.</summary>
+    public StaticConfigBuilder CheckLogDirectories(IFileSystem files)
+    {
+        _errors.AddRange(KafkaDirectoryNames.FindConflicts(_values, files));
+        return this;
+    }
+
     public StaticConfigBuilder Add(string name, string value, ConfigOrigin origin)
     {
         if (!_values.TryGetValue(name, out var present) || StrengthOf(origin.Kind) >= StrengthOf(present.Origin.Kind))
@@ -100,6 +107,23 @@ public sealed class StaticConfigBuilder
         Derive("broker.id", "node.id");
         Derive("node.id", "broker.id");
         return new StaticConfig(_values, _errors, _warnings);
+    }
+
+    private StaticConfigBuilder AddFile(string fileName, string text, bool isUtf8)
+    {
+        var lines = new Dictionary<string, int>(StringComparer.Ordinal);
+        foreach (var property in JavaProperties.Read(text))
+        {
+            var origin = ConfigOrigin.InFile(fileName, property.Line);
+            if (lines.TryGetValue(property.Name, out var earlier))
+                _warnings.Add($"{property.Name} is given twice in {fileName}: line {property.Line} holds, line {earlier} does not.");
+            lines[property.Name] = property.Line;
+            if (property.Fault is { } fault) _errors.Add($"{property.Name}: {fault}. ({origin})");
+            else if (PropertyWarnings.For(property, isUtf8) is { } warning) _warnings.Add($"{warning} ({origin})");
+            Add(property.Name, property.Value, origin);
+        }
+
+        return this;
     }
 
     private void Derive(string name, string from)

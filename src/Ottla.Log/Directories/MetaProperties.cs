@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Log.Directories;
 
@@ -32,7 +33,8 @@ public sealed record MetaProperties(string? ClusterId, BrokerId? NodeId, Uuid? D
     public static bool TryParse(ReadOnlySpan<byte> file, out MetaProperties properties, out string? problem)
     {
         properties = new(null, null, null);
-        var entries = JavaProperties.Parse(Encoding.Latin1.GetString(file));
+        var entries = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var entry in JavaProperties.Read(TextDecoder.DecodeVerbatim(file))) entries[entry.Name] = entry.Value;
         problem = null;
         var version = 0;
         if (entries.TryGetValue("version", out var versionText) && !(int.TryParse(versionText, out version) && version is 0 or 1))

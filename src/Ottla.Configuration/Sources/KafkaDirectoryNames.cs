@@ -1,0 +1,32 @@
+using System.Text;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Configuration.Sources;
+
+/// <summary>Apache Kafka reads server.properties as ISO 8859-1, so a non-ASCII path in a UTF-8 file names another directory there.</summary>
+internal static class KafkaDirectoryNames
+{
+    private const string FormatMarker = "meta.properties";
+
+    /// <summary>The text that Kafka reads from the UTF-8 bytes of <paramref name="text"/>.</summary>
+    public static string AsKafkaReads(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>An error for each unformatted log directory whose counterpart under Kafka's name is formatted.</summary>
+    public static IEnumerable<string> FindConflicts(IReadOnlyDictionary<string, StaticValue> values, IFileSystem files)
+    {
+        foreach (var name in new[] { values.ContainsKey("log.dirs") ? "log.dirs" : "log.dir", "metadata.log.dir" })
+        {
+            if (values.GetValueOrDefault(name) is not { Origin.Kind: OriginKind.File } value || Ascii.IsValid(value.Text)) continue;
+            foreach (var directory in value.Text.Split(',', StringSplitOptions.TrimEntries))
+            {
+                var used = AsKafkaReads(directory);
+                if (IsFormatted(directory, files) || !IsFormatted(used, files)) continue;
+                var escaped = string.Concat(used.Select(static c => c == '\\' ? @"\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
+                yield return $"{name}: {directory} is not formatted, but {used} is. Apache Kafka reads this file as ISO 8859-1 and keeps its "
+                    + $"data in {used}. Write the directory as {escaped}, which Kafka and Ottla read alike. ({value.Origin})";
+            }
+        }
+    }
+
+    private static bool IsFormatted(string directory, IFileSystem files) => files.FileExists(Path.Combine(directory, FormatMarker));
+}

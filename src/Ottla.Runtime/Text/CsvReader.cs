@@ -1,0 +1,58 @@
+using System.Text;
+
+namespace Ottla.Runtime.Text;
+
+/// <summary>A row of a CSV file. Its cells are trimmed, and empty cells at its end are removed.</summary>
+/// <param name="Line">The line on which the row starts, from 1.</param>
+/// <param name="Cells">At least one cell.</param>
+public sealed record CsvRow(int Line, IReadOnlyList<string> Cells);
+
+/// <summary>Reads CSV (RFC 4180) with the separators that spreadsheets use. Empty rows are skipped.</summary>
+public static class CsvReader
+{
+    /// <summary>On a tie the earlier one wins: a file with tabs or semicolons often has commas in its numbers, but not the reverse.</summary>
+    private const string Separators = "\t;,|";
+
+    /// <param name="text">From <see cref="TextDecoder.Decode"/>.</param>
+    /// <param name="isData">Recognizes a data row. The separator that gives the most is used, unless Excel's `sep=` line names one.</param>
+    /// <exception cref="TextFormatException">A quoted cell is not closed.</exception>
+    public static IReadOnlyList<CsvRow> Read(string text, Func<CsvRow, bool> isData)
+    {
+        var firstLine = text.AsSpan(0, text.IndexOf('\n', StringComparison.Ordinal) is >= 0 and var end ? end : text.Length);
+        var declaration = firstLine.Trim("\" ");
+        var isDeclared = declaration.Length == "sep=,".Length && declaration.StartsWith("sep=", StringComparison.OrdinalIgnoreCase);
+        var content = isDeclared ? text[firstLine.Length..] : text;
+        var (rows, unclosedQuoteLine) = (isDeclared ? declaration[^1..].ToString() : Separators)
+            .Select(separator => Parse(content, separator))
+            .MaxBy(parsed => (parsed.Rows.Count(isData), parsed.Rows.Count(row => row.Cells.Count > 1)));
+        return unclosedQuoteLine is { } line ? throw new TextFormatException(line, "a quoted cell has no closing quote") : rows;
+    }
+
+    private static (List<CsvRow> Rows, int? UnclosedQuoteLine) Parse(string text, char separator)
+    {
+        var rows = new List<CsvRow>();
+        var cells = new List<string>();
+        var cell = new StringBuilder();
+        var (line, rowLine, isQuoted) = (1, 1, false);
+        for (var at = 0; at <= text.Length; at++)
+        {
+            var character = at < text.Length ? text[at] : '\n';
+            if (character == '\n') line++;
+            if (character == '"' && isQuoted && at + 1 < text.Length && text[at + 1] == '"') cell.Append(text[++at]);
+            else if (character == '"' && (isQuoted || string.IsNullOrWhiteSpace(cell.ToString()))) isQuoted = !isQuoted;
+            else if (isQuoted || (character != separator && character != '\n')) cell.Append(character);
+            else
+            {
+                cells.Add(cell.ToString().Trim());
+                cell.Clear();
+                if (character != '\n') continue;
+                var count = cells.FindLastIndex(content => content.Length > 0) + 1;
+                if (count > 0) rows.Add(new CsvRow(rowLine, cells[..count]));
+                cells.Clear();
+                rowLine = line;
+            }
+        }
+
+        return (rows, isQuoted ? rowLine : null);
+    }
+}

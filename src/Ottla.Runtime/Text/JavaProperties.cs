@@ -1,0 +1,147 @@
+using System.Globalization;
+using System.Text;
+
+namespace Ottla.Runtime.Text;
+
+/// <summary>An entry of a properties file.</summary>
+/// <param name="Name">The text before the separator.</param>
+/// <param name="Value">The text after the separator, with escapes resolved.</param>
+/// <param name="RawValue">The value as it was written, with continuation lines joined.</param>
+/// <param name="Line">The line on which the entry starts, from 1.</param>
+/// <param name="Fault">Why the entry is invalid; null if it is valid.</param>
+public sealed record PropertyEntry(string Name, string Value, string RawValue, int Line, string? Fault);
+
+/// <summary>Reads and writes Java's properties format.</summary>
+/// <remarks>
+/// Comments start with # or !. A name ends at `=`, `:` or whitespace. A backslash at the end of a line joins it with the next, whose leading
+/// whitespace is dropped. The escapes are \t, \n, \r, \f and \uXXXX; any other escaped character stands for itself. An entry with an
+/// invalid escape is returned with its fault, so that the caller can report all faults of a file at once.
+/// </remarks>
+public static class JavaProperties
+{
+    private const int HexDigits = 4;
+
+    public static IEnumerable<PropertyEntry> Read(string text)
+    {
+        var lines = TextDecoder.NormalizeLineEndings(text).Split('\n');
+        for (var at = 0; at < lines.Length; at++)
+        {
+            var first = at + 1;
+            var line = CutBlanks(lines[at]);
+            if (first == 1 && line.StartsWith('\uFEFF')) line = CutBlanks(line[1..]);
+            if (line.Length == 0 || line[0] is '#' or '!') continue;
+            while (GoesOn(line))
+            {
+                line = line[..^1];
+                if (++at == lines.Length) break;
+                line += CutBlanks(lines[at]);
+            }
+
+            yield return Split(line, first);
+        }
+    }
+
+    public static string Format(IEnumerable<KeyValuePair<string, string>> entries)
+    {
+        var text = new StringBuilder();
+        foreach (var (key, value) in entries) text.Append(Escape(key, true)).Append('=').Append(Escape(value, false)).Append('\n');
+        return text.ToString();
+    }
+
+    private static string CutBlanks(string line)
+    {
+        var from = 0;
+        while (from < line.Length && IsBlank(line[from])) from++;
+        return line[from..];
+    }
+
+    private static bool GoesOn(string line)
+    {
+        var slashes = 0;
+        while (slashes < line.Length && line[^(slashes + 1)] == '\\') slashes++;
+        return slashes % 2 == 1;
+    }
+
+    private static PropertyEntry Split(string line, int number)
+    {
+        var end = 0;
+        while (end < line.Length && !IsBlank(line[end]) && line[end] is not ('=' or ':')) end += line[end] == '\\' ? 2 : 1;
+        end = Math.Min(end, line.Length);
+        var from = end;
+        while (from < line.Length && IsBlank(line[from])) from++;
+        if (from < line.Length && line[from] is '=' or ':') from++;
+        while (from < line.Length && IsBlank(line[from])) from++;
+        string? fault = null;
+        var name = Unescape(line.AsSpan(0, end), ref fault);
+        return new PropertyEntry(name, Unescape(line.AsSpan(from), ref fault), line[from..], number, fault);
+    }
+
+    private static bool IsBlank(char letter) => letter is ' ' or '\t' or '\f';
+
+    private static string Unescape(ReadOnlySpan<char> text, ref string? fault)
+    {
+        if (!text.Contains('\\')) return text.ToString();
+        var plain = new StringBuilder(text.Length);
+        for (var at = 0; at < text.Length; at++)
+        {
+            if (text[at] != '\\' || at + 1 == text.Length)
+            {
+                if (text[at] != '\\') plain.Append(text[at]);
+                continue;
+            }
+
+            at++;
+            if (text[at] == 'u')
+            {
+                var digits = text.Slice(at + 1, Math.Min(HexDigits, text.Length - at - 1));
+                at += digits.Length;
+                const NumberStyles hex = NumberStyles.AllowHexSpecifier;
+                if (digits.Length == HexDigits && ushort.TryParse(digits, hex, CultureInfo.InvariantCulture, out var code))
+                    plain.Append((char)code);
+                else
+                    fault ??= $"\\u{digits} is no letter: \\u has four hexadecimal digits after it, and a backslash by itself is written \\\\";
+                continue;
+            }
+
+            plain.Append(text[at] switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', var other => other });
+        }
+
+        var whole = plain.ToString();
+        if (HasHalfALetter(whole))
+            fault ??= "it has half of a letter: letters beyond \\uFFFF are written as two escapes, one after the other";
+        return whole;
+    }
+
+    private static bool HasHalfALetter(string text)
+    {
+        for (var at = 0; at < text.Length; at++)
+        {
+            if (!char.IsSurrogate(text[at])) continue;
+            if (at + 1 == text.Length || !char.IsSurrogatePair(text[at], text[at + 1])) return true;
+            at++;
+        }
+
+        return false;
+    }
+
+    private static string Escape(string text, bool isKey)
+    {
+        var escaped = new StringBuilder(text.Length);
+        for (var i = 0; i < text.Length; i++)
+        {
+            _ = text[i] switch
+            {
+                ' ' when isKey || i == 0 => escaped.Append("\\ "),
+                '\t' => escaped.Append("\\t"),
+                '\n' => escaped.Append("\\n"),
+                '\r' => escaped.Append("\\r"),
+                '\f' => escaped.Append("\\f"),
+                '\\' or '=' or ':' or '#' or '!' => escaped.Append('\\').Append(text[i]),
+                < ' ' or > '~' => escaped.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:X4}"),
+                var plain => escaped.Append(plain),
+            };
+        }
+
+        return escaped.ToString();
+    }
+}

@@ -1,0 +1,130 @@
+using System.Text;
+
+namespace Ottla.Runtime.Text;
+
+/// <summary>Reads the lines of a stream as bytes, for input that becomes records. A line ends at LF, CRLF or CR.</summary>
+/// <remarks>
+/// One caller at a time. A BOM is dropped, and UTF-16 and UTF-32 are converted to UTF-8 (see <see cref="TextDecoder"/>). All other bytes are
+/// returned unchanged, whether or not they are valid UTF-8. A complete line is returned without waiting for more input. The reader must not be
+/// used again after a cancelled read.
+/// </remarks>
+public sealed class LineReader(Stream input)
+{
+    private const int ChunkBytes = 64 << 10;
+
+    /// <summary>Far above any record size that a broker accepts, and below the limit of an array.</summary>
+    private const int LineBytesMax = 1 << 30;
+
+    private const int BomBytesMax = 4;
+
+    private static readonly byte[] _invalidMarker = Encoding.UTF8.GetBytes(TextDecoder.InvalidMarker);
+
+    private byte[] _buffer = new byte[ChunkBytes];
+    private int _start;
+    private int _end;
+    private Decoder? _decoder;
+    private bool _isStarted;
+    private bool _isAtEnd;
+    private bool _followsCarriageReturn;
+
+    /// <summary>The number of the line that was returned last, from 1.</summary>
+    public int LineNumber { get; private set; }
+
+    /// <summary>The encoding of the input if it is converted to UTF-8. Known after the first read.</summary>
+    public Encoding? ConvertedFrom { get; private set; }
+
+    /// <summary>The next line without its ending; null at the end of the input or after cancellation.</summary>
+    /// <exception cref="TextFormatException">The line is too long, or is invalid UTF-16 or UTF-32.</exception>
+    public async ValueTask<byte[]?> ReadBytes(CancellationToken cancellation)
+    {
+        var line = await Next(cancellation).ConfigureAwait(false);
+        return ConvertedFrom is { } encoding && line.AsSpan().IndexOf(_invalidMarker) >= 0 ? throw TextDecoder.Invalid(LineNumber, encoding) : line;
+    }
+
+    /// <summary>The next line as text, for commands and answers; null at the end of the input or after cancellation.</summary>
+    /// <exception cref="TextFormatException">The line is too long.</exception>
+    public async ValueTask<string?> ReadText(CancellationToken cancellation) =>
+        await Next(cancellation).ConfigureAwait(false) is { } line ? TextDecoder.NarrowEncoding(line).GetString(line) : null;
+
+    private async ValueTask<byte[]?> Next(CancellationToken cancellation)
+    {
+        for (var scanned = 0; !cancellation.IsCancellationRequested;)
+        {
+            if (_followsCarriageReturn && _start < _end)
+            {
+                if (_buffer[_start] == '\n') _start++;
+                _followsCarriageReturn = false;
+            }
+
+            var ending = _buffer.AsSpan(_start + scanned, _end - _start - scanned).IndexOfAny((byte)'\n', (byte)'\r');
+            if (ending >= 0) return Take(scanned + ending, hasEnding: true);
+            scanned = _end - _start;
+            if (_isAtEnd) return scanned > 0 ? Take(scanned, hasEnding: false) : null;
+            try
+            {
+                // A read from a terminal or a pipe cannot be cancelled, so it is abandoned.
+                await Fill().WaitAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+            {
+                break;
+            }
+        }
+
+        return null;
+    }
+
+    private byte[] Take(int length, bool hasEnding)
+    {
+        var line = _buffer.AsSpan(_start, length).ToArray();
+        _start += length;
+        if (hasEnding) _followsCarriageReturn = _buffer[_start++] == '\r';
+        LineNumber++;
+        return line;
+    }
+
+    private async Task Fill()
+    {
+        MakeRoom(ChunkBytes / 2);
+        var from = _end;
+        do
+        {
+            var read = await input.ReadAsync(_buffer.AsMemory(_end, Math.Min(ChunkBytes, _buffer.Length - _end))).ConfigureAwait(false);
+            _end += read;
+            _isAtEnd = read == 0;
+        }
+        while (!_isStarted && !_isAtEnd && _end < BomBytesMax && _buffer[0] is 0xEF or 0xFE or 0xFF or 0 && !_buffer.AsSpan(0, _end).Contains((byte)'\n'));
+
+        if (!_isStarted)
+        {
+            _isStarted = true;
+            ConvertedFrom = TextDecoder.DetectWideEncoding(_buffer.AsSpan(0, _end), out _start);
+            _decoder = ConvertedFrom?.GetDecoder();
+            from = _start;
+        }
+
+        if (_decoder is not null) Convert(_decoder, from);
+    }
+
+    /// <summary>Replaces the bytes that were just read by their UTF-8 form.</summary>
+    private void Convert(Decoder decoder, int from)
+    {
+        var read = _buffer.AsSpan(from, _end - from);
+        var text = new char[read.Length + BomBytesMax];
+        var length = decoder.GetChars(read, text, flush: _isAtEnd);
+        _end = from;
+        MakeRoom(Encoding.UTF8.GetMaxByteCount(length));
+        _end += Encoding.UTF8.GetBytes(text.AsSpan(0, length), _buffer.AsSpan(_end));
+    }
+
+    private void MakeRoom(int bytes)
+    {
+        if (_buffer.Length - _end >= bytes) return;
+        var pending = _buffer.AsSpan(_start, _end - _start);
+        var needed = pending.Length + bytes;
+        if (needed > LineBytesMax) throw new TextFormatException(LineNumber + 1, $"the line is longer than {LineBytesMax >> 20} MiB");
+        if (needed > _buffer.Length) _buffer = new byte[Math.Min(2L * needed, LineBytesMax)];
+        pending.CopyTo(_buffer);
+        (_start, _end) = (0, pending.Length);
+    }
+}
