@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Ottla.Cli.Options;
 
 /// <summary>An option of a command: `--config FILE`, short `-c`.</summary>
@@ -34,9 +32,9 @@ internal sealed record CommandOption(string Name, char Short, string Description
     {
         if (value is null) return null;
         if (Choices.Length > 0 && !Choices.Contains(value)) return $"invalid choice: '{value}' (choose from {{{string.Join(',', Choices)}}})";
-        var type = IsInteger && !int.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) ? "Integer"
-            : IsLong && !long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) ? "Long"
-            : IsNumber && !double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out _) ? "Double" : null;
+        var type = IsInteger && JavaSyntax.Int(value) is null ? "Integer"
+            : IsLong && JavaSyntax.Long(value) is null ? "Long"
+            : IsNumber && JavaSyntax.Double(value) is null ? "Double" : null;
         return type is null ? null : $"could not convert '{value}' to {type} (For input string: \"{value}\")";
     }
 }
@@ -58,13 +56,13 @@ internal sealed record ParsedCommand(Command Command, Dictionary<CommandOption, 
     public string? Text(CommandOption option) => Given.TryGetValue(option, out var values) && values.Count > 0 ? values[^1] : option.Default;
 
     /// <summary>The value of an integer option, which was checked when it was read.</summary>
-    public int Int(CommandOption option) => int.Parse(Text(option)!, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    public int Int(CommandOption option) => JavaSyntax.Int(Text(option)!)!.Value;
 
     /// <summary>The value of a long option, likewise.</summary>
-    public long Long(CommandOption option) => long.Parse(Text(option)!, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    public long Long(CommandOption option) => JavaSyntax.Long(Text(option)!)!.Value;
 
     /// <summary>The value of an option that takes any number, likewise.</summary>
-    public double Number(CommandOption option) => double.Parse(Text(option)!, NumberStyles.Float, CultureInfo.InvariantCulture);
+    public double Number(CommandOption option) => JavaSyntax.Double(Text(option)!)!.Value;
 
     public IReadOnlyList<string> All(CommandOption option) => Given.TryGetValue(option, out var values) ? values : [];
 }

@@ -1,24 +1,20 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Ottla.Client.Settings;
 
 namespace Ottla.Cli.Options;
 
 /// <summary>Times and durations as Apache Kafka's tools take them: ISO 8601, in the parts that Java reads.</summary>
-internal static class JavaTime
+internal static partial class JavaTime
 {
-    private static readonly string[] _formats =
-    [
-        "yyyy-MM-dd'T'HH:mm:ss.FFF", "yyyy-MM-dd'T'HH:mm:ss.FFFzzz", "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'",
-        "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mm:ss'Z'", "yyyy-MM-dd'T'HH:mm:ss",
-    ];
-
     /// <summary>`2020-01-01T00:00:00.000`, in UTC where no zone is named.</summary>
     /// <exception cref="ToolException">It is no such time.</exception>
     public static DateTimeOffset ParseDateTime(string text)
     {
         if (!text.Contains('T', StringComparison.Ordinal))
             throw new ToolException("Error parsing timestamp. It does not contain a 'T' according to ISO8601 format");
-        return DateTimeOffset.TryParseExact(text, _formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time
+        return Timestamp().Match(text) is { Success: true } parts && DateTimeOffset.TryParseExact(
+            Normalized(parts), "yyyy-M-d'T'H:m:s.fffzzz", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time) ? time
             : throw new ToolException($"Error parsing timestamp '{text}': expected YYYY-MM-DDTHH:mm:ss.sss, with Z or +HH:mm behind it or without");
     }
 
@@ -26,4 +22,11 @@ internal static class JavaTime
     /// <exception cref="ToolException">It is no such duration.</exception>
     public static TimeSpan ParseDuration(string text) => IsoDuration.TryParse(text, out var duration) ? duration
         : throw new ToolException($"Text '{text}' cannot be parsed to a Duration (expected one like P1DT2H30M)");
+
+    private static string Normalized(Match parts) => $"{parts.Groups["time"]}.{parts.Groups["fraction"].Value.PadRight(3, '0')[..3]}"
+        + $"{(parts.Groups["hours"].Success ? parts.Groups["hours"].Value : "+00")}:{parts.Groups["minutes"].Value.PadLeft(2, '0')}";
+
+    /// <summary>Leading zeros are optional. The zone is Z, +02, +0200 or +02:00, and may be followed by a region in brackets.</summary>
+    [GeneratedRegex(@"^\s*(?<time>[0-9-]+T[0-9:]+)(\.(?<fraction>[0-9]*))?((Z|(?<hours>[+-][0-9]{2})(:?(?<minutes>[0-9]{2}))?)(\[[^\]]+\])?)?\s*$")]
+    private static partial Regex Timestamp();
 }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Ottla.Cli.Options;
 
 /// <summary>What a command line gave, option by option.</summary>
@@ -29,19 +27,13 @@ internal sealed class ParsedOptions(Dictionary<Option, List<string>> given, IRea
     public IReadOnlyList<string> All(Option option) => given.TryGetValue(option, out var values) ? values : [];
 
     /// <exception cref="OptionException">The value is no whole number, or given more than once.</exception>
-    public int? Int(Option option) => Text(option) is not { } text ? null
-        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value
-            : throw Unreadable(option, text);
+    public int? Int(Option option) => Text(option) is not { } text ? null : JavaSyntax.Int(text) ?? throw Unreadable(option, text);
 
     /// <exception cref="OptionException">The value is no whole number, or given more than once.</exception>
-    public long? Long(Option option) => Text(option) is not { } text ? null
-        : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value
-            : throw Unreadable(option, text);
+    public long? Long(Option option) => Text(option) is not { } text ? null : JavaSyntax.Long(text) ?? throw Unreadable(option, text);
 
     /// <exception cref="OptionException">The value is no number, or given more than once.</exception>
-    public double? Number(Option option) => Text(option) is not { } text ? null
-        : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) ? value
-            : throw Unreadable(option, text);
+    public double? Number(Option option) => Text(option) is not { } text ? null : JavaSyntax.Double(text) ?? throw Unreadable(option, text);
 
     /// <summary>Insists on options.</summary>
     /// <exception cref="UsageException">One is not there.</exception>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Ottla.Cli.Options;
 using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
@@ -81,7 +80,7 @@ internal sealed class ConsoleConsumerOptions(OptionParser parser)
         var text = options.Text(Offset)!;
         if (text.Equals("earliest", StringComparison.OrdinalIgnoreCase)) return StartAt.Earliest;
         if (text.Equals("latest", StringComparison.OrdinalIgnoreCase)) return StartAt.Latest;
-        if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)) return StartAt.At(new Offset(offset));
+        if (JavaSyntax.Long(text) is >= 0 and var offset) return StartAt.At(new Offset(offset));
         throw new UsageException(
             $"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.");
     }
@@ -94,7 +93,7 @@ internal sealed class ConsoleConsumerOptions(OptionParser parser)
         var inFile = options.Text(fileOption) is { } file ? PropertyList.ReadFile(file, context) : [];
         var inOptions = new Dictionary<string, string>();
         PropertyList.Add(inOptions, options.All(propertyOption));
-        var groups = new[] { options.Text(Group), inOptions.GetValueOrDefault("group.id"), inFile.GetValueOrDefault("group.id") }.Where(g =>
+        var groups = new[] { options.Text(Group), inOptions.GetValueOrDefault("group.id")?.Trim(), inFile.GetValueOrDefault("group.id") }.Where(g =>
             g is not null).Distinct().ToList();
         if (groups.Count > 1)
             throw new UsageException(

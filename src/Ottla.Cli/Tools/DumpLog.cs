@@ -57,7 +57,7 @@ internal sealed class DumpLog : OptionTool
             || options.Has(_valueDecoder) || options.Has(_keyDecoder);
         var data = options.Has(_printData) || decoderGiven;
         var indexes = new FileDumps(context, options.Has(_sanityCheck), options.Has(_verifyIndexOnly));
-        foreach (var path in options.Text(_files)!.Split(','))
+        foreach (var path in JavaSyntax.Split(options.Text(_files)!, ','))
         {
             context.Out.WriteLine($"Dumping {path}");
             switch (Path.GetExtension(path))

@@ -61,7 +61,7 @@ internal sealed class GetOffsets : OptionTool
         if (options.Has(_topicPartitions) && (options.Has(_topic) || options.Has(_partitions)))
             throw new ToolException("--topic-partitions cannot be used with --topic or --partitions");
         var time = Time(options.Text(_time)!);
-        var chosen = options.Text(_topicPartitions) is { } list ? [.. list.Split(',').Select(PartitionRange.Parse)]
+        var chosen = options.Text(_topicPartitions) is { } list ? [.. JavaSyntax.Split(list, ',').Select(PartitionRange.Parse)]
             : PartitionRange.Of(options.Text(_topic), options.Text(_partitions));
         using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context);
         var names = (await admin.ListTopics(!options.Has(_noInternal), context.Cancelled)).Select(t => t.Name)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 
 namespace Ottla.Cli.Tools;
@@ -47,7 +48,7 @@ internal sealed class Jmx : OptionTool
         }
 
         var page = new MetricsPage(url, context);
-        var beans = new BeanNames(options.All(_objectName), options.Text(_attributes)?.Split(',', StringSplitOptions.TrimEntries));
+        var beans = new BeanNames(options.All(_objectName), options.Text(_attributes)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
         var isOnce = options.Has(_oneTime);
         var format = options.Text(_reportFormat)!;
         for (var isFirst = true; ; isFirst = false)
@@ -71,7 +72,7 @@ internal sealed class Jmx : OptionTool
     }
 
     private string Time(ParsedOptions options, CliContext context) => options.Text(_dateFormat) is { } format
-        ? context.Time.GetUtcNow().ToLocalTime().ToString(format.Replace('S', 'f'), CultureInfo.InvariantCulture)
+        ? JavaDateFormat.Format(context.Time.GetLocalNow(), format)
         : context.Time.GetUtcNow().ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
 
     private static void Print(IReadOnlyList<(string Name, string Value)> values, string format, bool isFirst, string time, TextWriter output)

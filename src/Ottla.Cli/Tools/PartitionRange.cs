@@ -46,9 +46,9 @@ internal sealed class PartitionRange
     private static HashSet<int> Numbers(string text)
     {
         var numbers = new HashSet<int>();
-        foreach (var word in text.Split(','))
+        foreach (var word in JavaSyntax.Split(text, ','))
         {
-            numbers.Add(int.TryParse(word.Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+            numbers.Add(JavaSyntax.Int(word.Trim()) is >= 0 and var number ? number
                 : throw new ToolException($"--partitions expects a comma separated list of numeric partition ids, but received: {text}"));
         }
 

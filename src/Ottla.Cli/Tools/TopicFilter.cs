@@ -1,18 +1,25 @@
+using System.Text.RegularExpressions;
 using Ottla.Cli.Options;
 using Ottla.Configuration.Patterns;
 
 namespace Ottla.Cli.Tools;
 
 /// <summary>Which topics an option means: a name, or a regular expression over whole names in which a comma is an "or".</summary>
-internal sealed class TopicFilter
+internal sealed partial class TopicFilter
 {
     private readonly string _name;
     private readonly JavaPattern? _pattern;
 
     /// <exception cref="ToolException">The expression is none.</exception>
     public TopicFilter(string text)
+        : this(text, keepsCounts: false)
     {
-        _name = text.Trim().Trim('"', '\'').Replace(',', '|').Replace(" ", "", StringComparison.Ordinal);
+    }
+
+    private TopicFilter(string text, bool keepsCounts)
+    {
+        var pattern = text.Trim().Trim('"', '\'').Replace(" ", "", StringComparison.Ordinal);
+        _name = keepsCounts ? CommaOutsideCount().Replace(pattern, "|") : pattern.Replace(',', '|');
         if (IsPlain(_name)) return;
         try
         {
@@ -23,6 +30,10 @@ internal sealed class TopicFilter
             throw new ToolException($"{_name} is an invalid regex: {unreadable.Message}");
         }
     }
+
+    /// <summary>The `--include` of consumers, which Kafka reads as a plain regular expression: `{1,3}` is a count.</summary>
+    /// <exception cref="ToolException">The expression is invalid.</exception>
+    public static TopicFilter ForSubscription(string text) => new(text, keepsCounts: true);
 
     /// <exception cref="ToolException">The expression takes too long.</exception>
     public bool Accepts(string topic)
@@ -48,4 +59,7 @@ internal sealed class TopicFilter
 
         return true;
     }
+
+    [GeneratedRegex(@"(?<!\{[0-9]+),")]
+    private static partial Regex CommaOutsideCount();
 }

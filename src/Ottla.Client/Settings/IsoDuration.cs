@@ -12,7 +12,7 @@ public static class IsoDuration
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = default;
-        var rest = text.AsSpan();
+        var rest = text.Replace(',', '.').AsSpan(); // Java accepts a decimal comma
         var isNegative = rest.StartsWith("-");
         if (rest.Length > 0 && rest[0] is '-' or '+') rest = rest[1..];
         if (rest.Length < 2 || rest[0] is not ('P' or 'p')) return false;

@@ -5,7 +5,7 @@ namespace Ottla.Configuration.Definitions;
 /// <summary>Numbers as Java reads them, since that is what people have in their files: `+5`, `0.5f`, `1.`, `0x1p-1`, `Infinity`.</summary>
 /// <remarks>.NET's own parsers take less (suffixes, hexadecimal floats) and more (`infinity`, a trailing NUL), so syntax is judged here and
 /// only what is plainly decimal goes to them. Nothing is allocated; a text that is no number is answered with false.</remarks>
-internal static class JavaNumbers
+public static class JavaNumbers
 {
     private const int MantissaBits = 64;
 

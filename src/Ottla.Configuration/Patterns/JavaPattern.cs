@@ -13,13 +13,16 @@ public sealed class JavaPattern
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
     private readonly string _text;
+    private readonly string _translated;
     private readonly Regex _regex;
+    private Regex? _separator;
 
     /// <exception cref="ArgumentException">It is no pattern; the message says why.</exception>
     public JavaPattern(string text)
     {
         _text = text;
-        _regex = new Regex($@"\A(?:{new JavaPatternTranslation(text).Translate()})\z", RegexOptions.CultureInvariant, _patience);
+        _translated = new JavaPatternTranslation(text).Translate();
+        _regex = new Regex($@"\A(?:{_translated})\z", RegexOptions.CultureInvariant, _patience);
     }
 
     /// <exception cref="TimeoutException">It takes more than a second; the message says so.</exception>
@@ -31,8 +34,36 @@ public sealed class JavaPattern
         }
         catch (RegexMatchTimeoutException)
         {
-            throw new TimeoutException(
-                $"{Quote.Of(_text)} takes more than {_patience.TotalSeconds:0} s on {Quote.Of(name)}: write it without repetitions of repetitions.");
+            throw TimedOut(Quote.Of(name));
         }
     }
+
+    /// <summary>Splits at each match as Java's `Pattern.split` does: groups are not returned, and trailing empty parts are dropped.</summary>
+    /// <exception cref="TimeoutException">Finding a match takes more than a second.</exception>
+    public IReadOnlyList<string> Split(string text)
+    {
+        _separator ??= new Regex(_translated, RegexOptions.CultureInvariant, _patience);
+        var parts = new List<string>();
+        var start = 0;
+        try
+        {
+            foreach (var match in _separator.EnumerateMatches(text))
+            {
+                if (match is { Index: 0, Length: 0 }) continue;
+                parts.Add(text[start..match.Index]);
+                start = match.Index + match.Length;
+            }
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            throw TimedOut("the input");
+        }
+
+        if (parts.Count == 0) return [text];
+        parts.Add(text[start..]);
+        return parts[..(parts.FindLastIndex(static part => part.Length > 0) + 1)];
+    }
+
+    private TimeoutException TimedOut(string? input) =>
+        new($"{Quote.Of(_text)} takes more than {_patience.TotalSeconds:0} s on {input}: write it without repetitions of repetitions.");
 }

@@ -34,6 +34,11 @@ public sealed class JavaTimeTests
     [InlineData("2020-01-01T00:00:00.000", 1577836800000)]
     [InlineData("2020-01-01T00:00:00.5Z", 1577836800500)]
     [InlineData("2020-01-01T02:00:00.000+02:00", 1577836800000)]
+    [InlineData("2020-01-01T02:00:00.000+02", 1577836800000)]
+    [InlineData("2020-01-01T05:30:00.000+0530", 1577836800000)]
+    [InlineData("2020-1-1T0:0:0.0", 1577836800000)]
+    [InlineData("2020-01-01T00:00:00.000000Z", 1577836800000)]
+    [InlineData("2020-01-01T01:00:00.000+01:00[Europe/Paris]", 1577836800000)]
     public void A_time_without_a_zone_is_in_UTC(string text, long ms) => Assert.Equal(ms, JavaTime.ParseDateTime(text).ToUnixTimeMilliseconds());
 
     [Theory]

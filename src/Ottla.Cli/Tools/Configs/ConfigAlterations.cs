@@ -1,4 +1,3 @@
-using System.Globalization;
 using Ottla.Cli.Options;
 using Ottla.Client.Admin;
 
@@ -64,8 +63,7 @@ internal sealed class ConfigAlterations(AdminClient admin, CliContext context)
         foreach (var name in edits.Deleted) changes[name] = null;
         foreach (var (name, text) in edits.Added)
         {
-            changes[name] = double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var limit) ? limit
-                : throw new ToolException($"Cannot parse quota configuration value for {name}: {text}");
+            changes[name] = JavaSyntax.Double(text) ?? throw new ToolException($"Cannot parse quota configuration value for {name}: {text}");
         }
 
         await admin.Quotas.Alter(quota, changes, context.Cancelled);

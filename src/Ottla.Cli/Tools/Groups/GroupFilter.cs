@@ -40,7 +40,7 @@ internal sealed class GroupFilter
     public static List<string> Parse(string text, string[] known, string what, string all)
     {
         var found = new List<string>();
-        foreach (var word in text.Split(','))
+        foreach (var word in JavaSyntax.Split(text, ','))
         {
             found.Add(Array.Find(known, k => k.Equals(word.Trim(), StringComparison.OrdinalIgnoreCase))
                 ?? throw new UsageException($"Invalid {what} list '{text}'. Valid {all} are: {string.Join(", ", known)}"));

@@ -1,5 +1,5 @@
-using System.Globalization;
 using Ottla.Cli.Options;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;
 
@@ -9,14 +9,16 @@ internal sealed record TopicScope(string Topic, IReadOnlyList<int>? Partitions)
     /// <exception cref="ToolException">What stands behind the colon is no list of partitions.</exception>
     public static IReadOnlyList<TopicScope> Parse(IReadOnlyList<string> texts) => [.. texts.Select(Parse)];
 
+    public bool Contains(TopicPartition partition) => partition.Topic == Topic && (Partitions?.Contains(partition.Partition) ?? true);
+
     private static TopicScope Parse(string text)
     {
         var colon = text.IndexOf(':', StringComparison.Ordinal);
         if (colon < 0) return new TopicScope(text, null);
         var partitions = new List<int>();
-        foreach (var word in text[(colon + 1)..].Split(','))
+        foreach (var word in JavaSyntax.Split(text[(colon + 1)..], ','))
         {
-            if (!int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+            if (JavaSyntax.Int(word.Trim()) is not (>= 0 and var partition))
                 throw new ToolException($"Invalid topic arg '{text}', expected topic name or topic:partitions");
             partitions.Add(partition);
         }

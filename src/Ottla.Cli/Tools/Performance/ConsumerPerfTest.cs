@@ -31,7 +31,7 @@ internal sealed class ConsumerPerfTest : OptionTool
         try
         {
             await using var consumer = Clients.Consumer(settings, context);
-            if (options.Text(_options.Include) is { } include) consumer.Subscribe(new TopicFilter(include).Accepts, report);
+            if (options.Text(_options.Include) is { } include) consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts, report);
             else consumer.Subscribe([options.Text(_options.Topic)!], report);
             await Read(consumer, wanted, options.Long(_options.Timeout)!.Value, report, context);
             report.End();

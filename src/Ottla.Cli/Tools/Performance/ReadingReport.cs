@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Cli.Formatters;
 using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
 
@@ -73,6 +74,5 @@ internal sealed class ReadingReport(string dateFormat, long intervalMs, bool isD
     }
 
     /// <summary>Java writes parts of a second with S, .NET with f.</summary>
-    public static string Stamp(DateTimeOffset time, string dateFormat) =>
-        time.ToLocalTime().ToString(dateFormat.Replace('S', 'f').Replace(":", "':'", StringComparison.Ordinal), CultureInfo.InvariantCulture);
+    public static string Stamp(DateTimeOffset time, string dateFormat) => JavaDateFormat.Format(time.ToLocalTime(), dateFormat);
 }

@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Cli.Options;
+
+namespace Ottla.Cli.Formatters;
+
+/// <summary>Formats a time by a pattern of Java's `SimpleDateFormat` in the US locale, for `--date-format`.</summary>
+internal static class JavaDateFormat
+{
+    /// <exception cref="ToolException">The pattern has a letter that Java does not define.</exception>
+    public static string Format(DateTimeOffset time, string pattern)
+    {
+        var text = new StringBuilder();
+        var isQuoted = false;
+        for (var at = 0; at < pattern.Length; at++)
+        {
+            var letter = pattern[at];
+            if (pattern.AsSpan(at).StartsWith("''")) text.Append(pattern[at++]);
+            else if (letter == '\'') isQuoted = !isQuoted;
+            else if (isQuoted || !char.IsAsciiLetter(letter)) text.Append(letter);
+            else
+            {
+                var count = pattern.Length - at - pattern.AsSpan(at).TrimStart(letter).Length;
+                text.Append(Field(time, letter, count) ?? throw new ToolException($"Illegal pattern character '{letter}' in --date-format {pattern}"));
+                at += count - 1;
+            }
+        }
+
+        return text.ToString();
+    }
+
+    private static string? Field(DateTimeOffset time, char letter, int count)
+    {
+        // A week starts on Sunday and belongs to the year of its Saturday.
+        var saturday = time.AddDays(DayOfWeek.Saturday - time.DayOfWeek);
+        return letter switch
+        {
+            'G' => "AD",
+            'y' => Year(time.Year),
+            'Y' => Year(saturday.Year),
+            'M' or 'L' => count < 3 ? Number(time.Month) : Named(count == 3 ? "MMM" : "MMMM"),
+            'w' => Number(((saturday.DayOfYear - 1) / 7) + 1),
+            'W' => Number(((time.Day + 5 - (int)time.DayOfWeek) / 7) + 1),
+            'D' => Number(time.DayOfYear),
+            'd' => Number(time.Day),
+            'F' => Number(((time.Day - 1) / 7) + 1),
+            'E' => Named(count < 4 ? "ddd" : "dddd"),
+            'u' => Number(time.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)time.DayOfWeek),
+            'a' => Named("tt"),
+            'H' => Number(time.Hour),
+            'k' => Number(time.Hour == 0 ? 24 : time.Hour),
+            'K' => Number(time.Hour % 12),
+            'h' => Number(((time.Hour + 11) % 12) + 1),
+            'm' => Number(time.Minute),
+            's' => Number(time.Second),
+            'S' => Number(time.Millisecond),
+            'z' => time.Offset == TimeSpan.Zero ? "UTC" : $"GMT{Named("zzz")}",
+            'X' when time.Offset == TimeSpan.Zero => "Z",
+            'X' when count != 2 => Named(count == 1 ? "zz" : "zzz"),
+            'Z' or 'X' => Named("zzz").Replace(":", "", StringComparison.Ordinal),
+            _ => null,
+        };
+
+        string Year(int year) => Number(count == 2 ? year % 100 : year);
+        string Number(int value) => value.ToString(CultureInfo.InvariantCulture).PadLeft(count, '0');
+        string Named(string format) => time.ToString(format, CultureInfo.InvariantCulture);
+    }
+}
