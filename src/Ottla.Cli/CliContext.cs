@@ -1,7 +1,9 @@
 using Ottla.Cli.Formatters;
+using Ottla.Configuration.Sources;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Processes;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli;
 
@@ -18,9 +20,15 @@ public sealed class CliContext : IDisposable
     /// </summary>
     private const int OutputBufferBytes = 64 << 10;
 
+    private readonly CancellationTokenSource _disposed = new();
+    private readonly HashSet<string> _warnings = [];
+    private readonly Lock _noticeLock = new();
+
     public CliContext(Stream input, Stream output, Stream error)
     {
         Input = input;
+        CountedOutput = output as ICountedOutput;
+        Disposed = _disposed.Token;
         Output = new BufferedStream(output, OutputBufferBytes);
         Out = new ScreenWriter(Output, 4096, () => Colours.AreWanted(IsTerminal, Variables)) { AutoFlush = false, NewLine = "\n" };
         Error = new ScreenWriter(error, 1024, () => Colours.AreWanted(IsErrorTerminal, Variables)) { AutoFlush = true, NewLine = "\n" };
@@ -28,6 +36,9 @@ public sealed class CliContext : IDisposable
 
     /// <summary>Standard input, as bytes.</summary>
     public Stream Input { get; }
+
+    /// <summary>Standard input, as lines. A tool uses this or <see cref="Input"/>.</summary>
+    public LineReader InputLines => field ??= new LineReader(Input);
 
     /// <summary>Standard output, as bytes.</summary>
     public Stream Output { get; }
@@ -79,6 +90,15 @@ public sealed class CliContext : IDisposable
     /// <summary>Set by Ctrl-C or SIGTERM: the tool ends in good order.</summary>
     public CancellationToken Cancelled { get; init; }
 
+    /// <summary>How much of standard output was written; null if the stream reports a failed write by an exception.</summary>
+    internal ICountedOutput? CountedOutput { get; }
+
+    /// <summary>The properties that were read from files, so that a message about one can name its file and line.</summary>
+    internal Dictionary<string, StaticValue> FileProperties { get; } = [];
+
+    /// <summary>Cancelled when the tool has ended; stops its background work.</summary>
+    internal CancellationToken Disposed { get; }
+
     /// <summary>Sends all that was written on its way.</summary>
     public void Flush()
     {
@@ -88,8 +108,25 @@ public sealed class CliContext : IDisposable
 
     public void Dispose()
     {
+        lock (_noticeLock) _disposed.Cancel();
+        _disposed.Dispose();
         Flush();
         Out.Dispose();
         Error.Dispose();
+    }
+
+    /// <summary>Writes a line to standard error from any thread, unless the tool has ended.</summary>
+    internal void Notify(string line)
+    {
+        lock (_noticeLock)
+        {
+            if (!Disposed.IsCancellationRequested) Error.WriteLine(line);
+        }
+    }
+
+    /// <summary>Writes a warning to standard error, once even if its file is read several times.</summary>
+    internal void Warn(string warning)
+    {
+        if (_warnings.Add(warning)) Notify($"ottla: warning: {warning}");
     }
 }

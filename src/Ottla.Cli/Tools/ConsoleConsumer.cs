@@ -1,4 +1,3 @@
-using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Consuming;
@@ -31,7 +30,10 @@ internal sealed class ConsoleConsumer : OptionTool
         var formatter = _options.Formatter.Make(options, context);
         var settings = _options.Settings(options, context);
         var timeoutMs = options.Long(_options.TimeoutMs) ?? -1;
-        var printed = new PrintedRecords(options.Int(_options.MaxMessages) ?? -1, options.Has(_options.SkipMessageOnError));
+        var printed = new PrintedRecords(formatter, options.Int(_options.MaxMessages) ?? -1, options.Has(_options.SkipMessageOnError), context)
+        {
+            CommitsRecords = settings.ContainsKey("group.id") && settings.GetValueOrDefault("enable.auto.commit") != "false",
+        };
         context.Flush();
         try
         {
@@ -39,9 +41,9 @@ internal sealed class ConsoleConsumer : OptionTool
             if (start is { } at)
                 consumer.Assign(new Dictionary<TopicPartition,
                     StartAt?> { [new(options.Text(_options.Topic)!, options.Int(_options.Partition)!.Value)] = at });
-            else if (options.Text(_options.Include) is { } include) consumer.Subscribe(new TopicFilter(include).Accepts);
+            else if (options.Text(_options.Include) is { } include) consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts);
             else consumer.Subscribe([options.Text(_options.Topic)!]);
-            await Print(consumer, formatter, printed, timeoutMs, context);
+            await Print(consumer, printed, timeoutMs, context);
         }
         catch (BrokerException failed)
         {
@@ -55,7 +57,7 @@ internal sealed class ConsoleConsumer : OptionTool
         return 0;
     }
 
-    private static async Task Print(Consumer consumer, IRecordFormatter formatter, PrintedRecords printed, long timeoutMs, CliContext context)
+    private static async Task Print(Consumer consumer, PrintedRecords printed, long timeoutMs, CliContext context)
     {
         var wait = timeoutMs is < 0 or > int.MaxValue ? PollMs : (int)timeoutMs;
         try
@@ -70,30 +72,22 @@ internal sealed class ConsoleConsumer : OptionTool
                     return;
                 }
 
-                for (var i = 0; i < records.Count; i++)
+                var outcomes = new PrintOutcome[records.Count];
+                try
                 {
-                    if (printed.Done || context.Cancelled.IsCancellationRequested)
-                    {
-                        SetBack(consumer, records.Skip(i));
-                        return;
-                    }
-
-                    printed.Print(formatter, records[i], context);
+                    await printed.Print(records, outcomes);
+                }
+                finally
+                {
+                    consumer.Rewind(records.Where((_, i) => outcomes[i] == PrintOutcome.NotWritten));
                 }
 
-                context.Flush();
+                context.Cancelled.ThrowIfCancellationRequested();
             }
         }
         catch (OperationCanceledException)
         {
             // Ctrl-C, or nobody reads any more: what was printed is printed
         }
-    }
-
-    /// <summary>Makes the first record that was not printed the next one of its partition.</summary>
-    private static void SetBack(Consumer consumer, IEnumerable<ConsumedRecord> rest)
-    {
-        foreach (var partition in rest.GroupBy(record => new TopicPartition(record.Topic, record.Partition)))
-            consumer.Seek(partition.Key, StartAt.At(partition.First().Offset));
     }
 }

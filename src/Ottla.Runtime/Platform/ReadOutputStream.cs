@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Ottla.Runtime.Processes;
 
 namespace Ottla.Runtime.Platform;
 
@@ -6,16 +7,27 @@ namespace Ottla.Runtime.Platform;
 /// ever. It tells as well what else takes no more, a full disk above all.</summary>
 /// <param name="ended">Told once, with the system's word for it, or null where the reader has gone; what is written from then on goes nowhere.</param>
 /// <param name="descriptor">Of standard output, or of a test's pipe.</param>
-public sealed partial class ReadOutputStream(Action<string?> ended, int descriptor = ReadOutputStream.StandardOutput) : Stream
+public sealed partial class ReadOutputStream(Action<string?> ended, int descriptor = ReadOutputStream.StandardOutput) : Stream, ICountedOutput
 {
     private const int StandardOutput = 1;
     private const int Interrupted = 4;
     private const int BrokenPipe = 32;
     private const int WouldBlock = 11;
     private const int WouldBlockOnMac = 35;
+    private const short PollOut = 4;
+
+    private const int WindowsStandardOutput = -11;
+    private const int WindowsBrokenPipe = 109;
+    private const int WindowsPipeClosing = 232;
+    private const int WindowsPipeNotConnected = 233;
 
     private readonly Stream _console = Console.OpenStandardOutput();
-    private bool _hasEnded;
+
+    /// <inheritdoc/>
+    public long BytesWritten { get; private set; }
+
+    /// <inheritdoc/>
+    public bool HasFailed { get; private set; }
 
     public override bool CanRead => false;
 
@@ -33,17 +45,11 @@ public sealed partial class ReadOutputStream(Action<string?> ended, int descript
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        while (!buffer.IsEmpty && !_hasEnded)
+        while (!buffer.IsEmpty && !HasFailed)
         {
-            if (OperatingSystem.IsWindows())
-            {
-                _console.Write(buffer);
-                return;
-            }
-
-            var written = (int)Write(descriptor, buffer, buffer.Length);
-            if (written > 0) buffer = buffer[written..];
-            else if (Marshal.GetLastPInvokeError() is not Interrupted and var error) Fail(error, ref buffer);
+            var written = OperatingSystem.IsWindows() ? WriteOnWindows(buffer) : WriteOnUnix(buffer);
+            BytesWritten += written;
+            buffer = buffer[written..];
         }
     }
 
@@ -60,20 +66,60 @@ public sealed partial class ReadOutputStream(Action<string?> ended, int descript
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    private void Fail(int error, ref ReadOnlySpan<byte> buffer)
+    private int WriteOnUnix(ReadOnlySpan<byte> buffer)
     {
+        var written = (int)Write(descriptor, buffer, buffer.Length);
+        if (written >= 0) return written;
+        var error = Marshal.GetLastPInvokeError();
         if (error is WouldBlock or WouldBlockOnMac)
         {
-            // .NET's stream waits where the other side is slow and the descriptor does not
+            // The descriptor is non-blocking and the reader is slow. The next write reports any error.
+            var request = new PollRequest { Descriptor = descriptor, Events = PollOut };
+            _ = Poll(ref request, 1, Timeout.Infinite);
+        }
+        else if (error != Interrupted) Fail(error, isReaderGone: error == BrokenPipe);
+
+        return 0;
+    }
+
+    private int WriteOnWindows(ReadOnlySpan<byte> buffer)
+    {
+        if (!Console.IsOutputRedirected)
+        {
             _console.Write(buffer);
-            buffer = default;
-            return;
+            return buffer.Length;
         }
 
-        _hasEnded = true;
-        ended(error == BrokenPipe ? null : Marshal.GetPInvokeErrorMessage(error));
+        if (WriteFile(GetStdHandle(WindowsStandardOutput), buffer, buffer.Length, out var written, 0) != 0) return written;
+        var error = Marshal.GetLastPInvokeError();
+        Fail(error, isReaderGone: error is WindowsBrokenPipe or WindowsPipeClosing or WindowsPipeNotConnected);
+        return 0;
+    }
+
+    private void Fail(int error, bool isReaderGone)
+    {
+        HasFailed = true;
+        ended(isReaderGone ? null : Marshal.GetPInvokeErrorMessage(error));
     }
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
     private static partial nint Write(int descriptor, ReadOnlySpan<byte> bytes, nint count);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    [LibraryImport("kernel32")]
+    private static partial nint GetStdHandle(int which);
+
+    [LibraryImport("kernel32", SetLastError = true)]
+    private static partial int WriteFile(nint handle, ReadOnlySpan<byte> bytes, int count, out int written, nint overlapped);
+
+    /// <summary>`struct pollfd`.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct PollRequest
+    {
+        public int Descriptor;
+        public short Events;
+        public short ReturnedEvents;
+    }
 }

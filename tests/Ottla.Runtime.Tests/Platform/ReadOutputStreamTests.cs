@@ -19,6 +19,7 @@ public sealed class ReadOutputStreamTests
         pipe.DisposeLocalCopyOfClientHandle();
         for (var i = 0; i < 3; i++) output.Write("more"u8);
         Assert.Equal([null], told);
+        Assert.Equal((2, true), (output.BytesWritten, output.HasFailed));
     }
 
     [Fact]

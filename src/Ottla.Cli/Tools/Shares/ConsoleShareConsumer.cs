@@ -1,4 +1,3 @@
-using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Consuming.Shares;
@@ -53,13 +52,13 @@ internal sealed class ConsoleShareConsumer : OptionTool
         options.Require(_server, _topic);
         if (options.Has(_reject) && options.Has(_release)) throw new UsageException("At most one of --reject and --release may be specified.");
         var formatter = _formatter.Make(options, context);
-        var printed = new PrintedRecords(options.Int(_maxMessages) ?? -1, options.Has(_rejectOnError));
+        var printed = new PrintedRecords(formatter, options.Int(_maxMessages) ?? -1, options.Has(_rejectOnError), context) { CommitsRecords = true };
         try
         {
             await using var consumer = Clients.ShareConsumer(Settings(options, context), context);
             context.Flush();
             consumer.Subscribe([options.Text(_topic)!]);
-            await Print(consumer, formatter, printed, options, context);
+            await Print(consumer, printed, options, context);
         }
         catch (BrokerException failed)
         {
@@ -73,7 +72,7 @@ internal sealed class ConsoleShareConsumer : OptionTool
         return 0;
     }
 
-    private async Task Print(ShareConsumer consumer, IRecordFormatter formatter, PrintedRecords printed, ParsedOptions options, CliContext context)
+    private async Task Print(ShareConsumer consumer, PrintedRecords printed, ParsedOptions options, CliContext context)
     {
         var timeoutMs = options.Int(_timeoutMs) ?? -1;
         var type = options.Has(_reject) ? AcknowledgeType.Reject : options.Has(_release) ? AcknowledgeType.Release : AcknowledgeType.Accept;
@@ -88,14 +87,25 @@ internal sealed class ConsoleShareConsumer : OptionTool
                     return;
                 }
 
-                foreach (var record in records)
+                var outcomes = new PrintOutcome[records.Count];
+                try
                 {
-                    // what was handed out and is not wanted any more goes to others
-                    if (printed.Done) consumer.Acknowledge(record, AcknowledgeType.Release);
-                    else consumer.Acknowledge(record, printed.Print(formatter, record, context) ? type : AcknowledgeType.Reject);
+                    await printed.Print(records, outcomes);
+                }
+                finally
+                {
+                    foreach (var (record, outcome) in records.Zip(outcomes))
+                    {
+                        consumer.Acknowledge(record, outcome switch
+                        {
+                            PrintOutcome.Written => type,
+                            PrintOutcome.Skipped => AcknowledgeType.Reject,
+                            _ => AcknowledgeType.Release,
+                        });
+                    }
                 }
 
-                context.Flush();
+                context.Cancelled.ThrowIfCancellationRequested();
             }
         }
         catch (OperationCanceledException)

@@ -8,6 +8,9 @@ internal sealed class EventLines(CliContext context)
 {
     private readonly Lock _lock = new();
 
+    /// <summary>Standard output has failed, so the last events reached nobody.</summary>
+    public bool AreLost => context.CountedOutput is { HasFailed: true };
+
     public void Write(string name, Action<Utf8JsonWriter>? fields = null)
     {
         var line = CompactJson.Of(json =>

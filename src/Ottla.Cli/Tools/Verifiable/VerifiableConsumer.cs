@@ -66,9 +66,10 @@ internal sealed class VerifiableConsumer : CommandTool
             var polled = await consumer.Poll(PollMs, context.Cancelled);
             var records = max < 0 ? polled : [.. polled.Take(max - read)];
             if (records.Count == 0) continue;
-            foreach (var behind in polled.Skip(records.Count).GroupBy(r => new TopicPartition(r.Topic, r.Partition))) consumer.Seek(behind.Key, StartAt.At(behind.First().Offset));
             read += records.Count;
             Tell(records, command.Has(_verbose), events);
+            consumer.Rewind(polled.Skip(events.AreLost ? 0 : records.Count));
+            if (events.AreLost) return;
             if (!command.Has(_autoCommit)) await Commit(consumer, records, events, context);
         }
     }

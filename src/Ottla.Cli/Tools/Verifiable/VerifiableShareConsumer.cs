@@ -72,10 +72,11 @@ internal sealed class VerifiableShareConsumer : CommandTool
             var polled = await consumer.Poll(PollMs, context.Cancelled);
             var records = max < 0 ? polled : [.. polled.Take(max - read)];
             if (records.Count == 0) continue;
-            foreach (var behind in polled.Skip(records.Count)) consumer.Acknowledge(behind, AcknowledgeType.Release);
             read += records.Count;
             foreach (var record in command.Has(_verbose) ? records : []) Tell(record, events);
             events.Write("records_consumed", json => Write(records, json));
+            foreach (var unreported in polled.Skip(events.AreLost ? 0 : records.Count)) consumer.Acknowledge(unreported, AcknowledgeType.Release);
+            if (events.AreLost) return;
             var answered = await consumer.Commit(context.Cancelled);
             var refused = answered.Values.FirstOrDefault(error => error != ErrorCode.None);
             events.Write("offsets_acknowledged", json =>
