@@ -232,7 +232,6 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
     {
         using var cancelled = context.Cancelled.UnsafeRegister(static state => ((TaskCompletionSource)state!).TrySetResult(), NewSignal(out var signal));
         var ended = Task.WhenAny(signal.Task, cluster.Quit);
-        using var input = new StreamReader(context.Input);
         while (true)
         {
             if (context.Interactive)
@@ -241,7 +240,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
                 context.Flush();
             }
 
-            var typed = input.ReadLineAsync(CancellationToken.None).AsTask();
+            var typed = context.InputLines.ReadText(CancellationToken.None).AsTask();
             if (await Task.WhenAny(typed, ended).ConfigureAwait(false) == ended) return;
 
             // no more input: the lab runs on until it is told from elsewhere, or by a signal

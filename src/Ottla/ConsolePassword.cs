@@ -13,12 +13,13 @@ internal static class ConsolePassword
     private const int Failed = 1;
     private const int CharsMin = 8;
 
-    public static int Run(string[] args, CliContext context)
+    public static async Task<int> Run(string[] args, CliContext context)
     {
         var user = args.Length == 0 ? "admin" : args[0];
         if (args.Length > 1 || !ConsoleUser.IsName(user)) return Refuse("usage: ottla console password [USER]   (letters, digits and . _ - @)");
         if (OpenSsl.IsMissing) return Refuse(OpenSsl.Advice);
-        var password = context.Interactive ? Ask($"Password of {user}: ", context) : new StreamReader(context.Input, Encoding.UTF8).ReadLine();
+        var password = context.Interactive ? Ask($"Password of {user}: ", context)
+            : await context.InputLines.ReadText(context.Cancelled).ConfigureAwait(false);
         if (password is null || password.Length < CharsMin) return Refuse($"A password has at least {CharsMin} characters.");
         if (context.Interactive && Ask("Once more: ", context) != password) return Refuse("That was another password.");
         context.Error.WriteLine("For the node's properties file; further users go behind a comma:");

@@ -29,7 +29,7 @@ internal sealed class ConsoleVerb : IVerb
             return 0;
         }
 
-        if (args is ["password", ..]) return ConsolePassword.Run(args[1..], context);
+        if (args is ["password", ..]) return await ConsolePassword.Run(args[1..], context).ConfigureAwait(false);
         var (servers, file, port, isReadOnly, metrics) = ("", (string?)null, 8080, false, new Dictionary<int, NodeAddress>());
         for (var at = 0; at < args.Length; at++)
         {

@@ -94,7 +94,7 @@ internal sealed class CommandParser(string program, string description, params C
     private OptionException Unknown(Command? command, CommandOption[] options, string word, TextWriter error)
     {
         var message = Fail(command, $"unrecognized arguments: '{word}'", error).Message;
-        return new OptionException(message) { Hint = Nearest.Hint(word, [.. options.Select(o => $"--{o.Name}")]) };
+        return new OptionException(message) { Hint = RemovedOptions.Explain(word) ?? Nearest.Hint(word, [.. options.Select(o => $"--{o.Name}")]) };
     }
 
     private static (CommandOption Option, string? Value)? Match(CommandOption[] options, string word)

@@ -1,59 +1,55 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace Ottla.Cli.Options;
 
-/// <summary>The JSON files that some tools are given.</summary>
+/// <summary>Reads the JSON files of the tools. Every method throws <see cref="InputFileException"/> with the line of the fault.</summary>
 internal static class JsonInput
 {
-    /// <summary>A reassignment of a hundred thousand partitions; what is larger is the wrong file.</summary>
-    private const int FileBytesMax = 64 << 20;
+    public static JsonItem Read(string path, CliContext context) => InputFile.ReadText(path, context, text => JsonItem.Parse(path, text));
 
-    /// <exception cref="ToolException">The file cannot be read, or is no JSON.</exception>
-    public static JsonElement Read(string path, CliContext context)
+    /// <summary>The version field is optional, and 1 is the only version.</summary>
+    public static void CheckVersion(JsonItem root)
     {
-        try
-        {
-            using var document = JsonDocument.Parse(context.Files.ReadAll(path, FileBytesMax));
-            return document.RootElement.Clone();
-        }
-        catch (IOException unreadable)
-        {
-            throw new ToolException($"Unable to read file {path}: {unreadable.Message}");
-        }
-        catch (JsonException broken)
-        {
-            throw new ToolException($"The input string is not a valid JSON: {broken.Message}");
-        }
+        if (Find(root, "version") is { } version && Long(version) != 1) throw version.Error($"Not supported version field value {version.Text}");
     }
 
-    /// <summary>Some of these files have a version, which has been 1 ever since.</summary>
-    /// <exception cref="ToolException">It has another.</exception>
-    public static void CheckVersion(JsonElement root)
+    /// <summary>A field of an object; null if it is absent.</summary>
+    public static JsonItem? Find(JsonItem owner, string name) => owner.Children.FirstOrDefault(child => child.Name == name);
+
+    public static IReadOnlyList<JsonItem> List(JsonItem owner, string name) => Expect(Field(owner, name), JsonTokenType.StartArray, "an array").Children;
+
+    public static string Text(JsonItem owner, string name) => Text(Field(owner, name));
+
+    /// <summary>Trimmed: the strings of these files are topic names and directories.</summary>
+    public static string Text(JsonItem item) => Expect(item, JsonTokenType.String, "a string").Text.Trim();
+
+    public static int Int(JsonItem owner, string name) => Int(Field(owner, name));
+
+    public static int Int(JsonItem item) =>
+        Long(item) is >= int.MinValue and <= int.MaxValue and var value ? (int)value : throw Mismatch(item, "a 32-bit integer");
+
+    public static long Long(JsonItem owner, string name) => Long(Field(owner, name));
+
+    /// <summary>`3.0` is an integer. A number with an exponent may have been rounded, and is not.</summary>
+    private static long Long(JsonItem item) => long.TryParse(Expect(item, JsonTokenType.Number, "a number").Text,
+        NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
+            ? value : throw Mismatch(item, "a 64-bit integer");
+
+    private static JsonItem Field(JsonItem owner, string name) =>
+        Find(Expect(owner, JsonTokenType.StartObject, $"an object with the field `{name}`"), name) ?? throw owner.Error($"No such field exists: `{name}`");
+
+    private static JsonItem Expect(JsonItem item, JsonTokenType kind, string expected) => item.Kind == kind ? item : throw Mismatch(item, expected);
+
+    private static InputFileException Mismatch(JsonItem item, string expected)
     {
-        if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("version", out var version)
-            && !(version.ValueKind == JsonValueKind.Number && version.TryGetInt32(out var number) && number == 1))
-            throw new ToolException($"Not supported version field value {version}");
+        var found = item.Kind switch
+        {
+            JsonTokenType.String => $"the string \"{item.Text}\"",
+            JsonTokenType.StartArray => "an array",
+            JsonTokenType.StartObject => "an object",
+            _ => item.Text,
+        };
+        return item.Error($"{(item.Name is null ? "The value" : $"The field `{item.Name}`")} must be {expected}, not {found}");
     }
-
-    /// <exception cref="ToolException">It is not there, or no list.</exception>
-    public static IEnumerable<JsonElement> List(JsonElement owner, string name) =>
-        Field(owner, name) is { ValueKind: JsonValueKind.Array } list ? list.EnumerateArray() : throw Unfit(name, "a list");
-
-    /// <exception cref="ToolException">It is not there, or no text.</exception>
-    public static string Text(JsonElement owner, string name) =>
-        Field(owner, name) is { ValueKind: JsonValueKind.String } text ? text.GetString()! : throw Unfit(name, "a text");
-
-    /// <exception cref="ToolException">It is not there, or no whole number.</exception>
-    public static int Int(JsonElement owner, string name) =>
-        Field(owner, name) is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var value) ? value : throw Unfit(name, "a whole number");
-
-    /// <exception cref="ToolException">It is not there, or no whole number.</exception>
-    public static long Long(JsonElement owner, string name) =>
-        Field(owner, name) is { ValueKind: JsonValueKind.Number } number && number.TryGetInt64(out var value) ? value : throw Unfit(name, "a whole number");
-
-    private static JsonElement Field(JsonElement owner, string name) =>
-        owner.ValueKind == JsonValueKind.Object && owner.TryGetProperty(name, out var field) ? field
-            : throw new ToolException($"No such field exists: `{name}`");
-
-    private static ToolException Unfit(string name, string what) => new($"The field `{name}` is not {what}");
 }

@@ -4,10 +4,10 @@ namespace Ottla.Cli.Options;
 internal static class Nearest
 {
     /// <summary>The name that the fewest letters would make of the word, unless it takes more than a third of them.</summary>
-    public static string? Of(string word, IEnumerable<string> names)
+    public static string? Of(string word, IEnumerable<string> names, int editsMax = int.MaxValue)
     {
         string? nearest = null;
-        var least = Math.Max(1, word.Length / 3) + 1;
+        var least = Math.Clamp(word.Length / 3, 1, editsMax) + 1;
         foreach (var name in names)
         {
             var distance = Distance(word, name);

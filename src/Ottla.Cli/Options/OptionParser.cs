@@ -77,7 +77,7 @@ internal sealed class OptionParser
         // a single dash in front of what is no name is a cluster of one-letter options, and Kafka's tools have none
         throw new OptionException(
             $"{(word.StartsWith("--", StringComparison.Ordinal) ? name : name[..Math.Min(1, name.Length)])} is not a recognized option")
-            { Hint = Nearest.Hint($"--{name}", [.. _options.Select(o => $"--{o.Name}")]) };
+            { Hint = RemovedOptions.Explain(word) ?? Nearest.Hint($"--{name}", [.. _options.Select(o => $"--{o.Name}")]) };
     }
 
     private Option Add(Option option)

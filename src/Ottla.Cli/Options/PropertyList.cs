@@ -8,20 +8,25 @@ public static class PropertyList
     /// <summary>A properties file of a client has a few dozen lines; what is larger is the wrong file.</summary>
     private const int FileBytesMax = 4 << 20;
 
+    /// <summary>Reads a properties file and prints its warnings. Values are trimmed, except where whitespace is data.</summary>
     /// <exception cref="ToolException">The file cannot be read, or what it says refers to what cannot be read.</exception>
     public static Dictionary<string, string> ReadFile(string path, CliContext context)
     {
-        try
+        var config = InputFile.Read(path, FileBytesMax, context,
+            bytes => new StaticConfigBuilder().AddFile(path, bytes).ResolveReferences(context.Files, context.Variables).Build());
+        if (config.Errors.Count > 0) throw new InputFileException(string.Join('\n', config.Errors));
+        foreach (var warning in config.Warnings) context.Warn(warning);
+        var properties = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (name, value) in config.Values)
         {
-            var config = new StaticConfigBuilder().AddFile(path, context.Files.ReadAll(path, FileBytesMax))
-                .ResolveReferences(context.Files, context.Variables).Build();
-            if (config.Errors.Count > 0) throw new ToolException(string.Join('\n', config.Errors));
-            return config.Values.ToDictionary(property => property.Key, property => property.Value.Text, StringComparer.Ordinal);
+            var text = IsVerbatim(name) ? value.Text : value.Text.Trim();
+            if (text.EndsWith(' ') && !string.IsNullOrWhiteSpace(text))
+                context.Warn($"{name} is read as '{text}', including the space at its end. ({value.Origin})");
+            properties[name] = text;
+            context.FileProperties[name] = value with { Text = text };
         }
-        catch (IOException unreadable)
-        {
-            throw new ToolException($"Cannot read {path}: {unreadable.Message}");
-        }
+
+        return properties;
     }
 
     /// <summary>Adds what options gave; a name without a value is an empty one.</summary>
@@ -35,4 +40,8 @@ public static class PropertyList
             properties[equals < 0 ? entry : entry[..equals]] = equals < 0 ? "" : entry[(equals + 1)..];
         }
     }
+
+    /// <summary>The properties of the line reader and the formatters that are matched or printed character by character.</summary>
+    private static bool IsVerbatim(string name) =>
+        name is "null.marker" or "null.literal" or "headers.delimiter" || name.EndsWith(".separator", StringComparison.Ordinal);
 }

@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Checkup;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Consuming;
@@ -31,18 +32,22 @@ internal static class Clients
     /// <param name="file">Properties of the client; null is none.</param>
     /// <param name="controllers">The nodes are controllers.</param>
     /// <param name="timeoutMs">Instead of `default.api.timeout.ms`.</param>
+    /// <param name="onQuorumOutage">Called after the user was told that a call waits because the controllers have no quorum.</param>
     /// <exception cref="ToolException">The nodes or the properties are none.</exception>
-    public static AdminClient Admin(string nodes, string? file, CliContext context, bool controllers = false, long? timeoutMs = null) =>
-        Admin(nodes, file is null ? [] : PropertyList.ReadFile(file, context), context, controllers, timeoutMs);
+    public static AdminClient Admin(
+        string nodes, string? file, CliContext context, bool controllers = false, long? timeoutMs = null, Action? onQuorumOutage = null) =>
+        Admin(nodes, file is null ? [] : PropertyList.ReadFile(file, context), context, controllers, timeoutMs, onQuorumOutage);
 
     /// <summary>The same with properties that are read already.</summary>
     /// <exception cref="ToolException">The nodes or the properties are none.</exception>
-    public static AdminClient Admin(string nodes, Dictionary<string, string> read, CliContext context, bool controllers = false, long? timeoutMs = null)
+    public static AdminClient Admin(
+        string nodes, Dictionary<string, string> read, CliContext context, bool controllers = false, long? timeoutMs = null, Action? onQuorumOutage = null)
     {
         var properties = new Dictionary<string, string>(read);
         properties[controllers ? "bootstrap.controllers" : "bootstrap.servers"] = nodes;
         if (timeoutMs is { } ms) properties["default.api.timeout.ms"] = ms.ToString(System.Globalization.CultureInfo.InvariantCulture);
-        return Made(properties, context, (_, options) => new AdminClient(options, Platform(context)));
+        return Made(properties, context, (_, options) => new AdminClient(
+            options with { Waiting = new QuorumNotice(options.BootstrapServers, context, onQuorumOutage).Waiting }, Platform(context)));
     }
 
     /// <exception cref="ToolException">A setting is not allowed.</exception>
@@ -59,16 +64,29 @@ internal static class Clients
 
     private static T Made<T>(Dictionary<string, string> settings, CliContext context, Func<ClientSettings, ClientOptions, T> make)
     {
-        var values = new ClientSettings(settings);
+        foreach (var (name, value) in settings)
+        {
+            if (ClientConfigNames.Correct(name) is { } meant)
+                context.Warn($"{name} is not a client config and is ignored; did you mean {meant}?{Place(name, value, context)}");
+        }
+
+        // Kafka's clients trim every value.
+        var values = new ClientSettings(settings.ToDictionary(setting => setting.Key, setting => setting.Value.Trim()));
         try
         {
-            return make(values, ClientOptions.From(values) with { Waiting = what => context.Error.WriteLine($"ottla: {what}") });
+            return make(values, ClientOptions.From(values) with { Waiting = what => context.Notify($"ottla: {what}") });
         }
         catch (SettingException unfit)
         {
-            throw new ToolException(unfit.Message);
+            var place = settings.Where(setting => unfit.Message.Contains($"configuration {setting.Key}:", StringComparison.Ordinal))
+                .Select(setting => Place(setting.Key, setting.Value, context)).FirstOrDefault();
+            throw place is null ? new ToolException(unfit.Message) : new InputFileException(unfit.Message + place);
         }
     }
+
+    /// <summary>The file and line of a setting, to append to a message; null if the setting comes from the command line.</summary>
+    private static string? Place(string name, string value, CliContext context) =>
+        context.FileProperties.TryGetValue(name, out var inFile) && inFile.Text == value ? $" ({inFile.Origin})" : null;
 
     /// <summary>The protocol's name of the error before its message, unless the message is that name: what a script looks for on standard
     /// error.</summary>

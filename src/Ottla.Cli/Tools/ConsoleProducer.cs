@@ -1,8 +1,8 @@
 using System.Globalization;
-using System.Text;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Producing;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools;
 
@@ -42,11 +42,8 @@ internal sealed class ConsoleProducer : OptionTool
 
     private static async Task Send(Producer producer, LineRecords lines, Refusals refusals, bool sync, CliContext context)
     {
-        using var input =
-            new StreamReader(context.Input, Encoding.UTF8, detectEncodingFromByteOrderMarks: false, bufferSize: 64 << 10, leaveOpen: true);
-        while (await NextLine(input, context) is { } line)
+        while (await NextRecord(lines, context) is { } record)
         {
-            var record = lines.Read(line);
             try
             {
                 if (sync) await SendNow(producer, record, context);
@@ -73,15 +70,28 @@ internal sealed class ConsoleProducer : OptionTool
         await delivery;
     }
 
-    private static async Task<string?> NextLine(StreamReader input, CliContext context)
+    private static async ValueTask<ProducerRecord?> NextRecord(LineRecords lines, CliContext context)
     {
-        if (context.Interactive)
+        var input = context.InputLines;
+        try
         {
-            context.Out.Write('>');
-            context.Flush();
-        }
+            while (true)
+            {
+                if (context.Interactive)
+                {
+                    context.Out.Write('>');
+                    context.Flush();
+                }
 
-        return await TypedLines.Next(input, context.Cancelled);
+                if (await input.ReadBytes(context.Cancelled) is not { } line) return null;
+                if (input is { LineNumber: 1, ConvertedFrom: { } encoding }) InputFile.WarnOfConversion("standard input", encoding, context);
+                if (lines.Read(line, input.LineNumber) is { } record) return record;
+            }
+        }
+        catch (TextFormatException invalid)
+        {
+            throw new InputFileException("standard input", invalid.Line, $"{invalid.Message}\nThis line and the lines after it were not sent.");
+        }
     }
 
     private Dictionary<string, string> ReaderProperties(ParsedOptions options, CliContext context)

@@ -65,14 +65,13 @@ internal sealed class DeleteRecords : OptionTool
         var root = JsonInput.Read(path, context);
         JsonInput.CheckVersion(root);
         var before = new Dictionary<TopicPartition, Offset>();
-        var twice = new HashSet<TopicPartition>();
         foreach (var entry in JsonInput.List(root, "partitions"))
         {
             var partition = new TopicPartition(JsonInput.Text(entry, "topic"), JsonInput.Int(entry, "partition"));
-            if (!before.TryAdd(partition, new Offset(JsonInput.Long(entry, "offset")))) twice.Add(partition);
+            if (!before.TryAdd(partition, new Offset(JsonInput.Long(entry, "offset"))))
+                throw entry.Error($"Offset json file contains duplicate topic partitions: {partition}");
         }
 
-        return twice.Count == 0 ? before
-            : throw new ToolException($"Offset json file contains duplicate topic partitions: {string.Join(",", twice)}");
+        return before;
     }
 }

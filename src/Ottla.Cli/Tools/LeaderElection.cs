@@ -65,13 +65,14 @@ internal sealed class LeaderElection : OptionTool
         if (options.Has(_all)) return null;
         if (options.Text(_topic) is { } topic) return [new TopicPartition(topic, options.Int(_partition)!.Value)];
         var partitions = new HashSet<TopicPartition>();
-        foreach (var entry in JsonInput.List(JsonInput.Read(options.Text(_file)!, context), "partitions"))
+        var root = JsonInput.Read(options.Text(_file)!, context);
+        foreach (var entry in JsonInput.List(root, "partitions"))
         {
             var partition = new TopicPartition(JsonInput.Text(entry, "topic"), JsonInput.Int(entry, "partition"));
-            if (!partitions.Add(partition)) throw new ToolException($"Replica election data contains duplicate partitions: {partition}");
+            if (!partitions.Add(partition)) throw entry.Error($"Replica election data contains duplicate partitions: {partition}");
         }
 
-        return partitions.Count > 0 ? partitions : throw new ToolException("Partitions list is empty");
+        return partitions.Count > 0 ? partitions : throw root.Error("Partitions list is empty");
     }
 
     private static int Print(IReadOnlyDictionary<TopicPartition, Result> results, ElectionType type, CliContext context)

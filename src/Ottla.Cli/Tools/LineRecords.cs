@@ -1,23 +1,26 @@
 using System.Text;
+using System.Text.Unicode;
 using Ottla.Cli.Options;
 using Ottla.Client.Producing;
+using Ottla.Configuration.Patterns;
 using Ottla.Protocol.Batches;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools;
 
 /// <summary>Makes a record of a line of text: `headers TAB key TAB value`, as far as headers and key are asked for.</summary>
+/// <remarks>The key, the value and header values keep the bytes of the line, whatever their encoding.</remarks>
 internal sealed class LineRecords
 {
     private readonly string _topic;
     private readonly bool _parseKey;
     private readonly bool _parseHeaders;
     private readonly bool _ignoreError;
-    private readonly string _keySeparator;
-    private readonly string _headersDelimiter;
-    private readonly string _headersSeparator;
+    private readonly byte[] _keySeparator;
+    private readonly byte[] _headersDelimiter;
+    private readonly JavaPattern _headersSeparator;
     private readonly string _headersKeySeparator;
-    private readonly string? _nullMarker;
-    private int _line;
+    private readonly byte[]? _nullMarker;
 
     /// <exception cref="ToolException">Two separators are the same where that cannot be told apart.</exception>
     public LineRecords(string topic, IReadOnlyDictionary<string, string> properties)
@@ -26,31 +29,37 @@ internal sealed class LineRecords
         _parseKey = IsTrue(properties, "parse.key");
         _parseHeaders = IsTrue(properties, "parse.headers");
         _ignoreError = IsTrue(properties, "ignore.error");
-        _keySeparator = properties.GetValueOrDefault("key.separator", "\t");
-        _headersDelimiter = properties.GetValueOrDefault("headers.delimiter", "\t");
-        _headersSeparator = properties.GetValueOrDefault("headers.separator", ",");
+        var keySeparator = properties.GetValueOrDefault("key.separator", "\t");
+        var headersDelimiter = properties.GetValueOrDefault("headers.delimiter", "\t");
+        var headersSeparator = properties.GetValueOrDefault("headers.separator", ",");
+        var nullMarker = properties.GetValueOrDefault("null.marker");
         _headersKeySeparator = properties.GetValueOrDefault("headers.key.separator", ":");
-        _nullMarker = properties.GetValueOrDefault("null.marker");
-        if (_headersDelimiter == _headersSeparator) throw new ToolException("headers.delimiter and headers.separator may not be equal");
-        if (_headersDelimiter == _headersKeySeparator)
+        if (headersDelimiter == headersSeparator) throw new ToolException("headers.delimiter and headers.separator may not be equal");
+        if (headersDelimiter == _headersKeySeparator)
             throw new ToolException("headers.delimiter and headers.key.separator may not be equal");
-        if (_headersSeparator == _headersKeySeparator)
+        if (headersSeparator == _headersKeySeparator)
             throw new ToolException("headers.separator and headers.key.separator may not be equal");
-        if (_nullMarker is not null && _nullMarker == _keySeparator)
-            throw new ToolException("null.marker and key.separator may not be equal");
+        if (nullMarker == keySeparator) throw new ToolException("null.marker and key.separator may not be equal");
+        _keySeparator = Encoding.UTF8.GetBytes(keySeparator);
+        _headersDelimiter = Encoding.UTF8.GetBytes(headersDelimiter);
+        _headersSeparator = JavaSyntax.Separator(headersSeparator, "headers.separator");
+        _nullMarker = nullMarker is null ? null : Encoding.UTF8.GetBytes(nullMarker);
     }
 
-    /// <exception cref="ToolException">The line lacks a separator, and errors are not ignored.</exception>
-    public ProducerRecord Read(string line)
+    /// <param name="number">The line number, for messages.</param>
+    /// <returns>Null for a blank line that lacks a required separator.</returns>
+    /// <exception cref="TextFormatException">The line lacks a separator, and errors are not ignored.</exception>
+    public ProducerRecord? Read(ReadOnlyMemory<byte> line, int number)
     {
-        _line++;
-        var headers = _parseHeaders ? Cut(ref line, _headersDelimiter, "headers delimiter") : null;
-        var key = _parseKey ? Cut(ref line, _keySeparator, "key separator") : null;
+        var firstSeparator = _parseHeaders ? _headersDelimiter : _parseKey ? _keySeparator : null;
+        if (firstSeparator is not null && !_ignoreError && line.Span.Trim(" \t"u8).IsEmpty && line.Span.IndexOf(firstSeparator) < 0) return null;
+        var headers = _parseHeaders ? Cut(ref line, _headersDelimiter, "headers delimiter", number) : null;
+        var key = _parseKey ? Cut(ref line, _keySeparator, "key separator", number) : null;
         return new ProducerRecord(_topic)
         {
-            Key = key is null ? null : Bytes(key),
-            Value = Bytes(line),
-            Headers = headers is null || headers == _nullMarker ? [] : [.. headers.Split(_headersSeparator).Select(Header)],
+            Key = key is { } keyBytes ? OrNull(keyBytes) : null,
+            Value = OrNull(line),
+            Headers = headers is { } headerBytes && !IsNullMarker(headerBytes.Span) ? Headers(headerBytes.Span, number) : [],
         };
     }
 
@@ -58,27 +67,44 @@ internal sealed class LineRecords
         properties.TryGetValue(name, out var text) && text.Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Takes off what stands before the separator; null where there is none and that is no error.</summary>
-    private string? Cut(ref string line, string separator, string what)
+    private ReadOnlyMemory<byte>? Cut(ref ReadOnlyMemory<byte> line, byte[] separator, string what, int number)
     {
-        var at = line.IndexOf(separator, StringComparison.Ordinal);
+        var at = line.Span.IndexOf(separator);
         if (at < 0 && _ignoreError) return null;
-        if (at < 0) throw new ToolException($"No {what} found on line number {_line}: '{line}'");
+        if (at < 0) throw new TextFormatException(number, $"No {what} found on line number {number}: '{Encoding.UTF8.GetString(line.Span)}'");
         var before = line[..at];
         line = line[(at + separator.Length)..];
         return before;
     }
 
-    private RecordHeader Header(string pair)
+    private RecordHeader[] Headers(ReadOnlySpan<byte> bytes, int number)
     {
-        var at = pair.IndexOf(_headersKeySeparator, StringComparison.Ordinal);
-        if (at < 0 && _ignoreError) return new RecordHeader(pair, null);
-        if (at < 0) throw new ToolException($"No header key separator found in pair '{pair}' on line number {_line}");
-        var key = pair[..at];
-        if (key == _nullMarker)
-            throw new ToolException($"Header keys should not be equal to the null marker '{_nullMarker}' as they can't be null");
-        var value = pair[(at + _headersKeySeparator.Length)..];
-        return new RecordHeader(key, value == _nullMarker ? null : Encoding.UTF8.GetBytes(value));
+        var encoding = TextDecoder.NarrowEncoding(bytes);
+        try
+        {
+            return [.. _headersSeparator.Split(encoding.GetString(bytes)).Select(pair => Header(pair, encoding, number))];
+        }
+        catch (TimeoutException slow)
+        {
+            throw new TextFormatException(number, slow.Message);
+        }
     }
 
-    private ReadOnlyMemory<byte>? Bytes(string text) => text == _nullMarker ? (ReadOnlyMemory<byte>?)null : Encoding.UTF8.GetBytes(text);
+    private RecordHeader Header(string pair, Encoding encoding, int number)
+    {
+        var at = pair.IndexOf(_headersKeySeparator, StringComparison.Ordinal);
+        if (at < 0 && !_ignoreError) throw new TextFormatException(number, $"No header key separator found in pair '{pair}' on line number {number}");
+        var keyBytes = encoding.GetBytes(at < 0 ? pair : pair[..at]);
+        var key = Encoding.UTF8.GetString(keyBytes);
+        if (!Utf8.IsValid(keyBytes)) throw new TextFormatException(number, $"The header key '{key}' is not valid UTF-8. Save the input as UTF-8");
+        if (at < 0) return new RecordHeader(key, null);
+        if (IsNullMarker(keyBytes))
+            throw new TextFormatException(number, $"Header keys should not be equal to the null marker '{key}' as they can't be null");
+        var value = encoding.GetBytes(pair[(at + _headersKeySeparator.Length)..]);
+        return new RecordHeader(key, IsNullMarker(value) ? null : value);
+    }
+
+    private bool IsNullMarker(ReadOnlySpan<byte> bytes) => _nullMarker is not null && bytes.SequenceEqual(_nullMarker);
+
+    private ReadOnlyMemory<byte>? OrNull(ReadOnlyMemory<byte> bytes) => IsNullMarker(bytes.Span) ? (ReadOnlyMemory<byte>?)null : bytes;
 }

@@ -24,8 +24,10 @@ internal static class NodeFile
             throw new ToolException($"Cannot read {path}: {unreadable.Message}{kept}");
         }
 
-        var builder = new StaticConfigBuilder().AddFile(Path.GetFileName(path), bytes).ResolveReferences(context.Files, context.Variables);
-        var loaded = BrokerSettings.Load(builder.Build());
+        var config = new StaticConfigBuilder().AddFile(Path.GetFileName(path), bytes).ResolveReferences(context.Files, context.Variables)
+            .CheckLogDirectories(context.Files).Build();
+        foreach (var warning in config.Warnings) context.Warn(warning);
+        var loaded = BrokerSettings.Load(config);
         return loaded.Settings ?? throw new ToolException(string.Join('\n', loaded.Errors));
     }
 }

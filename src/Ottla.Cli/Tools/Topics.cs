@@ -1,4 +1,3 @@
-using System.Globalization;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
@@ -25,13 +24,15 @@ internal sealed class Topics : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         _options.Check(options);
-        using var admin = Clients.Admin(options.Text(_options.BootstrapServer)!, options.Text(_options.CommandConfig), context);
+        var quorumOutage = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var admin = Clients.Admin(options.Text(_options.BootstrapServer)!, options.Text(_options.CommandConfig), context,
+            onQuorumOutage: quorumOutage.SetResult);
         try
         {
             if (options.Has(_options.Create)) await Create(admin, options, context);
             else if (options.Has(_options.Alter)) await Alter(admin, options, context);
             else if (options.Has(_options.List)) await List(admin, options, context);
-            else if (options.Has(_options.Describe)) await new TopicsDescription(_options, admin, options, context).Print();
+            else if (options.Has(_options.Describe)) return await Describe(admin, quorumOutage.Task, options, context);
             else await Delete(admin, options, context);
             return 0;
         }
@@ -47,6 +48,15 @@ internal sealed class Topics : OptionTool
         }
 
         return 1;
+    }
+
+    /// <summary>Describing needs the controller. It fails at once without a quorum, whereas changes wait for nodes that may be starting.</summary>
+    private async Task<int> Describe(AdminClient admin, Task quorumOutage, ParsedOptions options, CliContext context)
+    {
+        var printing = new TopicsDescription(_options, admin, options, context).Print();
+        if (await Task.WhenAny(printing, quorumOutage) == quorumOutage) return 1;
+        await printing;
+        return 0;
     }
 
     private async Task Create(AdminClient admin, ParsedOptions options, CliContext context)
@@ -132,12 +142,12 @@ internal sealed class Topics : OptionTool
     private static List<IReadOnlyList<int>> Assignment(string text)
     {
         var partitions = new List<IReadOnlyList<int>>();
-        foreach (var list in text.Split(','))
+        foreach (var list in JavaSyntax.Split(text, ','))
         {
             var brokers = new List<int>();
-            foreach (var word in list.Split(':'))
+            foreach (var word in JavaSyntax.Split(list, ':'))
             {
-                if (!int.TryParse(word.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var broker))
+                if (JavaSyntax.Int(word.Trim()) is not { } broker)
                     throw new ToolException($"For input string: \"{word}\"");
                 brokers.Add(broker);
             }

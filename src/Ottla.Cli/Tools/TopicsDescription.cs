@@ -89,7 +89,7 @@ internal sealed class TopicsDescription(TopicsOptions options, AdminClient admin
         var wanted = reassignment is null ? partition.Replicas.Count : partition.Replicas.Count - reassignment.Adding.Count;
         return (given.Has(options.UnderReplicated) && inSync < wanted)
             || (given.Has(options.Unavailable) && (partition.Leader < 0 || !isAlive(partition.Leader)))
-            || (given.Has(options.UnderMinIsr) && inSync < minIsr)
+            || (given.Has(options.UnderMinIsr) && (partition.Leader < 0 || inSync < minIsr))
             || (given.Has(options.AtMinIsr) && inSync == minIsr);
     }
 

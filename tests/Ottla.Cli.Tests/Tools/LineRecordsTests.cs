@@ -1,6 +1,7 @@
 using System.Text;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tests.Tools;
 
@@ -29,7 +30,7 @@ public sealed class LineRecordsTests
     [InlineData("noheader", "parse.headers=true", "No headers delimiter found on line number 1: 'noheader'")]
     [InlineData("h\tv", "parse.headers=true", "No header key separator found in pair 'h' on line number 1")]
     public void A_line_without_its_separator_is_told_with_its_number(string line, string properties, string message) =>
-        Assert.Equal(message, Assert.Throws<ToolException>(() => Read(line, properties)).Message);
+        Assert.Equal(message, Assert.Throws<TextFormatException>(() => Read(line, properties)).Message);
 
     [Fact]
     public void Separators_that_cannot_be_told_apart_are_refused() =>
@@ -39,7 +40,7 @@ public sealed class LineRecordsTests
     {
         var pairs =
             properties.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(p => p.Split('=', 2)).ToDictionary(p => p[0], p => p[1]);
-        var record = new LineRecords("t", pairs).Read(line);
+        var record = new LineRecords("t", pairs).Read(Encoding.UTF8.GetBytes(line), 1)!;
         return $"{Text(record.Key)} | {Text(record.Value)} | {string.Concat(record.Headers.Select(h => $"{h.Key}={(h.Value is null ? "-" : Encoding.UTF8.GetString(h.Value))} "))}";
     }
 

@@ -17,7 +17,7 @@ public sealed class ReassignmentTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[]}]}", "Partition replica list cannot be empty")]
     [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1,1]}]}",
         "Partition replica lists may not contain duplicate entries: t-0 contains multiple entries for 1")]
-    [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":99999999999,\"replicas\":[1]}]}", "`partition` is not a whole number")]
+    [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":99999999999,\"replicas\":[1]}]}", "`partition` must be a 32-bit integer")]
     [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1]},{\"topic\":\"t\",\"partition\":0,\"replicas\":[2]}]}",
         "duplicate topic partitions: t-0")]
     [InlineData("{\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"/a\",\"/b\"]}]}",

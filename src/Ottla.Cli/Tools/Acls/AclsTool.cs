@@ -83,17 +83,16 @@ internal sealed class AclsTool : OptionTool
             var filter = $"resource filter `{Text(resource)}`";
             var question = entries.Count == 0 ? $"Are you sure you want to delete all ACLs for {filter}? (y/n)"
                 : $"Are you sure you want to remove ACLs: {string.Concat(entries.Select(e => $"\n \t{Text(e)}"))} from {filter}? (y/n)";
-            if (!options.Has(_options.Force) && !Confirm(question, context)) continue;
+            if (!options.Has(_options.Force) && !await Confirm(question, context)) continue;
             await admin.Acls.Delete([.. (entries.Count == 0 ? [AclEntry.Any] : entries).Select(entry => new Acl(resource, entry))], context.Cancelled);
         }
     }
 
-    private static bool Confirm(string question, CliContext context)
+    private static async Task<bool> Confirm(string question, CliContext context)
     {
         context.Out.WriteLine(question);
         context.Flush();
-        using var input = new StreamReader(context.Input, leaveOpen: true);
-        var answer = input.ReadLine() ?? throw new ToolException("nobody answers: say --force to remove without a question");
+        var answer = await context.InputLines.ReadText(context.Cancelled) ?? throw new ToolException("nobody answers: say --force to remove without a question");
         return answer.Trim().Equals("y", StringComparison.OrdinalIgnoreCase);
     }
 

@@ -1,6 +1,7 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
+using Ottla.Client.Settings;
 
 namespace Ottla.Cli.Tools.Checkup;
 
@@ -30,14 +31,25 @@ internal sealed class Doctor : OptionTool
     {
         options.Require(_server);
         var isWell = true;
-        foreach (var finding in await WayThere.Check(options.Text(_server)!, context)) isWell &= Print(finding, context);
+        var servers = options.Text(_server)!;
+        Clients.CheckAddress(servers);
+        var reachability = WayThere.Check(servers, context);
+        if (await new QuorumCheck(context, context.Cancelled).FindOutage(BootstrapServers.Parse(servers)) is { } outage)
+        {
+            // Every other check would time out or report a consequence of this.
+            if (context.Format == OutputFormat.Json) Print(outage, context);
+            else context.Out.WriteLine($"{context.Paint(Colours.Bad, outage.What)}\n{outage.Advice}");
+            return 1;
+        }
+
+        foreach (var finding in await reachability) isWell &= Print(finding, context);
         if (!isWell)
         {
             context.Out.WriteLine("The rest can be looked at once a broker answers.");
             return 1;
         }
 
-        using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context, timeoutMs: PatienceMs);
+        using var admin = Clients.Admin(servers, options.Text(_config), context, timeoutMs: PatienceMs);
         Func<Task<IReadOnlyList<Finding>>>[] checks =
         [
             () => NodeChecks.Listeners(admin, context),

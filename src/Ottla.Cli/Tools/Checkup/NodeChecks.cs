@@ -22,7 +22,8 @@ internal static class NodeChecks
             var address = new NodeAddress(node.Host, node.Port);
             if (await WayThere.Try(address, context) is not { } error) continue;
             findings.Add(Finding.Bad($"broker {node.Id} tells clients to come to {address}, which this machine cannot reach: {error.Text}",
-                $"set advertised.listeners of broker {node.Id} to a name and port that clients reach; inside of containers and clouds that is not the name that it listens on"));
+                $"start broker {node.Id} if it is down. Otherwise "
+                + $"set advertised.listeners of broker {node.Id} to a name and port that clients reach; inside of containers and clouds that is not the name that it listens on"));
         }
 
         return findings.Count > 0 ? findings : [Finding.Good($"{cluster.Nodes.Count} broker(s) of cluster {cluster.ClusterId}, all reached by the addresses that they advertise")];

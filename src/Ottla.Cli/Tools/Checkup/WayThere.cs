@@ -45,7 +45,8 @@ internal static class WayThere
         LinkFailure.UnknownName => $"this machine knows no address of {address.Host}: look for a typing error, or add the name to DNS or /etc/hosts",
         LinkFailure.Refused => $"the machine is there, and nobody listens on port {address.Port}: is the broker running, and do its listeners name this port?",
         LinkFailure.OtherProtocol => "look into the broker's `listeners` and `listener.security.protocol.map` for one of PLAINTEXT",
-        LinkFailure.TimedOut => "a firewall that drops packets looks like that, a wrong address, or a broker that is frozen or overloaded",
+        LinkFailure.TimedOut => "a firewall that drops packets looks like that, a wrong address, or a broker that is frozen or overloaded. "
+            + "A broker that is starting also does not respond until a majority of the controllers is up: see its log",
         LinkFailure.Unreachable => "there is no way there from this machine: look at routes, VPN and firewalls",
         _ => "the connection is ended before an answer: a proxy without a backend does that, and a listener that wants TLS",
     };

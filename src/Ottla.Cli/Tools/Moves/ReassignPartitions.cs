@@ -95,8 +95,8 @@ internal sealed class ReassignPartitions : OptionTool
         var root = JsonInput.Read(options.Text(_options.TopicsFile)!, context);
         JsonInput.CheckVersion(root);
         var names = JsonInput.List(root, "topics").Select(t => JsonInput.Text(t, "topic")).ToList();
-        if (names.Distinct().Count() != names.Count) throw new ToolException("Topic list to move contains duplicate entries");
-        var wanted = options.Text(_options.Brokers)!.Split(',').Select(word =>
+        if (names.Distinct().Count() != names.Count) throw root.Error("Topic list to move contains duplicate entries");
+        var wanted = JavaSyntax.Split(options.Text(_options.Brokers)!, ',').Select(word =>
             int.TryParse(word.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var id) ? id
                 : throw new ToolException($"For input string: \"{word}\"")).ToList();
         if (wanted.Distinct().Count() != wanted.Count) throw new ToolException("Broker list contains duplicate entries");

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client.Admin;
@@ -33,19 +32,18 @@ internal sealed class ReassignmentPlan
         foreach (var entry in JsonInput.List(root, "partitions"))
         {
             var partition = new TopicPartition(JsonInput.Text(entry, "topic"), JsonInput.Int(entry, "partition"));
-            var replicas = JsonInput.List(entry, "replicas").Select(r => r.ValueKind == JsonValueKind.Number && r.TryGetInt32(out var id) ? id
-                : throw new ToolException($"The field `replicas` of {partition} is not a list of broker ids")).ToList();
-            if (replicas.Count == 0) throw new ToolException("Partition replica list cannot be empty");
+            var replicas = JsonInput.List(entry, "replicas").Select(JsonInput.Int).ToList();
+            if (replicas.Count == 0) throw entry.Error("Partition replica list cannot be empty");
             var twice = replicas.GroupBy(r => r).Where(g => g.Count() > 1).Select(g => g.Key).ToList();
             if (twice.Count > 0)
-                throw new ToolException(
+                throw entry.Error(
                     $"Partition replica lists may not contain duplicate entries: {partition} contains multiple entries for {string.Join(", ", twice)}");
             plan.ReadDirectories(entry, partition, replicas);
             if (!plan._targets.TryAdd(partition, replicas))
-                throw new ToolException($"Partition reassignment contains duplicate topic partitions: {partition}");
+                throw entry.Error($"Partition reassignment contains duplicate topic partitions: {partition}");
         }
 
-        return plan._targets.Count > 0 ? plan : throw new ToolException("Partition reassignment list cannot be empty");
+        return plan._targets.Count > 0 ? plan : throw root.Error("Partition reassignment list cannot be empty");
     }
 
     /// <summary>A plan as JSON.</summary>
@@ -74,12 +72,12 @@ internal sealed class ReassignmentPlan
             json.WriteEndObject();
         });
 
-    private void ReadDirectories(JsonElement entry, TopicPartition partition, List<int> replicas)
+    private void ReadDirectories(JsonItem entry, TopicPartition partition, List<int> replicas)
     {
-        if (!entry.TryGetProperty("log_dirs", out _)) return;
-        var directories = JsonInput.List(entry, "log_dirs").Select(d => d.ValueKind == JsonValueKind.String ? d.GetString()! : "").ToList();
+        if (JsonInput.Find(entry, "log_dirs") is null) return;
+        var directories = JsonInput.List(entry, "log_dirs").Select(JsonInput.Text).ToList();
         if (directories.Count != replicas.Count)
-            throw new ToolException($"Size of replicas list {replicas.Count} is different from size of log dirs list {directories.Count} for partition {partition}");
+            throw entry.Error($"Size of replicas list {replicas.Count} is different from size of log dirs list {directories.Count} for partition {partition}");
         foreach (var (broker, directory) in replicas.Zip(directories).Where(place => place.Second != AnyDirectory))
             _directories[new(partition, broker)] = directory;
     }

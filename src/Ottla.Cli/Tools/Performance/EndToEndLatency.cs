@@ -46,7 +46,7 @@ internal sealed class EndToEndLatency : OptionTool
     /// <summary>Five or six words without names are the older way to say it.</summary>
     protected override string[] Prepare(string[] args, CliContext context)
     {
-        if (args.Length == 0 || args.Any(arg => Parser.Knows(arg))) return args;
+        if (args.Length == 0 || args.Any(arg => Parser.Knows(arg) || (arg.StartsWith('-') && RemovedOptions.Explain(arg) is not null))) return args;
         if (args.Length is not (5 or 6))
         {
             throw new ToolException(

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Ottla.Cli.Options;
+using Ottla.Configuration.Patterns;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.Performance;
 
@@ -20,22 +22,26 @@ internal abstract class Payloads
     public static Payloads OfFile(string path, string delimiter, CliContext context)
     {
         context.Out.WriteLine($"Reading payloads from: {Path.GetFullPath(path)}");
-        string text;
+        var separator = JavaSyntax.Separator(delimiter is @"\n" or "\n" ? @"\r\n|[\r\n]" : delimiter, "--payload-delimiter");
+        var payloads = InputFile.Read(path, Parts.FileBytesMax, context, bytes => Split(bytes, separator, path, context));
+        if (Array.TrueForAll(payloads, payload => payload.Length == 0)) throw new InputFileException($"File {path} is empty: there is no payload in it");
+        context.Out.WriteLine($"Number of records read: {payloads.Length}");
+        return new Parts(payloads, context.Random);
+    }
+
+    private static byte[][] Split(byte[] file, JavaPattern separator, string path, CliContext context)
+    {
+        var text = TextDecoder.DecodePayloads(file, out var encoding, out var convertedFrom);
+        if (convertedFrom is not null) InputFile.WarnOfConversion(path, convertedFrom, context);
         try
         {
-            text = Encoding.UTF8.GetString(context.Files.ReadAll(path, Parts.FileBytesMax));
+            // As in Java's Scanner, a delimiter at the start of the file does not end an empty payload.
+            return [.. separator.Split(text).Where((part, index) => index > 0 || part.Length > 0).Select(encoding.GetBytes)];
         }
-        catch (IOException unreadable)
+        catch (TimeoutException slow)
         {
-            throw new ToolException($"Cannot read {path}: {unreadable.Message}");
+            throw new ToolException(slow.Message);
         }
-
-        var parts = text.Split(delimiter.Replace("\\n", "\n", StringComparison.Ordinal).Replace("\\t", "\t", StringComparison.Ordinal));
-        var count = parts.Length;
-        while (count > 0 && parts[count - 1].Length == 0) count--;
-        if (count == 0) throw new ToolException($"File {path} is empty: there is no payload in it");
-        context.Out.WriteLine($"Number of records read: {count}");
-        return new Parts([.. parts.Take(count).Select(Encoding.UTF8.GetBytes)], context.Random);
     }
 
     /// <summary>Slices of one long run of letters: no record costs more than its place in it.</summary>

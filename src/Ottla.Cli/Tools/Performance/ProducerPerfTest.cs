@@ -15,7 +15,7 @@ internal sealed class ProducerPerfTest : CommandTool
     private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...");
     private static readonly CommandOption _topic = new("topic", '\0', "The topic to send to.", Required: true);
     private static readonly CommandOption _records = new("num-records", '\0', "How many records to send.", Required: true) { IsLong = true };
-    private static readonly CommandOption _delimiter = new("payload-delimiter", '\0', "What stands between the payloads of --payload-file.") { Default = "\\n" };
+    private static readonly CommandOption _delimiter = new("payload-delimiter", '\0', "A regular expression that separates the payloads of --payload-file.") { Default = "\\n" };
     private static readonly CommandOption _throughput =
         new("throughput", '\0', "Records a second at most; -1 is as many as go.", Required: true) { IsNumber = true };
     private static readonly CommandOption _oldProperties = new("producer-props", '\0', "Deprecated: --command-property.") { TakesMany = true };

@@ -19,9 +19,8 @@ internal sealed class MetadataShell : CommandTool
             return 0;
         }
 
-        using var input = new StreamReader(context.Input, leaveOpen: true);
         context.Out.WriteLine("[ Kafka Metadata Shell ]");
-        while (await NextLine(input, context) is { } line)
+        while (await NextLine(context) is { } line)
         {
             var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (words.Length > 0 && !commands.Run(words, isInteractive: true)) break;
@@ -30,10 +29,10 @@ internal sealed class MetadataShell : CommandTool
         return 0;
     }
 
-    private static async Task<string?> NextLine(StreamReader input, CliContext context)
+    private static async Task<string?> NextLine(CliContext context)
     {
         if (context.Interactive) context.Out.Write(">> ");
         context.Flush();
-        return await TypedLines.Next(input, context.Cancelled);
+        return await context.InputLines.ReadText(context.Cancelled);
     }
 }

@@ -1,0 +1,38 @@
+using System.Text;
+using Ottla.Runtime.Text;
+
+namespace Ottla.Cli.Options;
+
+/// <summary>Reads the files that options name, and turns faults into messages with the file's name.</summary>
+internal static class InputFile
+{
+    /// <summary>Offsets or a reassignment of a hundred thousand partitions with long names fit; a larger file is the wrong file.</summary>
+    private const int TextBytesMax = 64 << 20;
+
+    /// <param name="parse">Parses the decoded text; it may throw <see cref="TextFormatException"/>.</param>
+    /// <exception cref="InputFileException">The file is unreadable or invalid.</exception>
+    public static T ReadText<T>(string path, CliContext context, Func<string, T> parse) =>
+        Read(path, TextBytesMax, context, bytes => parse(TextDecoder.Decode(bytes)));
+
+    /// <param name="parse">Parses the bytes; it may throw <see cref="TextFormatException"/>.</param>
+    /// <exception cref="InputFileException">The file is unreadable or invalid.</exception>
+    public static T Read<T>(string path, int bytesMax, CliContext context, Func<byte[], T> parse)
+    {
+        try
+        {
+            return parse(context.Files.ReadAll(path, bytesMax));
+        }
+        catch (IOException unreadable)
+        {
+            throw new InputFileException($"Cannot read {path}: {unreadable.Message}");
+        }
+        catch (TextFormatException invalid)
+        {
+            throw new InputFileException(path, invalid.Line, invalid.Message);
+        }
+    }
+
+    /// <summary>Reports that records do not have the bytes of their input.</summary>
+    public static void WarnOfConversion(string input, Encoding from, CliContext context) =>
+        context.Warn($"{input} is {from.WebName.ToUpperInvariant()}. Its records are sent as UTF-8.");
+}

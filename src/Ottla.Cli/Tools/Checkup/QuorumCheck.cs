@@ -1,0 +1,158 @@
+using Ottla.Client.Admin;
+using Ottla.Network;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Cli.Tools.Checkup;
+
+/// <summary>Finds out within seconds whether a majority of the controller quorum is down.</summary>
+/// <remarks>
+/// Only the quorum's leader describes the quorum. Without one, the voters are taken from the configuration of a node that responds, and each
+/// is contacted directly. Every request has its own connection, because a broker holds a request for the controller, and all behind it.
+/// </remarks>
+internal sealed class QuorumCheck(CliContext context, CancellationToken cancellation)
+{
+    private const int TimeoutMs = 2_000;
+    private const sbyte BrokerEndpoints = 1;
+    private const sbyte ControllerEndpoints = 2;
+    private const string StaticVoters = "controller.quorum.voters";
+    private const string BootstrapControllers = "controller.quorum.bootstrap.servers";
+
+    /// <summary>A leader that has lost its majority resigns after 1.5 times `controller.quorum.fetch.timeout.ms`: 3 s by default.</summary>
+    private static readonly TimeSpan _resignation = TimeSpan.FromSeconds(3.5);
+
+    private static readonly LinkOptions _link = new() { ClientId = "ottla-doctor", ConnectTimeoutMs = TimeoutMs, RequestTimeoutMs = TimeoutMs };
+    private static readonly Api<DescribeClusterRequest, DescribeClusterResponse> _describeCluster = new();
+    private static readonly Api<DescribeConfigsRequest, DescribeConfigsResponse> _describeConfigs = new();
+    private static readonly Api<DescribeQuorumRequest, DescribeQuorumResponse> _describeQuorum = new();
+
+    /// <returns>Null if the quorum has a leader, or if its state cannot be determined from this machine.</returns>
+    public async Task<Finding?> FindOutage(IReadOnlyList<NodeAddress> servers)
+    {
+        if (await FirstResult(servers.Select(Describe)) is not { } cluster) return null;
+        var leader = await AskLeader(cluster.Address);
+        if (leader is { CurrentVoters.Count: 1 }) return null;
+        var (self, voters) = await FindVoters(cluster);
+        var errors = await Task.WhenAll(voters.Select(voter => voter.Id == self ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster)));
+        var down = voters.Zip(errors).Where(probed => probed.Second is not null).Select(probed => (Voter: probed.First, Error: probed.Second!)).ToList();
+        var up = voters.Count - down.Count;
+        // Clients often have no route to dedicated controllers. Silence from all of them proves nothing.
+        if (voters.Count == 0 || up > voters.Count / 2 || (up == 0 && down.Exists(d => d.Error.Failure != LinkFailure.Refused))) return null;
+        if (leader is not null)
+        {
+            if (down.Exists(d => d.Voter.Id == leader.LeaderId)) return null;
+            await Task.Delay(_resignation, context.Time, cancellation);
+            if (await AskLeader(cluster.Address) is not null) return null;
+        }
+
+        return Finding.Bad(Headline(voters.Count, [.. down.Select(d => d.Voter.Name)]),
+            string.Concat(down.Select(d => $"Node {d.Voter.Name}: {d.Error.Text.TrimEnd('.')}. "))
+            + "Without a quorum, no partition gets a new leader and no topic or config can be changed.");
+    }
+
+    /// <param name="down">The voters that are down; too many for a majority.</param>
+    internal static string Headline(int voters, IReadOnlyList<string> down)
+    {
+        var up = voters - down.Count;
+        var needed = (voters / 2) + 1 - up;
+        var nodes = down.Count == 1 ? down[0] : $"{string.Join(", ", down.SkipLast(1))} {(needed == 1 ? "or" : "and")} {down[^1]}";
+        var which = needed == 1 ? "node" : needed == down.Count ? "nodes" : $"{needed} of nodes";
+        return $"No controller quorum: {up} of {voters} voters {(up == 1 ? "is" : "are")} up. Start {which} {nodes}.";
+    }
+
+    private static async Task<Cluster?> FirstResult(IEnumerable<Task<Cluster?>> attempts)
+    {
+        await foreach (var attempt in Task.WhenEach(attempts))
+        {
+            if (await attempt is { } cluster) return cluster;
+        }
+
+        return null;
+    }
+
+    /// <summary>The brokers if the address is a broker's listener, the controllers if it is a controller's.</summary>
+    private async Task<Cluster?> Describe(NodeAddress address)
+    {
+        var response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = BrokerEndpoints });
+        if (response is { ErrorCode: ErrorCode.MismatchedEndpointType })
+            response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = ControllerEndpoints });
+        return response is not { ErrorCode: ErrorCode.None } ? null
+            : new Cluster(address, [.. response.Brokers.OrderBy(node => node.BrokerId).Select(node => new Node(node.BrokerId, new(node.Host, node.Port)))]);
+    }
+
+    /// <summary>The quorum as its leader describes it; null if no leader responds.</summary>
+    private async Task<DescribeQuorumResponse.PartitionData?> AskLeader(NodeAddress address)
+    {
+        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }] };
+        var response = await Ask(address, _describeQuorum, request);
+        return response?.Topics.SelectMany(topic => topic.Partitions).FirstOrDefault(p => p is { ErrorCode: ErrorCode.None, LeaderId: >= 0 });
+    }
+
+    /// <summary>The id of the responding node, and the voters. For a dynamic quorum, the registered controllers stand in for them.</summary>
+    private async Task<(int Self, IReadOnlyList<Node> Voters)> FindVoters(Cluster cluster)
+    {
+        // A node describes only its own configs, and its id is not known yet: it refuses all resources but one.
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. cluster.Nodes.Select(node => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = node.Name, ConfigurationKeys = [StaticVoters, BootstrapControllers],
+            })],
+        };
+        var own = (await Ask(cluster.Address, _describeConfigs, request))?.Results.Find(result => result.ErrorCode == ErrorCode.None);
+        if (own is null || !int.TryParse(own.ResourceName, out var self)) return (-1, []);
+        if (Parse(own.Configs.Find(config => config.Name == StaticVoters)?.Value) is { Count: > 0 } voters) return (self, voters);
+        var controllers = Parse(own.Configs.Find(config => config.Name == BootstrapControllers)?.Value);
+        return (self, (await FirstResult(controllers.Select(controller => Describe(controller.Address))))?.Nodes ?? controllers);
+    }
+
+    /// <summary>Parses `[ID@]HOST:PORT,...`.</summary>
+    private static List<Node> Parse(string? list)
+    {
+        var nodes = new List<Node>();
+        foreach (var entry in (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            var (at, colon) = (entry.IndexOf('@', StringComparison.Ordinal), entry.LastIndexOf(':'));
+            if (colon <= at || !int.TryParse(entry.AsSpan(colon + 1), out var port)) return [];
+            int? id = at > 0 && int.TryParse(entry.AsSpan(0, at), out var number) ? number : null;
+            nodes.Add(new Node(id, new NodeAddress(entry[(at + 1)..colon].Trim('[', ']'), port)));
+        }
+
+        return [.. nodes.OrderBy(node => node.Id)];
+    }
+
+    /// <summary>Null if the voter is up. A combined node is also tried at its broker listener, which clients can reach.</summary>
+    private async Task<LinkError?> Probe(Node voter, Cluster cluster)
+    {
+        var addresses = cluster.Nodes.Where(node => node.Id == voter.Id).Select(node => node.Address).Prepend(voter.Address).Distinct();
+        var errors = await Task.WhenAll(addresses.Select(async address =>
+        {
+            var opened = await Connection.Open(address, _link, Clients.Platform(context), cancellation);
+            opened.Connection?.Dispose();
+            return opened.Error;
+        }));
+        // A TLS listener rejects the request, but its node is up.
+        return Array.Exists(errors, error => error is null or { Failure: LinkFailure.OtherProtocol }) ? null : errors[0];
+    }
+
+    private async Task<TResponse?> Ask<TRequest, TResponse>(NodeAddress address, Api<TRequest, TResponse> api, TRequest request)
+        where TRequest : IRequest<TRequest>
+        where TResponse : class, IResponse<TResponse>
+    {
+        using var connection = (await Connection.Open(address, _link, Clients.Platform(context), cancellation)).Connection;
+        if (connection is null) return null;
+        using var answer = await connection.Send(api, request, cancellation: cancellation);
+        return answer.HasMessage ? answer.Message : null;
+    }
+
+    private sealed record Node(int? Id, NodeAddress Address)
+    {
+        public string Name => Id is null ? $"{Address}" : $"{Id}";
+    }
+
+    /// <param name="Address">The node that responded.</param>
+    private sealed record Cluster(NodeAddress Address, IReadOnlyList<Node> Nodes);
+}

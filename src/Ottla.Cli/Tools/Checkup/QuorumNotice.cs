@@ -1,0 +1,37 @@
+using Ottla.Network;
+
+namespace Ottla.Cli.Tools.Checkup;
+
+/// <summary>Reports why an admin call is waiting. The first wait starts a <see cref="QuorumCheck"/>, whose finding replaces the client's guess.</summary>
+/// <remarks>Any thread. Notices that arrive during the check are held until it ends.</remarks>
+internal sealed class QuorumNotice(IReadOnlyList<NodeAddress> servers, CliContext context, Action? onOutage)
+{
+    private readonly Lock _lock = new();
+    private Task<bool>? _hasOutage;
+
+    public void Waiting(string reason)
+    {
+        lock (_lock) _ = Report(_hasOutage ??= Check(), reason);
+    }
+
+    private async Task Report(Task<bool> hasOutage, string reason)
+    {
+        if (!await hasOutage) context.Notify($"ottla: {reason}");
+    }
+
+    private async Task<bool> Check()
+    {
+        try
+        {
+            if (await new QuorumCheck(context, context.Disposed).FindOutage(servers) is not { } outage) return false;
+            context.Notify($"{outage.What}\n{outage.Advice}");
+            onOutage?.Invoke();
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            // The tool has ended.
+            return false;
+        }
+    }
+}
