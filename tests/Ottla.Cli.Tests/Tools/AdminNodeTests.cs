@@ -65,10 +65,9 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("exporters,export,0,1\n\"fresh one\",export,0,1\n", several.Out);
         Assert.Equal(["exporters export 0 1", "fresh one export 0 1"], Words(await FromFile(several.Out, "--group", "exporters", "--group", "fresh one"))[1..]);
 
-        var broken = await FromFile("export;0;3\n", "--group", "exporters");
-        Assert.Equal(0, broken.Status);
-        Assert.StartsWith("Error: Executing consumer group command failed due to /offsets.csv:1: 'export;0;3' is not TOPIC,PARTITION,OFFSET", broken.Lines[0],
-            StringComparison.Ordinal);
+        var ambiguous = await FromFile(exported.Out, "--group", "exporters", "--group", "fresh one");
+        Assert.Equal(1, ambiguous.Status);
+        Assert.StartsWith("/offsets.csv, line 1: there is no group column", ambiguous.Error, StringComparison.Ordinal);
     }
 
     [Fact]

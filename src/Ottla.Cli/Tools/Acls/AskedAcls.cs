@@ -30,7 +30,7 @@ internal sealed class AskedAcls(AclsOptions options, ParsedOptions given)
         var resources = new List<AclResource>();
         Add(options.Topic, AclResourceType.Topic);
         Add(options.Group, AclResourceType.Group);
-        if (given.Has(options.Cluster) || (given.Has(options.Idempotent) && !given.Has(options.Cluster)))
+        if (given.Has(options.Idempotent) || (given.Has(options.Cluster) && IsClusterSelected(pattern)))
             resources.Add(new(AclResourceType.Cluster, ClusterName, AclPatternType.Literal));
         Add(options.TransactionalId, AclResourceType.TransactionalId);
         Add(options.DelegationToken, AclResourceType.DelegationToken);
@@ -53,8 +53,13 @@ internal sealed class AskedAcls(AclsOptions options, ParsedOptions given)
         }
 
         var hasRole = given.Has(options.Producer) || given.Has(options.Consumer);
-        return resources.ToDictionary(r => r, r => (IReadOnlyList<AclEntry>)[.. (hasRole ? OfRoles(r.Type) : Named(r.Type)).Distinct().SelectMany(Of)]);
+        // A resource that the role does not use is left out: with no entries, --remove would delete all of its ACLs.
+        return resources.Distinct().Where(r => !hasRole || OfRoles(r.Type).Any())
+            .ToDictionary(r => r, r => (IReadOnlyList<AclEntry>)[.. (hasRole ? OfRoles(r.Type) : Named(r.Type)).Distinct().SelectMany(Of)]);
     }
+
+    /// <summary>The cluster is a literal resource. As in Kafka, --remove with another pattern type does not touch it.</summary>
+    private bool IsClusterSelected(AclPatternType pattern) => pattern == AclPatternType.Literal || !given.Has(options.Remove);
 
     private IEnumerable<AclOperation> OfRoles(AclResourceType type)
     {
@@ -64,7 +69,7 @@ internal sealed class AskedAcls(AclsOptions options, ParsedOptions given)
             {
                 AclResourceType.Topic => [AclOperation.Write, AclOperation.Describe, AclOperation.Create],
                 AclResourceType.TransactionalId => [AclOperation.Write, AclOperation.Describe],
-                AclResourceType.Cluster => [AclOperation.IdempotentWrite],
+                AclResourceType.Cluster when given.Has(options.Idempotent) => [AclOperation.IdempotentWrite],
                 _ => [],
             };
             foreach (var operation in producer) yield return operation;

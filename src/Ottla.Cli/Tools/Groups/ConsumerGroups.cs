@@ -9,7 +9,8 @@ using Ottla.Protocol.Wire;
 namespace Ottla.Cli.Tools.Groups;
 
 /// <summary>`ottla consumer-groups`: lists, describes, deletes and resets groups.</summary>
-/// <remarks>An error of the cluster goes to standard output and the exit status stays 0, as with Apache Kafka's tool, which scripts know.</remarks>
+/// <remarks>An error of the cluster goes to standard output and the exit status stays 0, as with Apache Kafka's tool, which scripts know.
+/// An invalid input file gives exit status 1.</remarks>
 internal sealed class ConsumerGroups : OptionTool
 {
     private readonly ConsumerGroupsOptions _options;
@@ -44,6 +45,7 @@ internal sealed class ConsumerGroups : OptionTool
         {
             context.Out.WriteLine($"\nError: Executing consumer group command failed due to {unfit.Message}");
             context.Error.WriteLine(unfit.Message);
+            if (unfit is InputFileException) return 1;
         }
 
         return 0;

@@ -93,6 +93,7 @@ internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
         options.Exclude(Group, AllGroups, List);
         foreach (var option in new[] { AllGroups, AllTopics }) options.Exclude(option, List);
         options.Exclude(Topic, Describe, List);
+        options.Exclude(DryRun, Delete, DeleteOffsets);
         Option[] actions = [List, Describe, Delete, ResetOffsets, DeleteOffsets, ValidateRegex];
         if (actions.Count(options.Has) != 1)
             throw new UsageException(

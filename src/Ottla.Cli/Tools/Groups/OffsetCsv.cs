@@ -1,42 +1,31 @@
-using System.Globalization;
-using System.Text;
 using Ottla.Cli.Options;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;
 
-/// <summary>Offsets of groups as lines of text: what --export prints and --from-file reads. One group's lines leave its name out.</summary>
+/// <summary>The offsets that --export prints and --from-file reads. The group column is optional when there is one group.</summary>
 internal sealed class OffsetCsv
 {
-    /// <summary>A hundred thousand partitions with long names; what is larger is the wrong file.</summary>
-    private const int FileBytesMax = 64 << 20;
+    private readonly string _path;
+    private readonly ILookup<string, OffsetRow> _groups;
+    private ClusterMetadata? _metadata;
 
-    private readonly Dictionary<string, Dictionary<TopicPartition, long>> _groups = [];
+    private OffsetCsv(string path, IEnumerable<OffsetRow> rows) => (_path, _groups) = (path, rows.ToLookup(row => row.Group!));
 
-    /// <param name="group">Whose lines they are; null: each names its group.</param>
-    /// <exception cref="ToolException">The file cannot be read, or a line is none.</exception>
-    public static OffsetCsv Read(string path, string? group, CliContext context)
+    /// <param name="groups">The groups to reset. The file must have offsets for at least one of them.</param>
+    /// <param name="needsGroupColumn">The options can select several groups, so each row must name its group.</param>
+    /// <exception cref="InputFileException">The file is unreadable, invalid or ambiguous.</exception>
+    public static OffsetCsv Read(string path, IReadOnlyList<string> groups, CliContext context, bool needsGroupColumn = false)
     {
-        byte[] bytes;
-        try
-        {
-            bytes = context.Files.ReadAll(path, FileBytesMax);
-        }
-        catch (IOException unreadable)
-        {
-            throw new ToolException($"Unable to read file {path}: {unreadable.Message}");
-        }
-
-        var csv = new OffsetCsv();
-        var number = 0;
-        foreach (var line in Encoding.UTF8.GetString(bytes).Split('\n'))
-        {
-            number++;
-            var text = line.Trim();
-            if (text.Length > 0) csv.Add(text, group, $"{path}:{number}");
-        }
-
-        return csv;
+        var rows = InputFile.ReadText(path, context,
+            text => OffsetRows.Parse(text, line => context.Warn($"{path}, line {line} has no offset and is skipped as a title or header.")));
+        if (rows[0].Group is null && needsGroupColumn)
+            throw new InputFileException(path, rows[0].Line, "there is no group column. For several groups, each row must be GROUP,TOPIC,PARTITION,OFFSET");
+        var csv = new OffsetCsv(path, rows.Select(row => row with { Group = row.Group ?? groups[0] }));
+        return groups.Any(csv.Has) ? csv : throw new InputFileException(path, rows[0].Line,
+            $"No reset plan for group {string.Join(", ", groups)} found. The first row is for group {rows[0].Group}");
     }
 
     public static void Write(TextWriter output, string? group, IReadOnlyDictionary<TopicPartition, Offset> offsets)
@@ -45,46 +34,29 @@ internal sealed class OffsetCsv
             output.WriteLine($"{(group is null ? "" : $"{Quoted(group)},")}{partition.Topic},{partition.Partition},{offset.Value}");
     }
 
-    public bool Has(string group) => _groups.ContainsKey(group);
+    public bool Has(string group) => _groups.Contains(group);
 
-    public IReadOnlyDictionary<TopicPartition, long> Of(string group) =>
-        _groups.TryGetValue(group, out var offsets) ? offsets : new Dictionary<TopicPartition, long>();
+    /// <summary>The rows for these topics and partitions.</summary>
+    public OffsetCsv Only(IReadOnlyList<TopicScope> scopes) =>
+        new(_path, _groups.SelectMany(rows => rows).Where(row => scopes.Any(scope => scope.Contains(row.Partition))));
 
-    private void Add(string line, string? group, string place)
+    /// <summary>The offsets of a group, after checking that each partition exists.</summary>
+    /// <exception cref="InputFileException">A row names a partition that does not exist.</exception>
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> ExistingPartitionsOf(string group, AdminClient admin, CancellationToken cancellation)
     {
-        var expected = group is null ? "GROUP,TOPIC,PARTITION,OFFSET" : "TOPIC,PARTITION,OFFSET";
-        var fields = Split(line);
-        var at = group is null ? 1 : 0;
-        if (fields.Count != at + 3 || !int.TryParse(fields[at + 1], NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-            || !long.TryParse(fields[at + 2], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var offset))
-            throw new ToolException($"{place}: '{line}' is not {expected}; no metadata were asked for, no offset was reset");
-        var name = group ?? fields[0];
-        if (!_groups.TryGetValue(name, out var offsets)) _groups[name] = offsets = [];
-        offsets[new TopicPartition(fields[at], partition)] = offset;
+        var topics = (_metadata ??= await admin.DescribeAll(cancellation)).Topics;
+        foreach (var row in _groups[group])
+        {
+            if (!topics.TryGetValue(row.Partition.Topic, out var topic))
+                throw new InputFileException(_path, row.Line, $"the topic '{row.Partition.Topic}' does not exist");
+            if (topic.Error == ErrorCode.None && row.Partition.Partition >= topic.Partitions.Count)
+                throw new InputFileException(_path, row.Line, $"the partition {row.Partition} does not exist");
+        }
+
+        return _groups[group].ToDictionary(row => row.Partition, row => row.Offset);
     }
 
     /// <summary>Names of groups may hold commas: such a field stands between quotes, and a quote in it is doubled.</summary>
     private static string Quoted(string text) =>
         text.AsSpan().IndexOfAny(",\" ") < 0 ? text : $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-
-    private static List<string> Split(string line)
-    {
-        var fields = new List<string>();
-        var field = new StringBuilder();
-        var quoted = false;
-        for (var i = 0; i < line.Length; i++)
-        {
-            if (line[i] == '"' && quoted && i + 1 < line.Length && line[i + 1] == '"') field.Append(line[i++]);
-            else if (line[i] == '"') quoted = !quoted;
-            else if (line[i] == ',' && !quoted)
-            {
-                fields.Add(field.ToString().Trim());
-                field.Clear();
-            }
-            else field.Append(line[i]);
-        }
-
-        fields.Add(field.ToString().Trim());
-        return fields;
-    }
 }

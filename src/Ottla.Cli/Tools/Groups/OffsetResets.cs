@@ -10,12 +10,16 @@ namespace Ottla.Cli.Tools.Groups;
 /// <remarks>A group that has members is left alone.</remarks>
 internal sealed class OffsetResets(IResetOptions options, AdminClient admin, ParsedOptions given, CliContext context)
 {
+    /// <summary>Given a group and a topic, whether the topic is reset when the options name none.</summary>
+    public Func<string, string, bool> IsInputTopic { get; init; } = static (_, _) => true;
+
     /// <param name="stateOf">The state of a group that is there.</param>
-    public async Task Run(IReadOnlyList<string> groups, Func<string, Task<string>> stateOf)
+    /// <returns>The groups whose offsets were committed; none without --execute.</returns>
+    public async Task<IReadOnlyList<string>> Run(IReadOnlyList<string> groups, Func<string, Task<string>> stateOf)
     {
         var plan = new ResetPlan(options, admin, given, context);
         var several = groups.Count > 1 || given.Has(options.AllGroups);
-        var file = given.Text(options.FromFile) is { } path ? OffsetCsv.Read(path, several ? null : groups[0], context) : null;
+        var file = given.Text(options.FromFile) is { } path ? OffsetCsv.Read(path, groups, context, needsGroupColumn: several) : null;
         var resets = new List<(string Group, IReadOnlyDictionary<TopicPartition, Offset> Offsets)>();
         var topics = given.Has(options.Topic) ? given.All(options.Topic) : null;
         using var progress = new Progress("looking at groups", "groups", groups.Count, context);
@@ -24,7 +28,7 @@ internal sealed class OffsetResets(IResetOptions options, AdminClient admin, Par
             progress.At(i);
             var state = await State(group, stateOf);
             if (file?.Has(group) == false) context.Out.WriteLine($"\nError: No reset plan for group {group} found");
-            else if (state is GroupDescription.Empty or GroupDescription.Dead) resets.Add((group, await plan.For(group, topics, file)));
+            else if (state is GroupDescription.Empty or GroupDescription.Dead) resets.Add((group, await Plan(group)));
             else context.Out.WriteLine($"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
         }
 
@@ -38,6 +42,14 @@ internal sealed class OffsetResets(IResetOptions options, AdminClient admin, Par
             }
         }
 
+        Print(resets, several);
+        return given.Has(options.Execute) ? [.. resets.Select(reset => reset.Group)] : [];
+
+        Task<IReadOnlyDictionary<TopicPartition, Offset>> Plan(string group) => plan.For(group, topics, file, topic => IsInputTopic(group, topic));
+    }
+
+    private void Print(List<(string Group, IReadOnlyDictionary<TopicPartition, Offset> Offsets)> resets, bool several)
+    {
         if (given.Has(options.Export))
         {
             foreach (var (group, offsets) in resets) OffsetCsv.Write(context.Out, several ? group : null, offsets);

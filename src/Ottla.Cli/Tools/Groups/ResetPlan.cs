@@ -18,10 +18,13 @@ internal sealed class ResetPlan(IResetOptions options, AdminClient admin, Parsed
 
     /// <param name="topics">Topics, some with partitions (`orders:0,1`); null is all that the group has committed anything of.</param>
     /// <param name="file">Takes the place of all other scenarios.</param>
-    public async Task<IReadOnlyDictionary<TopicPartition, Offset>> For(string group, IReadOnlyList<string>? topics, OffsetCsv? file)
+    /// <param name="isInputTopic">Limits the committed topics that are reset when <paramref name="topics"/> is null.</param>
+    public async Task<IReadOnlyDictionary<TopicPartition, Offset>> For(
+        string group, IReadOnlyList<string>? topics, OffsetCsv? file, Func<string, bool>? isInputTopic = null)
     {
-        if (file is not null) return await Within(file.Of(group));
+        if (file is not null) return await Within(await file.ExistingPartitionsOf(group, admin, context.Cancelled));
         var partitions = await Partitions(group, topics);
+        if (topics is null && isInputTopic is not null) partitions = [.. partitions.Where(p => isInputTopic(p.Topic))];
         if (given.Has(options.ToEarliest) || (isFromStart && !HasScenario)) return await At(partitions, Earliest);
         if (given.Has(options.ToLatest)) return await At(partitions, Latest);
         if (given.Long(options.ToOffset) is { } offset) return await Within(partitions.ToDictionary(p => p, _ => offset));

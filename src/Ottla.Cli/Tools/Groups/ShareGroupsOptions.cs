@@ -64,6 +64,7 @@ internal sealed class ShareGroupsOptions(OptionParser parser)
         if (options.Has(ResetOffsets)) CheckReset(options);
         options.Exclude(Group, AllGroups, List);
         options.Exclude(Topic, Describe, List);
+        options.Exclude(DryRun, Delete, DeleteOffsets);
     }
 
     private void CheckDescribe(ParsedOptions options)

@@ -91,11 +91,13 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         await CheckIdle(admin, id, options, context);
         var (inputs, between) = (Names(options, _inputTopics), Names(options, _intermediateTopics));
         var topics = (await admin.ListTopics(includeInternal: true, context.Cancelled)).Select(t => t.Name).ToHashSet();
-        if (inputs.Concat(between).Where(t => !topics.Contains(t.Split(':')[0])).ToList() is { Count: > 0 } missing)
+        var userTopics = TopicScope.Parse([.. inputs, .. between]).Select(scope => scope.Topic).ToHashSet();
+        if (userTopics.Where(t => !topics.Contains(t)).ToList() is { Count: > 0 } missing)
             throw new ToolException($"ERROR: these topics are not there: {string.Join(", ", missing)}. Nothing was done.");
+        var internalTopics = ChooseInternalTopics(id, topics.Except(userTopics), options);
         if (inputs.Count > 0)
         {
-            var file = options.Text(FromFile) is { } path ? OffsetCsv.Read(path, id, context) : null;
+            var file = options.Text(FromFile) is { } path ? OffsetCsv.Read(path, [id], context).Only(TopicScope.Parse(inputs)) : null;
             var plan = new ResetPlan(this, admin, options, context, isFromStart: true);
             await Commit(admin, id, "input", await plan.For(id, inputs, file), options, context);
         }
@@ -108,7 +110,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
             await Commit(admin, id, "intermediate", ends, options, context);
         }
 
-        await DeleteInternalTopics(admin, id, topics, options, context);
+        await DeleteInternalTopics(admin, internalTopics, options, context);
     }
 
     private async Task CheckIdle(AdminClient admin, string id, ParsedOptions options, CliContext context)
@@ -128,7 +130,21 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         }
         catch (BrokerException unknown) when (unknown.Code == ErrorCode.GroupIdNotFound)
         {
-            // it never committed anything: its topics may be there nevertheless
+            await CheckStreamsGroupIdle(admin, id, context);
+        }
+    }
+
+    /// <summary>An application that uses the streams protocol (KIP-1071) is not a consumer group, and may be running all the same.</summary>
+    private static async Task CheckStreamsGroupIdle(AdminClient admin, string id, CliContext context)
+    {
+        try
+        {
+            if ((await admin.StreamsGroups.Describe(id, context.Cancelled)).Members.Count > 0)
+                throw new ToolException($"ERROR: Streams group '{id}' is still active. Stop all instances of the application first. Nothing was changed.");
+        }
+        catch (BrokerException unknown) when (unknown.Code is ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion)
+        {
+            // The group does not exist. The application's topics may exist nevertheless.
         }
     }
 
@@ -140,17 +156,24 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         if (!options.Has(_dryRun)) await admin.Groups.AlterOffsets(id, offsets, context.Cancelled);
     }
 
-    /// <summary>An application names what it makes for itself after its id and what it is for.</summary>
-    private async Task DeleteInternalTopics(AdminClient admin, string id, IReadOnlySet<string> topics, ParsedOptions options, CliContext context)
+    /// <param name="candidates">All topics except the application's input and intermediate topics.</param>
+    private List<string> ChooseInternalTopics(string id, IEnumerable<string> candidates, ParsedOptions options)
     {
         var named = Names(options, _internalTopics);
-        var found = topics.Where(t => t.StartsWith($"{id}-", StringComparison.Ordinal) && (t.EndsWith("-changelog", StringComparison.Ordinal)
-            || t.EndsWith("-repartition", StringComparison.Ordinal) || t.Contains("-subscription-registration-topic", StringComparison.Ordinal)
-            || t.Contains("-subscription-response-topic", StringComparison.Ordinal))).Order(StringComparer.Ordinal).ToList();
+        var found = candidates.Where(topic => StreamsInternalTopics.HasInternalName(topic, id)).Order(StringComparer.Ordinal).ToList();
         if (named.Except(found).ToList() is { Count: > 0 } others)
-            throw new ToolException($"ERROR: no internal topics of {id}: {string.Join(", ", others)}. Those are: {string.Join(", ", found)}");
-        var chosen = named.Count > 0 ? named : found;
-        context.Out.WriteLine($"Deleting {(named.Count > 0 ? "specified" : "inferred")} internal topics [{string.Join(", ", chosen)}]");
+        {
+            throw new ToolException($"ERROR: --internal-topics names topics that are not internal topics of {id}: {string.Join(", ", others)}. "
+                + $"Its internal topics are [{string.Join(", ", found)}]. Nothing was changed.");
+        }
+
+        return named.Count > 0 ? named : found;
+    }
+
+    private async Task DeleteInternalTopics(AdminClient admin, List<string> chosen, ParsedOptions options, CliContext context)
+    {
+        var how = Names(options, _internalTopics).Count > 0 ? "specified" : "inferred";
+        context.Out.WriteLine($"Deleting {how} internal topics [{string.Join(", ", chosen)}]");
         if (options.Has(_dryRun) || chosen.Count == 0) return;
         foreach (var result in await admin.DeleteTopics(chosen, context.Cancelled)) result.ThrowIfFailed();
         context.Out.WriteLine("Done.");

@@ -126,7 +126,8 @@ internal sealed class StreamsGroups : OptionTool
             }
 
             // the group knows which topics it made, and nobody does after it
-            var topics = (await admin.StreamsGroups.Describe(id, context.Cancelled)).InternalTopics;
+            var topics = options.Has(_options.DeleteAllInternalTopics)
+                ? StreamsInternalTopics.Deletable(await admin.StreamsGroups.Describe(id, context.Cancelled), context.Out) : [];
             var result = await admin.Groups.Delete(id, context.Cancelled);
             if (result.Error != ErrorCode.None) faults.Add((id, Failures.Of(result.Error, result.Message)));
             else deleted.Add($"'{id}'");
@@ -148,8 +149,9 @@ internal sealed class StreamsGroups : OptionTool
     {
         var id = options.Text(_options.Group)!;
         var committed = (await admin.Groups.Offsets(id, context.Cancelled)).Keys.ToList();
-        var scopes = options.Has(_options.Topic) ? TopicScope.Parse(options.All(_options.Topic)) : null;
-        if (scopes is not null) committed.RemoveAll(p => !scopes.Any(s => s.Topic == p.Topic && (s.Partitions?.Contains(p.Partition) ?? true)));
+        var scopes = TopicScope.Parse(options.Has(_options.Topic) ? options.All(_options.Topic)
+            : (await admin.StreamsGroups.Describe(id, context.Cancelled)).SourceTopics);
+        committed.RemoveAll(partition => !scopes.Any(scope => scope.Contains(partition)));
         var (error, each) = await admin.Groups.DeleteOffsets(id, committed, context.Cancelled);
         BrokerException.ThrowIf(error);
         var table = new Table(("TOPIC", 30), ("PARTITION", 15), ("STATUS", 15));
@@ -162,10 +164,15 @@ internal sealed class StreamsGroups : OptionTool
     private async Task Reset(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var groups = await Named(admin, options, context);
-        await new OffsetResets(_options, admin, options, context).Run(groups, async id => (await admin.StreamsGroups.Describe(id, context.Cancelled)).State);
-        if (!options.Has(_options.Execute)) return;
-        var topics = options.All(_options.DeleteInternalTopic).ToList();
-        foreach (var id in options.Has(_options.DeleteAllInternalTopics) ? groups : []) topics.AddRange((await admin.StreamsGroups.Describe(id, context.Cancelled)).InternalTopics);
+        var described = new Dictionary<string, StreamsGroupDescription>();
+        var resets = new OffsetResets(_options, admin, options, context)
+        {
+            IsInputTopic = (id, topic) => described.TryGetValue(id, out var group) && group.SourceTopics.Contains(topic),
+        };
+        var reset = await resets.Run(groups, async id => (described[id] = await admin.StreamsGroups.Describe(id, context.Cancelled)).State);
+        // Topics are deleted only for a streams group that exists and whose offsets were reset.
+        var topics = reset.Where(described.ContainsKey).SelectMany(id => options.Has(_options.DeleteAllInternalTopics)
+            ? StreamsInternalTopics.Deletable(described[id], context.Out) : options.All(_options.DeleteInternalTopic)).ToList();
         if (topics.Count > 0) await DeleteTopics(admin, [.. topics.Distinct()], context);
     }
 

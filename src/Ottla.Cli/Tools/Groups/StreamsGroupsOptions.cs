@@ -16,7 +16,7 @@ internal sealed class StreamsGroupsOptions(OptionParser parser) : IResetOptions
 
     public Option Describe { get; } = parser.Flag("describe", "Show how far groups have read, who is in them, or their states.");
 
-    public Option Delete { get; } = parser.Flag("delete", "Delete groups that have no members, and the topics that they made for themselves.");
+    public Option Delete { get; } = parser.Flag("delete", "Delete groups that have no members. Their internal topics are kept unless --delete-all-internal-topics is given.");
 
     public Option DeleteOffsets { get; } = parser.Flag("delete-offsets", "Forget what a group has committed of input topics.");
 
@@ -34,7 +34,8 @@ internal sealed class StreamsGroupsOptions(OptionParser parser) : IResetOptions
     public Option DeleteInternalTopic { get; } =
         parser.Value("delete-internal-topic", "String: topic", "With --reset-offsets: delete this topic that the application made for itself.");
 
-    public Option DeleteAllInternalTopics { get; } = parser.Flag("delete-all-internal-topics", "With --reset-offsets: delete all of them.");
+    public Option DeleteAllInternalTopics { get; } =
+        parser.Flag("delete-all-internal-topics", "With --delete, or --reset-offsets --execute: delete the group's changelog and repartition topics.");
 
     public Option Members { get; } = parser.Flag("members", "With --describe: the members and their tasks.");
 
@@ -86,6 +87,8 @@ internal sealed class StreamsGroupsOptions(OptionParser parser) : IResetOptions
             throw new UsageException($"Option {DeleteOffsets} takes the {Group} option and one of these options: {AllInputTopics}, {Topic}");
         options.Exclude(Group, AllGroups, List);
         options.Exclude(Topic, AllInputTopics, Describe, List);
+        options.Exclude(Delete, Topic, AllInputTopics, DeleteInternalTopic);
+        options.Exclude(DryRun, Delete, DeleteOffsets);
         options.Exclude(DeleteInternalTopic, DeleteAllInternalTopics);
         if (options.Has(ResetOffsets)) CheckReset(options);
     }

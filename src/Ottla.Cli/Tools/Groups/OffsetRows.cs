@@ -1,0 +1,123 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
+
+namespace Ottla.Cli.Tools.Groups;
+
+/// <summary>A data row of an offsets file.</summary>
+/// <param name="Group">Null if the file has no group column.</param>
+internal sealed record OffsetRow(int Line, string? Group, TopicPartition Partition, long Offset);
+
+/// <summary>Parses `[GROUP,]TOPIC,PARTITION,OFFSET` as people and spreadsheets save it.</summary>
+/// <remarks>
+/// A header row may name the columns, in any order. Titles are skipped only before the first data row, and only if they cannot be a damaged
+/// data row: a skipped row would leave a partition at its old offset.
+/// </remarks>
+internal static partial class OffsetRows
+{
+    private const string Expected = "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+
+    /// <param name="skipped">Receives the line of each skipped title.</param>
+    /// <returns>At least one row, and at most one per group and partition.</returns>
+    /// <exception cref="TextFormatException">The text is invalid or ambiguous.</exception>
+    public static IReadOnlyList<OffsetRow> Parse(string text, Action<int> skipped)
+    {
+        var rows = CsvReader.Read(text, row => IsData(row) || FromHeader(row) is not null);
+        var titles = rows.TakeWhile(row => !IsData(row) && FromHeader(row) is null).Count();
+        var hasHeader = titles < rows.Count && FromHeader(rows[titles]) is not null;
+        var offsets = new Dictionary<(string?, TopicPartition), OffsetRow>();
+        Columns? columns = null;
+        foreach (var (index, row) in rows.Index())
+        {
+            if (index < titles && (hasHeader || IsTitle(row))) skipped(row.Line);
+            else if (!IsData(row) && FromHeader(row) is { } header) columns = header;
+            else if (IsData(row) || !row.Cells[0].StartsWith('#'))
+            {
+                var parsed = Parse(row, columns ??= FromData(row));
+                var key = (parsed.Group, parsed.Partition);
+                if (!offsets.TryAdd(key, parsed) && offsets[key].Offset != parsed.Offset)
+                    throw new TextFormatException(row.Line, $"{parsed.Partition} has offset {parsed.Offset} here and {offsets[key].Offset} on line {offsets[key].Line}");
+            }
+        }
+
+        return offsets.Count > 0 ? [.. offsets.Values] : throw new TextFormatException(1, $"the file has no offsets; {Expected}");
+    }
+
+    private static bool IsData(CsvRow row) => row.Cells.Count >= 3 && row.Cells.Count(cell => ParseInteger(cell) is not null) >= 2;
+
+    private static bool IsTitle(CsvRow row) =>
+        row.Cells[0].StartsWith('#') || (!row.Cells.Any(cell => ParseInteger(cell) is not null) && !UnsplitDataRow().IsMatch(row.Cells[0]));
+
+    private static Columns? FromHeader(CsvRow row)
+    {
+        var names = row.Cells.Select(cell => string.Concat(cell.Where(char.IsAsciiLetter)).ToLowerInvariant()).ToList();
+        var columns = new Columns(Find("group", "groupid", "groupname", "consumergroup"), Find("topic", "topicname"),
+            Find("partition", "partitionid", "partitionnumber"), Find("offset", "newoffset"), names.Count);
+        return columns is { Topic: >= 0, Partition: >= 0, Offset: >= 0 } ? columns : null;
+
+        int Find(params string[] synonyms)
+        {
+            var first = names.FindIndex(synonyms.Contains);
+            return first == names.FindLastIndex(synonyms.Contains) ? first
+                : throw new TextFormatException(row.Line, $"the header has more than one {synonyms[0]} column");
+        }
+    }
+
+    private static Columns FromData(CsvRow row)
+    {
+        var count = row.Cells.Count;
+        var used = row.Cells.SkipWhile(cell => cell.Length == 0).Count();
+        return used is 3 or 4 ? new Columns(used == 4 ? count - 4 : -1, count - 3, count - 2, count - 1, count)
+            : throw new TextFormatException(row.Line, $"'{string.Join(',', row.Cells)}' has {used} column(s); {Expected}");
+    }
+
+    private static OffsetRow Parse(CsvRow row, Columns columns)
+    {
+        if (row.Cells.Count > columns.Count)
+            throw new TextFormatException(row.Line, $"'{string.Join(',', row.Cells)}' has {row.Cells.Count} columns, but the rows above have {columns.Count}");
+        var (group, topic) = (columns.Group < 0 ? null : Cell(columns.Group, "group"), Cell(columns.Topic, "topic"));
+        var partition = Integer(columns.Partition, "partition");
+        return partition is >= 0 and <= int.MaxValue
+            ? new OffsetRow(row.Line, group, new TopicPartition(topic, (int)partition), Integer(columns.Offset, "offset"))
+            : throw new TextFormatException(row.Line, $"{partition} is not a valid partition number");
+
+        string Cell(int column, string name) => column < row.Cells.Count && row.Cells[column].Length > 0 ? row.Cells[column]
+            : throw new TextFormatException(row.Line, $"'{string.Join(',', row.Cells)}' has no {name}");
+
+        long Integer(int column, string name)
+        {
+            var cell = Cell(column, name);
+            if (AmbiguousNumber().IsMatch(cell))
+                throw new TextFormatException(row.Line, $"the {name} '{cell}' can mean {cell[..^4]} or {cell[..^4]}000. Write it without a separator");
+            return ParseInteger(cell) ?? throw new TextFormatException(row.Line, $"the {name} '{cell}' is not an integer with all its digits");
+        }
+    }
+
+    /// <summary>Scientific notation counts only if it shows every digit: a spreadsheet rounds a long offset to 1.23E+11.</summary>
+    private static long? ParseInteger(string cell)
+    {
+        var scientific = Scientific().Match(cell);
+        var isExact = scientific.Success && int.Parse(scientific.Groups["exponent"].ValueSpan, CultureInfo.InvariantCulture) <= scientific.Groups["fraction"].Length;
+        var text = isExact ? cell.Replace(',', '.')
+            : string.Concat(Number().Match(cell).Groups["integer"].Value.Where(c => c == '-' || char.IsAsciiDigit(c)));
+        return long.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) ? value : null;
+    }
+
+    [GeneratedRegex("^[0-9](?:[.,](?<fraction>[0-9]+))?[eE][+]?(?<exponent>[0-9]{1,2})$")]
+    private static partial Regex Scientific();
+
+    /// <summary>An integer, with or without thousands separators and a fraction of zeros.</summary>
+    [GeneratedRegex(@"^(?<integer>[+-]?(?:[1-9][0-9]{0,2}(?<separator>[,.'\u2019 \u00A0\u202F])[0-9]{3}(?:\k<separator>[0-9]{3})*|[0-9]+))(?:[.,]0+)?$")]
+    private static partial Regex Number();
+
+    [GeneratedRegex("^[+-]?[1-9][0-9]{0,2}[.,]000$")]
+    private static partial Regex AmbiguousNumber();
+
+    /// <summary>A data row with another separator than the rest of the file.</summary>
+    [GeneratedRegex(@"[\s,;|:][0-9]+[\s,;|]+[0-9]+$")]
+    private static partial Regex UnsplitDataRow();
+
+    /// <summary>The index of each column; -1 if it is absent.</summary>
+    private sealed record Columns(int Group, int Topic, int Partition, int Offset, int Count);
+}

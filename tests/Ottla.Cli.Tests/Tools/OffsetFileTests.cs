@@ -1,0 +1,83 @@
+using System.Text;
+using Ottla.Client.Tests.EndToEnd;
+
+namespace Ottla.Cli.Tests.Tools;
+
+/// <summary>`--reset-offsets --from-file` with files as people and spreadsheets save them.</summary>
+public sealed class OffsetFileTests(TestNode node) : IClassFixture<TestNode>, IAsyncLifetime
+{
+    private const string Plan = "a,0,3\nb,0,5\n";
+
+    public async ValueTask InitializeAsync()
+    {
+        if ((await node.TopicNames()).Count > 0) return;
+        await node.Produce("a", new string('\n', 1_300));
+        await node.Produce("b", new string('\n', 10));
+    }
+
+    public ValueTask DisposeAsync() => default;
+
+    [Fact]
+    public async Task Every_encoding_gives_the_same_plan()
+    {
+        foreach (var file in SavedFiles.Of(Plan)) Assert.Equal(Plan, (await Reset(file)).Out);
+    }
+
+    [Theory]
+    [InlineData("topic,partition,offset\na,0,3\nb,0,5\n")]
+    [InlineData("Offset;Topic;Note;Partition\n3;a;first, not last;0\n5;b;;0\n")]
+    [InlineData("Offsets of 2024-01-05,,\n,,\nTOPIC,PARTITION,NEW-OFFSET\na,0,3\nb,0,5")]
+    [InlineData("Offsets for billing\n\na,0,3\n# a comment\nb,0,5\n")]
+    [InlineData("a;0;3\nb;0;5\n")]
+    [InlineData("a\t0\t3\nb\t0\t5\n")]
+    [InlineData("sep=,\na,0,3,\nb,0,5,\n,,\n,,\n")]
+    [InlineData(",\"a\", 0 ,3.0 \n,b,+0,\"5\"\n,a,0,3\n")]
+    [InlineData("g,a,0,3\nother,a,0,9\ng,b,0,5\n")]
+    public async Task Headers_titles_separators_and_a_group_column_give_the_same_plan(string file)
+    {
+        var run = await Reset(Encoding.UTF8.GetBytes(file));
+        Assert.Equal((0, Plan), (run.Status, run.Out));
+    }
+
+    [Theory]
+    [InlineData("a,0,\"1,234\"")]
+    [InlineData("a;0;1.234")]
+    [InlineData("a,0E+00,1.234E+03")]
+    [InlineData("a;0;1\u00A0234,00")]
+    public async Task Thousands_separators_and_exact_exponents_are_read(string file) => Assert.Equal("a,0,1234\n", (await Reset(Encoding.UTF8.GetBytes(file))).Out);
+
+    [Theory]
+    [InlineData("", "line 1: the file has no offsets")]
+    [InlineData("a,0\nb,0,5\n", "line 1: 'a,0' has 2 column(s)")]
+    [InlineData("a,0,x\nb,0,5\n", "line 1: the offset 'x' is not an integer")]
+    [InlineData("a 0 3\nb,0,5\n", "line 1: 'a 0 3' has 1 column(s)")]
+    [InlineData("a,0,3\n\nb,0,\n", "line 3: 'b,0' has no offset")]
+    [InlineData("a,0,3\nb,0,1,234\n", "line 2: 'b,0,1,234' has 4 columns")]
+    [InlineData("a,0,3\nb,0,1.23E+11\n", "line 2: the offset '1.23E+11' is not an integer")]
+    [InlineData("a;0;1.000\n", "line 1: the offset '1.000' can mean 1 or 1000")]
+    [InlineData("a,0,3\na,0,4\n", "line 2: a-0 has offset 4 here and 3 on line 1")]
+    [InlineData("a,0,3\n\"b,0,4\n", "line 2: a quoted cell has no closing quote")]
+    [InlineData("a,0,3\nc,0,4\n", "line 2: the topic 'c' does not exist")]
+    [InlineData("a,1,3\n", "line 1: the partition a-1 does not exist")]
+    [InlineData("other,a,0,3\n", "line 1: No reset plan for group g found")]
+    public async Task An_invalid_or_ambiguous_file_fails_with_its_line(string file, string message)
+    {
+        var run = await Reset(Encoding.UTF8.GetBytes(file));
+        Assert.Equal(1, run.Status);
+        Assert.StartsWith($"/o.csv, {message}", run.Error);
+    }
+
+    [Fact]
+    public async Task A_missing_file_fails() =>
+        Assert.Equal(1, (await node.Run("consumer-groups", "--reset-offsets --group g --from-file /absent.csv --dry-run")).Status);
+
+    [Fact]
+    public async Task Application_reset_takes_only_its_input_topics_from_the_file()
+    {
+        await node.Run("streams-application-reset", "--application-id app --input-topics a --from-file /o.csv", new ToolRunner().WithFile("/o.csv", Plan));
+        Assert.Equal("a-0=3", await node.Committed("app"));
+    }
+
+    private Task<ToolRun> Reset(byte[] file) =>
+        node.Run("consumer-groups", "--reset-offsets --group g --from-file /o.csv --dry-run --export", new ToolRunner().WithFile("/o.csv", file));
+}
