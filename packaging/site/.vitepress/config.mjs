@@ -40,6 +40,7 @@ export default defineConfig({
         text: 'Every day',
         items: [
           { text: 'Running it', link: '/docs/operation' },
+          { text: 'Input files', link: '/docs/input-files' },
           { text: 'When something goes wrong', link: '/docs/troubleshooting' },
           { text: 'Every error', link: '/docs/errors' },
           { text: 'Questions and answers', link: '/docs/questions' },
