@@ -25,7 +25,7 @@ public sealed partial class BrokerServer
         var sources = new List<IMetricSource> { new NetworkMetrics(_forClients.Concat(_forControllers), _requestMemory) };
         sources.Add(new ProcessMetrics(_host.Transport, _host.Time, _host.OpenFilesMax, _broker is null ? null : BrokerState));
         if (_meter is not null) sources.Add(new RequestMetrics(_meter, _host.Time));
-        if (_broker is not null) sources.AddRange(_broker.MetricSources(_settings.Node, _directories.FlushTimes));
+        if (_broker is not null) sources.AddRange(_broker.MetricSources());
         sources.Add(new QuorumMetrics(_controller, _settings.Node.Voters.Count > 0, () => _broker is null ? _controller.Image : _cluster.Image, _host.Time));
         if (_settings.Node.IsController)
         {
@@ -43,7 +43,7 @@ public sealed partial class BrokerServer
         return _isStopped ? stopping : StartedIn == TimeSpan.Zero ? starting : running;
     }
 
-    internal string? WhyNotServing()
+    private string? WhyNotServing()
     {
         if (_broker is not null && _cluster.Image.Cluster.Broker(_settings.NodeId) is not { Fenced: false })
             return $"The controller has fenced broker {_settings.NodeId}: it has not heard of it for broker.session.timeout.ms.";

@@ -2,12 +2,14 @@ using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Controllers;
 using Ottla.Broker.Cluster.Lifecycle;
+using Ottla.Broker.Configs;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Quotas;
+using Ottla.Broker.Storage;
+using Ottla.Broker.Wiring;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
-using Ottla.Metadata.Quorum;
 using Ottla.Metadata.Service;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
@@ -56,12 +58,9 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var loggers = new BrokerLoggers(host.Levels);
         var local = node.IsController ? new LocalController(node.ControllerListenerNames[0], _stopping.Token) : null;
         _member = new ClusterMember(settings, host, _cluster.Reached, local, node.IsController ? Fence : null);
-        if (node.IsBroker) _broker = new BrokerRole(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, _stopping.Token);
-        var controllers = node.IsController
-            ? new ControllerApis(
-                _cluster, _controller, _dynamic, loggers, new QuorumRequests(_controller), () => _controller.Leader.Id,
-                _member.Heard).Endpoints
-            : null;
+        var parts = new NodeParts(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, _stopping.Token);
+        if (node.IsBroker) _broker = new BrokerRole(parts);
+        var controllers = node.IsController ? ControllerApis.Of(parts) : null;
         if (controllers is not null) local!.Serve(controllers);
         var connectionsMax = ConnectionLimits.ConnectionsFor(host.OpenFilesMax);
         var log = host.Logs.CreateLogger(nameof(BrokerServer));
@@ -76,7 +75,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var hosts = new HostLimits(host.Transport, host.Time, log, host.Fault);
         hosts.Learn(settings.Network.MaxConnectionsPerIpOverrides);
         var admission = new ConnectionAdmission(() => _dynamic.Current.Network, connectionsMax, ListenersOfNodes(node), hosts, _broker?.Quotas, host.Time);
-        _forClients = new(address => Bind(address, _broker!.Served.ForBrokers, _broker.Quotas), log);
+        _forClients = new(address => Bind(address, _broker!.Endpoints, _broker.Quotas), log);
         _forControllers = new(address => Bind(address, controllers!, quotas: null), log);
         _dynamic.Changed += _forClients.Obey;
         try
@@ -106,16 +105,13 @@ public sealed partial class BrokerServer : IAsyncDisposable
 
     public string ClusterId => _directories.ClusterId;
 
-    /// <summary>`CLUSTER/NODE`.</summary>
-    internal string Identity => $"{ClusterId}/{_settings.NodeId}";
-
     /// <summary>Where clients reach this node, as it advertises it: `PLAINTEXT://127.0.0.1:9092`. A controller alone: where tools
     /// do.</summary>
     public IReadOnlyList<string> Listeners { get; private set; } = [];
 
-    public int PartitionCount => _broker?.PartitionCount ?? 0;
+    public int PartitionCount => _broker?.Replication.Partitions.Count ?? 0;
 
-    internal IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic) => _broker?.Segments(topic) ?? [];
+    private IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic) => _broker?.Replication.Segments(topic) ?? [];
 
     /// <summary>From the call of <see cref="Start"/> until clients were let in.</summary>
     public TimeSpan StartedIn { get; private set; }
@@ -138,7 +134,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             server = new BrokerServer(settings, host, directories);
             await server.Join(cancellation).ConfigureAwait(false);
             server.StartedIn = host.Time.GetElapsedTime(begun);
-            host.Status.IsUp(server);
+            host.Status.IsUp(new($"{server.ClusterId}/{settings.NodeId}", () => server.Metrics, server.Segments), server.WhyNotServing);
             return server;
         }
         catch (Exception refused) when (refused is IOException or BrokerStartException or OperationCanceledException)
@@ -158,7 +154,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _host.Status.WaitsFor("The node stops.");
         if (_member.Broker is { } membership && !IsAlone) await membership.Stop().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
-        if (_broker is not null) await _broker.StopCoordinators().ConfigureAwait(false);
+        if (_broker is not null) await _broker.ReleaseRequests().ConfigureAwait(false);
         await _forClients.Stop().ConfigureAwait(false);
         if (_broker is not null) await _broker.StopWork().ConfigureAwait(false);
         _member.Dispose();
@@ -177,7 +173,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var addresses = new AdvertisedAddresses(_settings.Node, [.. _forClients, .. _forControllers]);
         if (IsVotingAlone) await JoinAlone(addresses).ConfigureAwait(false);
         else await JoinOthers(addresses, cancellation).ConfigureAwait(false);
-        _broker?.WarnAtStart();
+        _broker?.Topics.Creation.WarnAtStart();
         var told = _broker is null ? addresses.OfController : addresses.OfBroker;
         Listeners = [.. told.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _forClients.Begin();
@@ -211,20 +207,20 @@ public sealed partial class BrokerServer : IAsyncDisposable
             IncarnationId = _member.Incarnation,
             BrokerEndpoints = addresses.OfBroker,
             ControllerEndpoints = addresses.OfController,
-            Directories = _broker.OnlineDirectories,
+            Directories = _broker.Storage.OnlineDirectories,
             Rack = _settings.Node.Rack,
-            PreviousEpoch = _broker.EpochAtCleanStop,
+            PreviousEpoch = _broker.Storage.Logs.EpochAtCleanStop,
         }).ConfigureAwait(false);
         var problem = registered.Response?.ErrorCode ?? registered.Error;
         if (problem != ErrorCode.None) throw new BrokerStartException($"Node {_settings.NodeId} can't be registered: {problem.ProtocolName()}.");
-        await _broker.Ready.ConfigureAwait(false);
+        await _broker.Applier.Ready.ConfigureAwait(false);
         membership.Start(new BrokerEpoch(registered.Response!.BrokerEpoch));
         _member.JoinAsController(addresses.OfController);
         _forControllers.Begin();
     }
 
     private BrokerMembership JoinAsBroker(BrokerRole broker, AdvertisedAddresses addresses) => _member.JoinAsBroker(
-        addresses.OfBroker, broker.OnlineDirectories, broker.CordonedDirectories, broker.EpochAtCleanStop, ClusterId, MustEnd);
+        addresses.OfBroker, broker.Storage.OnlineDirectories, broker.Storage.CordonedDirectories, broker.Storage.Logs.EpochAtCleanStop, ClusterId, MustEnd);
 
     /// <summary>As one of several. What the metadata say is made true only once they hold this broker's own registration: an older image
     /// may lack topics, whose logs would be set aside.</summary>
@@ -251,7 +247,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await Step(_member.Committed(new Offset(membership.Epoch.Value + 1)), cancellation).ConfigureAwait(false);
         WarnOfIgnoredConfigs();
         _controller.Subscribe(_broker.Applier);
-        await Step(_broker.Ready, cancellation).ConfigureAwait(false);
+        await Step(_broker.Applier.Ready, cancellation).ConfigureAwait(false);
         membership.Ready();
         _host.Status.WaitsFor("The node waits until the controller lets it in.");
         await Step(membership.Unfenced, cancellation).ConfigureAwait(false);

@@ -8,26 +8,29 @@ namespace Ottla.Broker;
 public sealed class NodeStatus
 {
     private volatile Func<string?> _missing = static () => "The node has not started yet.";
-    private volatile BrokerServer? _server;
+    private volatile RunningNode? _node;
 
     /// <summary>A sentence for a person; null where the node serves.</summary>
     public string? Missing => _missing();
 
     /// <summary>Null before the node is up.</summary>
-    public NodeMetrics? Metrics => _server?.Metrics;
+    public NodeMetrics? Metrics => _node?.Metrics();
 
     /// <summary>`CLUSTER/NODE`; null before the node is up.</summary>
-    public string? Identity => _server?.Identity;
+    public string? Identity => _node?.Identity;
 
     /// <summary>The segments of a topic's partitions on this node, by partition; none before it is up.</summary>
-    public IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic) => _server?.Segments(topic) ?? [];
+    public IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic) => _node?.Segments(topic) ?? [];
 
     /// <summary>The start, or the stop, has come to there.</summary>
     internal void WaitsFor(string what) => _missing = () => what;
 
-    internal void IsUp(BrokerServer server)
+    internal void IsUp(RunningNode node, Func<string?> whyNotServing)
     {
-        _server = server;
-        _missing = server.WhyNotServing;
+        _node = node;
+        _missing = whyNotServing;
     }
+
+    /// <summary>What can be read from a node once it has started.</summary>
+    internal sealed record RunningNode(string Identity, Func<NodeMetrics> Metrics, Func<string, IEnumerable<(int Partition, SegmentFacts Segment)>> Segments);
 }

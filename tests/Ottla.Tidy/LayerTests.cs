@@ -15,7 +15,8 @@ public sealed class LayerTests
         ["Ottla.Log"] = ["Ottla.Runtime"],
         ["Ottla.Raft"] = ["Ottla.Runtime"],
         ["Ottla.Metadata"] = ["Ottla.Raft", "Ottla.Log", "Ottla.Configuration", "Ottla.Network"],
-        ["Ottla.Broker"] = ["Ottla.Metadata"],
+        ["Ottla.Coordination"] = ["Ottla.Log", "Ottla.Configuration"],
+        ["Ottla.Broker"] = ["Ottla.Coordination", "Ottla.Metadata"],
         ["Ottla.Client"] = ["Ottla.Network"],
         ["Ottla.Cli"] = ["Ottla.Client", "Ottla.Metadata"],
         ["Ottla.Lab"] = ["Ottla.Cli"],
@@ -52,7 +53,8 @@ public sealed class LayerTests
             from path in Repository.Sources
             where path.StartsWith($"src/{room}/")
             from other in forbidden
-            where Repository.Read(path).Contains($"using {other}.") || Repository.Read(path).Contains($"using {other};")
+            let text = Repository.Read(path).Replace(Repository.NamespaceOf(room), room)
+            where text.Contains($"using {other}.") || text.Contains($"using {other};")
             select $"{path} uses {other}";
         Assert.Empty(offences);
     }

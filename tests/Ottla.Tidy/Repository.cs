@@ -21,6 +21,9 @@ internal static class Repository
 
     public static string Read(string path) => File.ReadAllText(Path.Combine(Root, path));
 
+    /// <summary>The root namespace of a project or of a path that begins with one. The coordinators' public types keep the broker's.</summary>
+    public static string NamespaceOf(string dottedPath) => dottedPath.Replace("Ottla.Coordination", "Ottla.Broker.Coordination");
+
     private static string Find([CallerFilePath] string here = "")
     {
         var folder = Path.GetDirectoryName(here);

@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace Ottla.Tidy;
 
 /// <summary>What every source file keeps to.</summary>
-public sealed partial class SourceTests
+public sealed class SourceTests
 {
     private const int LinesMax = 900;
     private const int ColumnsMax = 180;
@@ -31,11 +29,11 @@ public sealed partial class SourceTests
     {
         var offences =
             from path in Repository.Sources
-            let found = NamespaceLine().Match(Repository.Read(path))
-            where found.Success
-            let folder = Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.')
-            where found.Groups[1].Value != folder && !found.Groups[1].Value.StartsWith("System.")
-            select $"{path}: {found.Groups[1].Value} instead of {folder}";
+            let found = TypeUses.NamespaceOf(Repository.Read(path))
+            where found.Length > 0
+            let folder = Repository.NamespaceOf(Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.'))
+            where found != folder && !found.StartsWith("System.")
+            select $"{path}: {found} instead of {folder}";
         Assert.Empty(offences);
     }
 
@@ -65,7 +63,4 @@ public sealed partial class SourceTests
             select name;
         Assert.DoesNotContain(folders.Distinct(), name => !map.Contains(name));
     }
-
-    [GeneratedRegex(@"^namespace ([\w.]+);", RegexOptions.Multiline)]
-    private static partial Regex NamespaceLine();
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Messages;

@@ -1,4 +1,5 @@
 using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

@@ -1,3 +1,4 @@
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;

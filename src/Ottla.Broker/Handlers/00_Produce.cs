@@ -1,8 +1,8 @@
 using Ottla.Broker.Cluster;
-using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Transactions;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;

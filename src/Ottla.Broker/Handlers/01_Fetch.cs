@@ -2,6 +2,7 @@ using Ottla.Broker.Fetching;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

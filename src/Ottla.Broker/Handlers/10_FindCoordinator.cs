@@ -17,7 +17,7 @@ namespace Ottla.Broker.Handlers;
 /// `__transaction_state`; the answer waits for it, which is sooner than the client's next try. This broker coordinates no share groups; those
 /// of Apache Kafka in the same cluster do, and ask any broker which of them keeps a group's state of one partition.
 /// </remarks>
-internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinator groups, TransactionCoordinator transactions, TopicCreation creation)
+internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinator groups, TransactionCoordinator transactions, ITopicCreation creation)
     : IHandler<FindCoordinatorRequest, FindCoordinatorResponse>
 {
     private const sbyte Group = 0;

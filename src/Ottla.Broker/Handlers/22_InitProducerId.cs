@@ -1,4 +1,3 @@
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
@@ -11,10 +10,10 @@ namespace Ottla.Broker.Handlers;
 /// v2: flexible. v3: the client names the id and epoch that it has (KIP-360); without a transactional id every call gives a new id all the
 /// same, as in Kafka. v4: another error for a fenced producer (KIP-588). v5: TRANSACTION_ABORTABLE (KIP-890).
 /// Not served: v6 (two-phase commit), which a stock broker does not offer either.
-/// Ids come in blocks from the controller (<see cref="ProducerIdBlocks"/>), so most answers touch no disk; those of transactional ids are
-/// their coordinator's.
+/// Ids come in blocks from the controller, so most answers touch no disk; those of transactional ids are their coordinator's.
 /// </remarks>
-internal sealed class InitProducerId(ProducerIdBlocks ids, TransactionCoordinator transactions) : IHandler<InitProducerIdRequest, InitProducerIdResponse>
+internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId, TransactionCoordinator transactions)
+    : IHandler<InitProducerIdRequest, InitProducerIdResponse>
 {
     private const short FirstThatKnowsFencing = 4;
 
@@ -24,7 +23,7 @@ internal sealed class InitProducerId(ProducerIdBlocks ids, TransactionCoordinato
     {
         if (request.ProducerId < -1 || (request.ProducerId == -1) != (request.ProducerEpoch == -1)) return Refused(ErrorCode.InvalidRequest);
         if (request.TransactionalId is { } id) return await OfTransactionalId(id, request, context).ConfigureAwait(false);
-        return await ids.Next().ConfigureAwait(false) is { } next
+        return await nextProducerId().ConfigureAwait(false) is { } next
             ? new InitProducerIdResponse { ProducerId = next.Value, ProducerEpoch = 0 }
             : Refused(ErrorCode.CoordinatorLoadInProgress);
     }

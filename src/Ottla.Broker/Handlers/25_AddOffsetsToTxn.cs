@@ -10,7 +10,7 @@ namespace Ottla.Broker.Handlers;
 /// <summary>AddOffsetsToTxn, key 25, versions 0 to 4: a group's offsets become part of a producer's transaction (KIP-98).</summary>
 /// <remarks>It is the group's partition of `__consumer_offsets` that is added. v2: another error for a fenced producer (KIP-588). v3:
 /// flexible. v4: TRANSACTION_ABORTABLE. Producers of version 2 don't ask: TxnOffsetCommit 5 adds it.</remarks>
-internal sealed class AddOffsetsToTxn(TransactionCoordinator transactions, GroupCoordinator groups, TopicCreation creation, PublishedMetadata cluster)
+internal sealed class AddOffsetsToTxn(TransactionCoordinator transactions, GroupCoordinator groups, ITopicCreation creation, PublishedMetadata cluster)
     : IHandler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>
 {
     public static VersionRange Versions => new(0, 4);

@@ -1,7 +1,7 @@
 using Ottla.Broker.Coordination;
-using Ottla.Broker.Coordination.Transactions.Markers;
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Transactions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

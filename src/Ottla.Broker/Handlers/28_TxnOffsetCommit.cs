@@ -1,6 +1,6 @@
 using Ottla.Broker.Coordination;
-using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Net;
+using Ottla.Broker.Transactions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

@@ -1,4 +1,5 @@
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
 using Ottla.Broker.Net;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;

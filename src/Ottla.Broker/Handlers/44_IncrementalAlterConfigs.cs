@@ -1,5 +1,6 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Forwarding;
+using Ottla.Broker.Configs;
 using Ottla.Broker.Net;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.Cluster;
+using Ottla.Runtime.Logging;
 
 namespace Ottla.Broker.Net;
 

@@ -162,7 +162,7 @@ internal sealed partial class Connection(
             return;
         }
 
-        context.Clock?.Begin(context);
+        context.Clock?.Begin(context.ApiKey, context.Request);
         IMessage? response;
         ExceptionDispatchInfo? broken = null;
         var worked = TimeSpan.Zero;
@@ -187,7 +187,7 @@ internal sealed partial class Connection(
             Add(answers, header, endpoint, response);
         }
 
-        context.Clock?.End(context, frame.Length);
+        context.Clock?.End(context.ApiVersion, frame.Length, context.ThrottleMs);
         broken?.Throw();
     }
 

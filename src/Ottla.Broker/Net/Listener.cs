@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Quotas;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
+using Ottla.Runtime.Logging;
+using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Net;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.Cluster;
 using Ottla.Configuration.Settings;
+using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Quotas;

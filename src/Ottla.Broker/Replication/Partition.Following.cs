@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Batches;

@@ -1,4 +1,4 @@
-using Ottla.Broker.Fetching;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication;

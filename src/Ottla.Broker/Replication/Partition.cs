@@ -1,4 +1,4 @@
-using Ottla.Broker.Fetching;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Log.Handles;

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Storage;
 using Ottla.Configuration.Effective;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Image;

@@ -1,4 +1,4 @@
-using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Runtime;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Ottla.Broker.Cluster;
+using Ottla.Broker.Storage;
 using Ottla.Broker.Tests.Coordination;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.Log;

@@ -1,4 +1,4 @@
-using Ottla.Broker.Cluster;
+using Ottla.Broker.Storage;
 using Ottla.Broker.Tests.Coordination;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

@@ -1,6 +1,5 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Groups;
-using Ottla.Broker.Coordination.Offsets;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
 using Ottla.Configuration.Changes;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

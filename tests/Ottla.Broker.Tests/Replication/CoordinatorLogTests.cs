@@ -5,6 +5,7 @@ using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Coordination;
 using Ottla.Broker.Tests.Nodes;
+using Ottla.Broker.Wiring;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.CoordinatorRecords;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Ottla.Broker;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Log;
 using Ottla.Metadata.Quorum;
@@ -17,10 +18,10 @@ internal static class Inside
     extension(BrokerServer server)
     {
         /// <summary>All partitions that this broker hosts.</summary>
-        public Partitions Partitions => PartitionsOf(RoleOf(server));
+        public Partitions Partitions => RoleOf(server).Replication.Partitions;
 
         /// <summary>The metadata that this broker goes by and tells clients.</summary>
-        public MetadataImage Applied => PublishedOf(RoleOf(server)).Image;
+        public MetadataImage Applied => PublishedOf(server).Image;
 
         /// <summary>Its replica of the metadata.</summary>
         public ControllerService Controller => ControllerOf(server);
@@ -69,8 +70,5 @@ internal static class Inside
     private static extern ref ControllerService ControllerOf(BrokerServer server);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_cluster")]
-    private static extern ref PublishedMetadata PublishedOf(BrokerRole role);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_partitions")]
-    private static extern ref Partitions PartitionsOf(BrokerRole role);
+    private static extern ref PublishedMetadata PublishedOf(BrokerServer server);
 }

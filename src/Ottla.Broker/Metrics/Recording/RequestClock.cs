@@ -1,6 +1,6 @@
-using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Metrics.Recording;
 
@@ -12,9 +12,9 @@ internal sealed class RequestClock(RequestMeter meter)
     private long _waitsSince;
 
     /// <summary>A request has come whole and is understood.</summary>
-    public void Begin(RequestContext context)
+    public void Begin(ApiKey key, IMessage? request)
     {
-        _kind = KindOf(context);
+        _kind = KindOf(key, request);
         _waitsSince = 0;
         _begun = meter.Now;
     }
@@ -28,13 +28,13 @@ internal sealed class RequestClock(RequestMeter meter)
     }
 
     /// <summary>The answer is ready to be sent, or there is none.</summary>
-    public void End(RequestContext context, int bytes)
+    public void End(short version, int bytes, int throttleMs)
     {
         var now = meter.Now;
         var times = meter.Of(_kind);
-        Interlocked.Increment(ref times.Versions[Math.Min((int)context.ApiVersion, ApiTimes.VersionsMax - 1)]);
+        Interlocked.Increment(ref times.Versions[Math.Min((int)version, ApiTimes.VersionsMax - 1)]);
         times.Bytes.Record(bytes);
-        if (context.ThrottleMs > 0) times.RecordThrottle(context.ThrottleMs * 1000L);
+        if (throttleMs > 0) times.RecordThrottle(throttleMs * 1000L);
         if (_waitsSince == 0)
         {
             times.AtOnce.Record(meter.Microseconds(_begun, now));
@@ -64,9 +64,9 @@ internal sealed class RequestClock(RequestMeter meter)
         meter.Of(_kind).RecordSend(meter.Microseconds(begun, meter.Now));
     }
 
-    private static RequestKind KindOf(RequestContext context)
+    private static RequestKind KindOf(ApiKey key, IMessage? request)
     {
-        if (context.ApiKey != ApiKey.Fetch) return (RequestKind)context.ApiKey;
-        return context.Request is FetchRequest { ReplicaId: < 0, ReplicaState.ReplicaId: < 0 } ? RequestKind.FetchConsumer : RequestKind.FetchFollower;
+        if (key != ApiKey.Fetch) return (RequestKind)key;
+        return request is FetchRequest { ReplicaId: < 0, ReplicaState.ReplicaId: < 0 } ? RequestKind.FetchConsumer : RequestKind.FetchFollower;
     }
 }

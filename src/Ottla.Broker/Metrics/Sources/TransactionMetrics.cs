@@ -1,4 +1,6 @@
+using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Transactions;
 using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Metrics.Sources;
@@ -12,18 +14,18 @@ internal sealed class TransactionMetrics : IMetricSource
 
     private readonly RecentSummary _times = new(unit: 1000);
 
-    public TransactionMetrics(TransactionRole transactions, TimeProvider time) => Metrics =
+    public TransactionMetrics(TransactionCoordinator coordinator, MarkerSender markers, TransactionVerifier verifier, TimeProvider time) => Metrics =
     [
         Metric.Gauge(OfMarkers + "unknowndestinationqueuesize", "Markers that wait for their partition to have a leader, or for another try.",
-            () => transactions.MarkersParked),
+            () => markers.Parked),
         Metric.Gauge(OfMarkers + "logappendretryqueuesize", "Transactions that have ended everywhere, whose coordinator could not write that down yet.",
-            () => transactions.Coordinator.Uncompleted),
+            () => coordinator.Uncompleted),
         Metric.Counter(OfQuestions + "verificationfailurerate_count", "Questions to coordinators whether a partition is part of a transaction that were not answered with yes.",
-            () => transactions.Verifier.Failures),
+            () => verifier.Failures),
         Metric.Summary(OfQuestions + "verificationtimems", "How long such questions took, in ms.", samples =>
         {
             var now = new Distribution();
-            transactions.Verifier.Times.AddTo(now);
+            verifier.Times.AddTo(now);
             samples.Add(_times.Read(now, time));
         }),
     ];

@@ -1,6 +1,6 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Shards;
-using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.Transactions;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;

@@ -1,12 +1,12 @@
 using HarmonyLib;
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Suspicions;
 using Ottla.Broker.Coordination.Offsets;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions;
-using Ottla.Broker.Coordination.Transactions.Markers;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Transactions;
+using Ottla.Broker.Wiring;
 using Ottla.Log;
 using Ottla.Log.Compaction;
 using Ottla.Log.Producers;

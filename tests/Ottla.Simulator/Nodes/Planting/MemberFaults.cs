@@ -2,8 +2,8 @@ using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using HarmonyLib;
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 

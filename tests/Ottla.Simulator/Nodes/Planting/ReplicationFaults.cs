@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Replication.Waiting;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Primitives;
 

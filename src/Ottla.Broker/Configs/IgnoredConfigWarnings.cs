@@ -1,0 +1,55 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Service;
+
+namespace Ottla.Broker.Configs;
+
+/// <summary>Warns when the metadata gain a dynamic config or an ACL that this node does not apply.</summary>
+/// <remarks>Runs on the metadata loop. One line per config name and change: a start with 10,000 such topics logs one line.</remarks>
+internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILogger log) : IMetadataSubscriber
+{
+    public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
+    {
+        if (image.Security.Acls.Count > old.Security.Acls.Count && AuthorizerCheck.NeedsAclEnforcement(settings.Config.Static))
+            LogAcls(log, image.Security.Acls.Count);
+        if (delta.ChangedConfigs.Count == 0) return;
+        var ignored = new SortedDictionary<string, List<ConfigResource>>(StringComparer.Ordinal);
+        foreach (var resource in delta.ChangedConfigs)
+        {
+            if (!Concerns(resource)) continue;
+            foreach (var (name, value) in image.Configs.Of(resource))
+            {
+                if (old.Configs.Value(resource, name) == value || IgnoredConfigs.Reason(resource.Type, name) is null) continue;
+                if (!ignored.TryGetValue(name, out var resources)) ignored[name] = resources = [];
+                resources.Add(resource);
+            }
+        }
+
+        foreach (var (name, resources) in ignored)
+        {
+            var first = resources.MinBy(resource => resource.Name, StringComparer.Ordinal)!;
+            var where = Describe(first) + (resources.Count > 1 ? $" and {resources.Count - 1} more" : "");
+            LogIgnored(log, name, where, IgnoredConfigs.Reason(first.Type, name)!);
+        }
+    }
+
+    private bool Concerns(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
+        ? resource == ConfigResource.DefaultBroker || resource == ConfigResource.Broker(settings.NodeId)
+        : settings.Node.IsBroker;
+
+    private static string Describe(ConfigResource resource) => resource.Type switch
+    {
+        ConfigResourceType.Topic => $"topic {resource.Name}",
+        ConfigResourceType.Group => $"group {resource.Name}",
+        _ => resource.Name.Length == 0 ? "all brokers" : $"broker {resource.Name}",
+    };
+
+    [LoggerMessage(EventId = 1004, Level = LogLevel.Warning, Message = "{Name} on {Resource} has no effect: {Reason}")]
+    private static partial void LogIgnored(ILogger logger, string name, string resource, string reason);
+
+    [LoggerMessage(EventId = 1005, Level = LogLevel.Error, Message =
+        "The cluster has {Count} ACLs, but this node does not enforce ACLs: any client that reaches it can do what they deny")]
+    private static partial void LogAcls(ILogger logger, int count);
+}

@@ -1,0 +1,56 @@
+using Ottla.Broker.Wiring;
+
+namespace Ottla.Broker.Configs;
+
+/// <summary>What the loggers are called here that people know from Apache Kafka: their scripts turn `kafka.server.KafkaApis` and its like.</summary>
+/// <remarks>Names of 4.x, of its log4j2.yaml and of older releases, which moved classes between packages. Ottla has fewer loggers, so several names
+/// turn one; those of what is not served here are missing, and refused as Kafka refuses a name that it does not know.</remarks>
+internal static class KafkaLoggers
+{
+    private static readonly (string Ours, string Theirs)[] Table =
+    [
+        (BrokerLoggers.Root, "kafka org.apache.kafka"),
+        ("BrokerMembership", "org.apache.kafka.server.BrokerLifecycleManager kafka.server.BrokerLifecycleManager"),
+        ("BrokerServer", "kafka.server.BrokerServer kafka.server.ControllerServer kafka.server.KafkaRaftServer kafka.server.SharedServer"),
+        ("ControllerChannel", """
+            org.apache.kafka.server.NodeToControllerChannelManagerImpl org.apache.kafka.server.NodeToControllerRequestThread
+            org.apache.kafka.server.ForwardingManagerImpl
+            """),
+        ("ControllerEnrolment", "org.apache.kafka.server.controller.ControllerRegistrationManager kafka.server.ControllerRegistrationManager"),
+        ("GroupCoordinator", """
+            kafka.coordinator.group kafka.coordinator.group.GroupCoordinator org.apache.kafka.coordinator.group
+            org.apache.kafka.coordinator.group.GroupCoordinatorService org.apache.kafka.coordinator.group.GroupMetadataManager
+            org.apache.kafka.coordinator.common.runtime.CoordinatorRuntime
+            """),
+        ("IsrChecks", "org.apache.kafka.server.partition.DefaultAlterPartitionManager kafka.server.DefaultAlterPartitionManager"),
+        ("Listener", """
+            kafka.network kafka.network.ConnectionQuotas kafka.network.DataPlaneAcceptor kafka.network.Processor kafka.network.RequestChannel$
+            kafka.network.SocketServer kafka.request.logger kafka.server.ControllerApis kafka.server.KafkaApis kafka.server.KafkaRequestHandler
+            """),
+        ("Log", """
+            kafka.controller org.apache.kafka.controller org.apache.kafka.controller.QuorumController org.apache.kafka.image.loader.MetadataLoader
+            org.apache.kafka.raft org.apache.kafka.raft.KafkaRaftClient org.apache.kafka.raft.QuorumState
+            kafka.log kafka.log.LogCleaner kafka.log.LogManager kafka.log.UnifiedLog
+            org.apache.kafka.storage.internals.log.Cleaner org.apache.kafka.storage.internals.log.LogCleaner
+            org.apache.kafka.storage.internals.log.LogCleaner$CleanerThread org.apache.kafka.storage.internals.log.LogLoader
+            org.apache.kafka.storage.internals.log.LogManager org.apache.kafka.storage.internals.log.UnifiedLog
+            """),
+        ("Partitions", "kafka.cluster.Partition kafka.server.ReplicaManager state.change.logger"),
+        ("ReplicaFetchers", "kafka.server.ReplicaFetcherManager kafka.server.ReplicaFetcherThread"),
+        ("TopicCreation", "org.apache.kafka.server.DefaultAutoTopicCreationManager kafka.server.DefaultAutoTopicCreationManager"),
+        ("TransactionCoordinator", """
+            kafka.coordinator.transaction kafka.coordinator.transaction.TransactionCoordinator kafka.coordinator.transaction.TransactionMarkerChannelManager
+            kafka.coordinator.transaction.TransactionStateManager
+            """),
+    ];
+
+    private static readonly Dictionary<string, string> ByName = Table
+        .SelectMany(static row => row.Theirs.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries), static (row, theirs) => (theirs, row.Ours))
+        .ToDictionary(StringComparer.Ordinal);
+
+    /// <summary>All of Kafka's names that stand for one of ours.</summary>
+    public static IReadOnlyCollection<string> Names => ByName.Keys;
+
+    /// <summary>Our name of the logger; any other name is itself.</summary>
+    public static string OursOf(string name) => ByName.GetValueOrDefault(name, name);
+}

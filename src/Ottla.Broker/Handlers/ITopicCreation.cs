@@ -1,0 +1,13 @@
+using Ottla.Broker.Net;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>Creates the topics that a request needs and nobody has created. Any thread.</summary>
+internal interface ITopicCreation
+{
+    /// <summary>A client asked for a topic that does not exist. Starts its creation if that is allowed, and does not wait.</summary>
+    void Request(string topic, RequestContext context);
+
+    /// <summary>Creates one of the broker's internal topics unless it exists; completes when it has leaders or cannot be created.</summary>
+    Task EnsureInternal(string topic);
+}

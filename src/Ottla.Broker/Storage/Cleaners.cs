@@ -1,0 +1,129 @@
+using Ottla.Log.Compaction;
+using Ottla.Log.Directories;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Storage;
+
+/// <summary>Compacts logs, as many at a time as log.cleaner.threads says, each on a loop that may block.</summary>
+/// <remarks>
+/// A loop does a slice of its log's work and posts the next one, so stopping waits for a slice only. Where nothing is due it rests for log.cleaner.backoff.ms;
+/// where the rate is used up it waits for as long as that takes, and looks at the rate again every second. A number of threads that was lowered takes effect
+/// with the logs that are under way; one that was raised within a rest.
+/// </remarks>
+internal sealed class Cleaners : IDisposable
+{
+    private const int SliceMs = 50;
+    private const long PauseMsMax = 1000;
+
+    /// <summary>Looking at all logs is not done all the time, whatever log.cleaner.backoff.ms says.</summary>
+    private const long RestMsMin = 50;
+
+    private readonly LogCleaner _cleaner;
+    private readonly TimeProvider _time;
+    private readonly Action<Exception> _fault;
+    private readonly ILoopScheduler _loops;
+    private readonly Lock _lock = new();
+    private readonly List<Worker> _workers = [];
+    private volatile bool _stopped;
+
+    public Cleaners(LogDirectories directories, TimeProvider time, Action<Exception> fault, ILoopScheduler loops)
+    {
+        (_cleaner, _time, _fault, _loops) = (directories.Cleaner, time, fault, loops);
+        Obey(_cleaner.Options);
+    }
+
+    /// <summary>The options are these from now on.</summary>
+    public void Obey(CleanerOptions options)
+    {
+        lock (_lock)
+        {
+            _cleaner.Options = options;
+            while (!_stopped && _workers.Count < options.Threads) _workers.Add(new Worker(this, _workers.Count));
+        }
+    }
+
+    /// <summary>Runs no more; completes when the slices that are under way have ended. Whatever was not finished is begun anew after the next start.</summary>
+    public async Task Stop()
+    {
+        Worker[] workers;
+        lock (_lock)
+        {
+            _stopped = true;
+            workers = [.. _workers];
+        }
+
+        foreach (var worker in workers) await worker.Stop().ConfigureAwait(false);
+    }
+
+    public void Dispose()
+    {
+        foreach (var worker in _workers) worker.Dispose();
+    }
+
+    private sealed class Worker : IDisposable
+    {
+        private readonly Cleaners _all;
+        private readonly int _number;
+        private readonly EventLoop _loop;
+        private readonly ITimer _timer;
+        private LogCleaning? _current;
+
+        public Worker(Cleaners all, int number)
+        {
+            _all = all;
+            _number = number;
+            _loop = new EventLoop($"log-cleaner-{number}", all._fault, all._loops);
+            _timer = all._time.CreateTimer(static worker => ((Worker)worker!).Wake(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer.Change(Rest(), Timeout.InfiniteTimeSpan);
+        }
+
+        public async Task Stop()
+        {
+            _timer.Dispose();
+            await _loop.Run(() =>
+            {
+                End();
+                return true;
+            }).ConfigureAwait(false);
+        }
+
+        public void Dispose() => _timer.Dispose();
+
+        private TimeSpan Rest() => TimerWait.OfMs(Math.Max(RestMsMin, _all._cleaner.Options.BackoffMs));
+
+        private void Wake() => _loop.Post(Turn);
+
+        private void Turn()
+        {
+            if (_all._stopped) return;
+            if (_current is null && _number < _all._cleaner.Options.Threads) _current = _all._cleaner.Begin();
+            if (_current is null)
+            {
+                _timer.Change(Rest(), Timeout.InfiniteTimeSpan);
+                return;
+            }
+
+            var waitMs = Work(_current);
+            // given up, as on a disk without room: at once it would come to no more
+            var isGivenUp = _current is { IsDone: true, HasCleaned: false };
+            if (_current.IsDone) End();
+            if (isGivenUp) _timer.Change(Rest(), Timeout.InfiniteTimeSpan);
+            else if (waitMs > 0) _timer.Change(TimerWait.OfMs(Math.Min(waitMs, PauseMsMax)), Timeout.InfiniteTimeSpan);
+            else Wake();
+        }
+
+        private long Work(LogCleaning cleaning)
+        {
+            var begun = _all._time.GetTimestamp();
+            var waitMs = _all._cleaner.WaitMs;
+            while (waitMs == 0 && !cleaning.IsDone && _all._time.GetElapsedTime(begun).TotalMilliseconds < SliceMs) waitMs = cleaning.Step();
+            return waitMs;
+        }
+
+        private void End()
+        {
+            _current?.Dispose();
+            _current = null;
+        }
+    }
+}

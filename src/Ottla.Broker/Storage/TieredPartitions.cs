@@ -1,0 +1,36 @@
+using Ottla.Log.Directories;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Storage;
+
+/// <summary>Finds tiered partitions (KIP-405) that a broker cannot serve safely. Runs before any log is opened.</summary>
+internal static class TieredPartitions
+{
+    /// <summary>Why the broker must not start; null if it may.</summary>
+    public static string? WhyUnservable(MetadataImage image, BrokerId self, LogDirectories directories)
+    {
+        var tiered = AssignedTo(self, image);
+        if (tiered.Count == 0 || directories.FindRemoteOnly(tiered) is not [var first, ..] all) return null;
+        var others = all.Count > 1 ? $" {all.Count - 1} more partitions are in the same state." : "";
+        return $"Partition {first.Partition} has offsets {first.LogStart} to {first.LocalStart.Value - 1} only in remote storage "
+            + $"(remote.storage.enable=true), which Ottla cannot read. Serving it would delete those records.{others} No partition was changed. "
+            + $"Run Apache Kafka on this node, or reassign the tiered partitions to other brokers first. Local data: {first.Directory}";
+    }
+
+    private static List<TopicPartition> AssignedTo(BrokerId self, MetadataImage image)
+    {
+        var partitions = new List<TopicPartition>();
+        foreach (var (resource, configs) in image.Configs.ByResource)
+        {
+            var isTiered = bool.TryParse(configs.GetValueOrDefault("remote.storage.enable"), out var enabled) && enabled;
+            if (!isTiered || resource != ConfigResource.Topic(resource.Name) || image.Topics.Find(resource.Name) is not { } topic) continue;
+            for (var number = 0; number < topic.PartitionCount; number++)
+            {
+                if (topic.Partition(number)?.Replicas.Contains(self.Value) == true) partitions.Add(new(topic.Name, number));
+            }
+        }
+
+        return partitions;
+    }
+}

@@ -1,0 +1,42 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Replication;
+using Ottla.Log;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Transactions;
+
+/// <summary>Writes the markers that end a transaction into partitions that are led here.</summary>
+/// <remarks>
+/// Any thread. In a partition of `__consumer_offsets` its coordinator's loop does it, since the offsets that were committed in the
+/// transaction become visible by it. What is asked for is done once it is on all replicas that count.
+/// </remarks>
+internal sealed class MarkerWriter(PartitionFinder finder, GroupCoordinator groups, TimeProvider time)
+{
+    /// <summary>What became of the marker of each partition, in their order.</summary>
+    public Task<ErrorCode>[] Write(TransactionalWrite marker, IReadOnlyList<TopicPartition> partitions)
+    {
+        var outcomes = new Task<ErrorCode>[partitions.Count];
+        for (var i = 0; i < outcomes.Length; i++) outcomes[i] = Write(marker, partitions[i]);
+        return outcomes;
+    }
+
+    private Task<ErrorCode> Write(TransactionalWrite marker, TopicPartition at)
+    {
+        if (finder.Find(at.Topic, at.Partition) is not { } partition) return Task.FromResult(finder.WhyNot(at.Topic, at.Partition));
+        return at.Topic == TopicNames.ConsumerOffsets ? groups.EndTransaction(at.Partition, marker) : Append(partition, marker);
+    }
+
+    private Task<ErrorCode> Append(Partition partition, TransactionalWrite marker)
+    {
+        var end = marker.End!.Value;
+        var batch = ControlRecord.EndTransactionMarker(
+            end.Commits, marker.Producer, marker.ProducerEpoch, end.CoordinatorEpoch, time.GetUtcNow().ToUnixTimeMilliseconds(), LeaderEpoch.None);
+        Invariant.That(BatchHeader.TryRead(batch, out var header));
+        var pending = new PendingBatch(batch, header) { TransactionVersion = end.TransactionVersion };
+        var appended = partition.Append(new Span<PendingBatch>(ref pending), wantsAllReplicas: true, AppendOrigin.Coordinator);
+        if (appended.Error != ErrorCode.None) return Task.FromResult(appended.Error);
+        return pending.Error == ErrorCode.None ? appended.Committed : Task.FromResult(pending.Error);
+    }
+}

@@ -1,0 +1,58 @@
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Coordination.Transactions;
+using Ottla.Log;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Transactions;
+
+/// <summary>TxnOffsetCommit: asks the transaction's coordinator before the group's one takes the offsets.</summary>
+/// <remarks>Any thread. The group's partition of `__consumer_offsets` becomes part of the transaction like any other: added before by
+/// AddOffsetsToTxn, or here for producers of version 2.</remarks>
+/// <param name="groups">This node's groups.</param>
+/// <param name="log">Their log.</param>
+/// <param name="verifier">Asks.</param>
+/// <param name="verifies">`transaction.partition.verification.enable`, as of now.</param>
+internal sealed class TransactionalOffsets(GroupCoordinator groups, ICoordinatorLog log, TransactionVerifier verifier, Func<bool> verifies)
+{
+    /// <summary>From here on the broker adds the partition to the transaction.</summary>
+    private const short FirstThatAdds = 5;
+
+    private const short FirstThatKnowsAbortable = 4;
+
+    public async Task<TxnOffsetCommitResponse> Commit(TxnOffsetCommitRequest request, Caller caller, CancellationToken ending)
+    {
+        var adds = caller.ApiVersion >= FirstThatAdds;
+        if (!adds && !verifies()) return await groups.CommitInTransaction(request, TransactionVerification.Waived, caller).ConfigureAwait(false);
+        var partition = groups.PartitionOf(request.GroupId);
+        var producer = new ProducerId(request.ProducerId);
+        var (error, verification) = log.BeginVerification(partition, producer, request.ProducerEpoch, adds);
+        if (error != ErrorCode.None) return GroupCoordinator.Refused(request, ErrorCode.NotCoordinator);
+        try
+        {
+            if (verification is not null)
+            {
+                var at = new TopicPartition(GroupCoordinator.OffsetsTopic, partition);
+                var asked = new TransactionParts.Request(
+                    request.TransactionalId, producer, request.ProducerEpoch, [at], adds ? Transaction.EpochsRise : (short)0);
+                var answer = await verifier.Ask(asked, adds, ending).ConfigureAwait(false);
+                if (ForClient(answer.ErrorOf(at), caller.ApiVersion) is not ErrorCode.None and var refusal) return GroupCoordinator.Refused(request, refusal);
+            }
+
+            return await groups.CommitInTransaction(request, verification, caller).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (verification is not null) log.EndVerification(partition, verification);
+        }
+    }
+
+    /// <summary>Errors that pass have names that clients of groups know.</summary>
+    internal static ErrorCode ForClient(ErrorCode error, short version) => error switch
+    {
+        ErrorCode.ConcurrentTransactions when version >= FirstThatAdds => error,
+        ErrorCode.NotCoordinator => ErrorCode.CoordinatorNotAvailable,
+        _ when TransactionVerifier.ForProducer(error, version >= FirstThatKnowsAbortable) is not ErrorCode.NotEnoughReplicas and var told => told,
+        _ => ErrorCode.CoordinatorLoadInProgress,
+    };
+}

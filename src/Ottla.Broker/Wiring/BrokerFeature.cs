@@ -1,0 +1,47 @@
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Net;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>One feature of a broker: its handlers, its metrics, its reaction to metadata and its shutdown.</summary>
+/// <remarks>
+/// A new feature is a class in `Features/` and one line in <see cref="BrokerRole"/>. Metadata hooks run on the loop of the
+/// <see cref="MetadataApplier"/>, in the order in which the features were added, and may block on the disk. Shutdown runs in reverse order.
+/// </remarks>
+internal abstract class BrokerFeature
+{
+    /// <summary>The APIs that it serves on the broker's listeners. Called once.</summary>
+    public virtual IEnumerable<Endpoint> Endpoints() => [];
+
+    /// <summary>Called once, when somebody first reads metrics.</summary>
+    public virtual IEnumerable<IMetricSource> MetricSources() => [];
+
+    /// <summary>Called with the first image, before any other hook: why the broker must not start, or null.</summary>
+    public virtual string? WhyCannotStart(MetadataImage image) => null;
+
+    /// <summary>The broker's dynamic configs changed.</summary>
+    public virtual void SettingsChanged(BrokerSettings settings, MetadataImage image)
+    {
+    }
+
+    /// <summary>Applies what must exist before clients see the image, such as new partitions.</summary>
+    public virtual void BeforePublish(MetadataImage image, MetadataDelta delta)
+    {
+    }
+
+    /// <summary>Applies what must wait until clients see the image, such as the removal of partitions.</summary>
+    public virtual void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+    }
+
+    /// <summary>First step of shutdown, while the listeners are open: completes the requests that would keep them waiting.</summary>
+    public virtual Task ReleaseRequests() => Task.CompletedTask;
+
+    /// <summary>Second step, after the listeners have closed: stops background work.</summary>
+    public virtual Task StopWork() => Task.CompletedTask;
+
+    /// <summary>Last step, when no more metadata arrive: flushes and releases everything.</summary>
+    public virtual Task Close() => Task.CompletedTask;
+}

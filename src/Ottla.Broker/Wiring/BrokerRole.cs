@@ -1,0 +1,85 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Net;
+using Ottla.Broker.Quotas;
+using Ottla.Broker.Wiring.Features;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>The features that make a node a broker. A node that is only a controller has none of them.</summary>
+/// <remarks>A feature may use those that were added before it.</remarks>
+internal sealed class BrokerRole
+{
+    private readonly List<BrokerFeature> _features = [];
+
+    public BrokerRole(NodeParts node)
+    {
+        Applier = new MetadataApplier(node, _features);
+        var link = new ControllerLink(node.Controller, Applier.CaughtUp, node.Member.Remote);
+        Add(new SecurityFeature(node, link));
+        Add(new ConfigFeature(node, link));
+        Quotas = Add(new QuotaFeature(node, link)).Quotas;
+        Storage = Add(new StorageFeature(node));
+        Replication = Add(new ReplicationFeature(node, Storage, Applier));
+        Topics = Add(new TopicFeature(node, link));
+        var groups = Add(new GroupFeature(node, Replication, Topics));
+        var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
+        Add(new RecordsFeature(node, Replication, transactions.Gate));
+        var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
+        // last: it reports to the controller that an image is applied
+        Add(new ClusterFeature(node, link));
+
+        // these two APIs span features
+        var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry);
+        Endpoints = new Endpoints(
+        [
+            .. _features.SelectMany(feature => feature.Endpoints()),
+            Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
+            Serve.With<FindCoordinatorRequest, FindCoordinatorResponse, FindCoordinator>(
+                new(node.Cluster, groups.Coordinator, transactions.Coordinator, Topics.Creation)),
+        ]);
+        versions.Describe(Endpoints);
+    }
+
+    /// <summary>What clients and other brokers are served.</summary>
+    public Endpoints Endpoints { get; }
+
+    public MetadataApplier Applier { get; }
+
+    public ClientQuotas Quotas { get; }
+
+    public StorageFeature Storage { get; }
+
+    public ReplicationFeature Replication { get; }
+
+    public TopicFeature Topics { get; }
+
+    /// <summary>To be called once.</summary>
+    public IEnumerable<IMetricSource> MetricSources() => _features.SelectMany(feature => feature.MetricSources());
+
+    /// <inheritdoc cref="BrokerFeature.ReleaseRequests"/>
+    public Task ReleaseRequests() => Task.WhenAll(_features.Select(feature => feature.ReleaseRequests()));
+
+    /// <inheritdoc cref="BrokerFeature.StopWork"/>
+    public Task StopWork() => InReverseOrder(feature => feature.StopWork());
+
+    /// <inheritdoc cref="BrokerFeature.Close"/>
+    public async Task Close()
+    {
+        await Applier.CaughtUp().ConfigureAwait(false);
+        await InReverseOrder(feature => feature.Close()).ConfigureAwait(false);
+    }
+
+    private T Add<T>(T feature) where T : BrokerFeature
+    {
+        _features.Add(feature);
+        return feature;
+    }
+
+    private async Task InReverseOrder(Func<BrokerFeature, Task> step)
+    {
+        for (var at = _features.Count - 1; at >= 0; at--) await step(_features[at]).ConfigureAwait(false);
+    }
+}

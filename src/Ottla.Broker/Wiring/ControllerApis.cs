@@ -1,0 +1,58 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Broker.Wiring.Features;
+using Ottla.Metadata.Quorum;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>Every API that this node serves as a controller, on `controller.listener.names`: the quorum's own, what brokers ask, and what
+/// clients ask who come here directly (`--bootstrap-controller`, KIP-919).</summary>
+/// <remarks>A request that only the active controller answers is answered NOT_CONTROLLER here where this node is not: brokers and tools
+/// look for the one that is.</remarks>
+internal static class ControllerApis
+{
+    public static Endpoints Of(NodeParts node)
+    {
+        var (metadata, controller, quorum) = (node.Cluster, node.Controller, new QuorumRequests(node.Controller));
+        var link = new ControllerLink(controller, static () => Task.CompletedTask);
+        var versions = new ApiVersions(metadata);
+        var envelope = new Envelope(() => controller.Image.Provenance.EndOffset);
+        var endpoints = new Endpoints(
+        [
+            .. TopicFeature.OfController(link),
+            .. QuotaFeature.OfController(link),
+            .. ClusterFeature.OfController(link),
+            .. new SecurityFeature(node, link).Endpoints(),
+            Serve.ByController<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(link),
+            Serve.ByController<AlterConfigsRequest, AlterConfigsResponse, AlterConfigs>(link),
+            Serve.With<UpdateFeaturesRequest, UpdateFeaturesResponse, UpdateFeaturesHere>(new(link, quorum)),
+            Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsHere>(
+                new(link, node.Loggers, metadata.Self, own: null)),
+            Serve.With<FetchRequest, FetchResponse, QuorumFetch>(new(quorum)),
+            Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
+            Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(new(metadata, node.Dynamic, node.Loggers)),
+            Serve.With<VoteRequest, VoteResponse, Vote>(new(quorum)),
+            Serve.With<BeginQuorumEpochRequest, BeginQuorumEpochResponse, BeginQuorumEpoch>(new(quorum)),
+            Serve.With<EndQuorumEpochRequest, EndQuorumEpochResponse, EndQuorumEpoch>(new(quorum)),
+            Serve.With<DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorum>(new(controller)),
+            Serve.ByController<AlterPartitionRequest, AlterPartitionResponse, AlterPartition>(link),
+            Serve.ByController<BrokerRegistrationRequest, BrokerRegistrationResponse, BrokerRegistration>(link),
+            Serve.With<BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerHeartbeatHere>(new(link, node.Member.Heard)),
+            Serve.ByController<ControllerRegistrationRequest, ControllerRegistrationResponse, ControllerRegistration>(link),
+            Serve.With<EnvelopeRequest, EnvelopeResponse, Envelope>(envelope),
+            Serve.With<FetchSnapshotRequest, FetchSnapshotResponse, FetchSnapshot>(new(quorum)),
+            Serve.With<DescribeClusterRequest, DescribeClusterResponse, DescribeCluster>(
+                new(metadata, ofControllers: true, () => controller.Leader.Id)),
+            Serve.ByController<AllocateProducerIdsRequest, AllocateProducerIdsResponse, AllocateProducerIds>(link),
+            Serve.ByController<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, AssignReplicasToDirs>(link),
+            Serve.ByQuorumLeader<AddRaftVoterRequest, AddRaftVoterResponse, AddRaftVoter>(quorum),
+            Serve.ByQuorumLeader<RemoveRaftVoterRequest, RemoveRaftVoterResponse, RemoveRaftVoter>(quorum),
+            Serve.With<UpdateRaftVoterRequest, UpdateRaftVoterResponse, UpdateRaftVoter>(new(quorum)),
+        ]);
+        versions.Describe(endpoints);
+        envelope.Describe(endpoints);
+        return endpoints;
+    }
+}

@@ -1,0 +1,31 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Quorum;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>The cluster as a whole: its nodes, its quorum and its feature levels.</summary>
+internal sealed class ClusterFeature(NodeParts node, ControllerLink link) : BrokerFeature
+{
+    /// <summary>Served on the controller's listeners too.</summary>
+    public static IEnumerable<Endpoint> OfController(ControllerLink link) =>
+    [
+        Serve.ByController<UnregisterBrokerRequest, UnregisterBrokerResponse, UnregisterBroker>(link),
+        Serve.ByController<UnregisterControllerRequest, UnregisterControllerResponse, UnregisterController>(link),
+    ];
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        .. OfController(link),
+        Serve.With<DescribeClusterRequest, DescribeClusterResponse, DescribeCluster>(new(node.Cluster, ofControllers: false)),
+        Serve.With<DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorum>(new(node.Controller, node.Member.Forwarder)),
+        Serve.With<UpdateFeaturesRequest, UpdateFeaturesResponse, UpdateFeaturesHere>(new(link, new QuorumRequests(node.Controller), node.Member.Forwarder)),
+        Serve.ByQuorumLeader<AddRaftVoterRequest, AddRaftVoterResponse, AddRaftVoter>(new(node.Controller), node.Member.Forwarder),
+        Serve.ByQuorumLeader<RemoveRaftVoterRequest, RemoveRaftVoterResponse, RemoveRaftVoter>(new(node.Controller), node.Member.Forwarder),
+    ];
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta) => node.Member.Applied(image);
+}

@@ -1,0 +1,22 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>Describing and altering configs and log levels.</summary>
+internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : BrokerFeature
+{
+    private readonly OwnConfigs _own = new(node.Cluster, node.Dynamic);
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(new(node.Cluster, node.Dynamic, node.Loggers)),
+        Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsHere>(new(link, _own)),
+        Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsHere>(
+            new(link, node.Loggers, node.Cluster.Self, _own)),
+        Serve.With<ListConfigResourcesRequest, ListConfigResourcesResponse, ListConfigResources>(new(node.Cluster)),
+    ];
+}

@@ -1,0 +1,59 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>The group coordinator: classic and consumer groups, and committed offsets.</summary>
+internal sealed class GroupFeature : BrokerFeature
+{
+    private readonly NodeParts _node;
+    private readonly EndOffsets _endOffsets;
+
+    public GroupFeature(NodeParts node, ReplicationFeature replication, TopicFeature topics)
+    {
+        _node = node;
+        var host = node.Host;
+        Log = replication.LogOf(TopicNames.ConsumerOffsets, node.Settings.Offsets.LoadBufferBytes);
+        Coordinator = new GroupCoordinator(
+            CoordinatorSettings.Of(node.Settings, node.Dynamic, node.Cluster), Log, new TopicCatalog(node.Cluster), host.Time, host.Random,
+            node.Logger(nameof(GroupCoordinator)), host.Fault, host.Loops);
+        _endOffsets = new EndOffsets(replication.Partitions, node.Cluster, topics.LeaderLinks, host.Time);
+    }
+
+    public GroupCoordinator Coordinator { get; }
+
+    public ICoordinatorLog Log { get; }
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(new(Coordinator)),
+        Serve.With<OffsetFetchRequest, OffsetFetchResponse, OffsetFetch>(new(Coordinator)),
+        Serve.With<JoinGroupRequest, JoinGroupResponse, JoinGroup>(new(Coordinator)),
+        Serve.With<HeartbeatRequest, HeartbeatResponse, Heartbeat>(new(Coordinator)),
+        Serve.With<LeaveGroupRequest, LeaveGroupResponse, LeaveGroup>(new(Coordinator)),
+        Serve.With<SyncGroupRequest, SyncGroupResponse, SyncGroup>(new(Coordinator)),
+        Serve.With<DescribeGroupsRequest, DescribeGroupsResponse, DescribeGroups>(new(Coordinator)),
+        Serve.With<ListGroupsRequest, ListGroupsResponse, ListGroups>(new(Coordinator)),
+        Serve.With<DeleteGroupsRequest, DeleteGroupsResponse, DeleteGroups>(new(Coordinator)),
+        Serve.With<OffsetDeleteRequest, OffsetDeleteResponse, OffsetDelete>(new(Coordinator)),
+        Serve.With<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ConsumerGroupHeartbeat>(new(Coordinator)),
+        Serve.With<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupDescribe>(new(Coordinator)),
+    ];
+
+    public override IEnumerable<IMetricSource> MetricSources() => [new GroupMetrics(Coordinator, _endOffsets, _node.Settings.Node.Metrics.GroupOffsetsMax)];
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        CoordinatorLeadership.Apply(_node, delta, TopicNames.ConsumerOffsets, Coordinator.OnElected, Coordinator.OnResigned);
+        if (delta.Topics.Deleted.Count > 0) Coordinator.OnTopicsDeleted(delta.Topics.Deleted.ToDictionary(topic => topic.Name, topic => topic.Id));
+    }
+
+    /// <summary>Members may wait minutes for a rebalance.</summary>
+    public override Task ReleaseRequests() => Coordinator.Stop();
+}

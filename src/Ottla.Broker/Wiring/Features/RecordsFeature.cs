@@ -1,0 +1,33 @@
+using Ottla.Broker.Fetching;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Recording;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Broker.Transactions;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>Producing and fetching records, and looking up and deleting them by offset.</summary>
+internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replication, TransactionGate transactions) : BrokerFeature
+{
+    private readonly FetchSessions _sessions = new(node.Settings.Requests.FetchSessionCacheSlots, node.Host.Time, node.Host.Random);
+    private readonly Expirations _expirations = new();
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, node.Host.Time) { Expirations = _expirations }),
+        Serve.With<FetchRequest, FetchResponse, Fetch>(
+            new(replication.Finder, _sessions, node.Host.Time, () => node.Dynamic.Current.Requests.FetchMaxBytes) { Expirations = _expirations }),
+        Serve.With<ListOffsetsRequest, ListOffsetsResponse, ListOffsets>(new(replication.Finder)),
+        Serve.With<DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecords>(new(replication.Finder, node.Host.Time)),
+        Serve.With<DescribeProducersRequest, DescribeProducersResponse, DescribeProducers>(new(replication.Finder)),
+    ];
+
+    public override IEnumerable<IMetricSource> MetricSources() =>
+    [
+        new TopicMetrics(replication.Partitions, node.Settings.Node.Metrics.PartitionsMax),
+        new ReplicaMetrics(replication.Partitions, replication.IsrMoves, _sessions, _expirations, node.Settings.Transactions.MaxTimeoutMs, node.Host.Time),
+    ];
+}

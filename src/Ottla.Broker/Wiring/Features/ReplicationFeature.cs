@@ -1,0 +1,134 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Recording;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Storage;
+using Ottla.Configuration.Settings;
+using Ottla.Log;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>The partitions that this broker leads and follows, with their ISRs and fetchers.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
+internal sealed class ReplicationFeature : BrokerFeature
+{
+    private readonly NodeParts _node;
+    private readonly StorageFeature _storage;
+    private readonly MetadataApplier _applier;
+    private readonly TopicPolicies _policies;
+    private readonly IsrChanges _isrChanges;
+    private readonly IsrChecks _isrChecks;
+    private readonly ReplicaFetchers _fetchers;
+    private readonly Upkeep _upkeep;
+
+    public ReplicationFeature(NodeParts node, StorageFeature storage, MetadataApplier applier)
+    {
+        (_node, _storage, _applier) = (node, storage, applier);
+        var (settings, host, dynamic) = (node.Settings, node.Host, node.Dynamic);
+        _policies = new TopicPolicies(dynamic, host.Memory);
+        _isrChanges = new IsrChanges(IsrChanges.Through(node.Member.Own, node.Stopping), () => (settings.NodeId, node.OwnEpoch()), host.Time, host.Fault);
+        var replicas = new ReplicaContext
+        {
+            Self = settings.NodeId,
+            Time = host.Time,
+            LagTimeMaxMs = settings.Replication.LagTimeMaxMs,
+            RegisteredEpoch = RegisteredEpoch,
+            Changes = _isrChanges,
+            Flushes = storage.Logs.Flushes,
+        };
+        IsrMoves = replicas.IsrMoves;
+        var window = QuotaWindow.Of(settings.Replication.QuotaWindowNum, settings.Replication.QuotaWindowSizeSeconds);
+        var throttles = new ReplicationThrottles(
+            new(new(host.Time, window), () => dynamic.Current.Replication.LeaderThrottledRate, policy => policy.ThrottledLeaders),
+            new(new(host.Time, window), () => dynamic.Current.Replication.FollowerThrottledRate, policy => policy.ThrottledFollowers));
+        _fetchers = new ReplicaFetchers(
+            FetcherContext.Of(settings, host, node.OwnEpoch, throttles), settings.Node.InterBrokerListenerName, () => dynamic.Current.Replication.NumFetchers);
+        Partitions = new Partitions(replicas, storage.Logs, _policies, storage.Assignments, _fetchers, node.Logger(nameof(Partitions)));
+        _isrChecks = new IsrChecks(Partitions, settings.Replication.LagTimeMaxMs, host.Time, node.Logger(nameof(IsrChecks)), host.Fault, host.Loops);
+        Finder = new PartitionFinder(Partitions, node.Cluster, throttles.Leader, settings.Replication.IsRackAware);
+        _upkeep = new Upkeep(storage.Logs, TryMissingLogs, host.Time, host.Fault, host.Loops);
+    }
+
+    public Partitions Partitions { get; }
+
+    public PartitionFinder Finder { get; }
+
+    public IsrMoves IsrMoves { get; }
+
+    /// <summary>One of the coordinators' topics, as its coordinator reads and writes it.</summary>
+    public CoordinatorLog LogOf(string topic, int loadBytes) => new(number => Partitions.Find(topic)?.Find(number), _node.Host.Time, loadBytes);
+
+    /// <summary>The segments of a topic's replicas here, by partition.</summary>
+    public IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic)
+    {
+        foreach (var partition in Partitions.Find(topic) is { } hosted ? hosted.Partitions.ToArray() : [])
+        {
+            if (partition?.Log is not { } log) continue;
+            foreach (var segment in log.DescribeSegments()) yield return (partition.Name.Partition, segment);
+        }
+    }
+
+    public override IEnumerable<Endpoint> Endpoints() => [Serve.With<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderEpoch>(new(Finder))];
+
+    public override IEnumerable<IMetricSource> MetricSources() =>
+        [new FetcherMetrics(_fetchers, _node.Settings.Node.Metrics.PartitionsMax), new PartitionMetrics(Partitions, _node.Settings.Node.Metrics.PartitionsMax)];
+
+    public override void SettingsChanged(BrokerSettings settings, MetadataImage image) => Partitions.ObeyDefaults(image);
+
+    public override void BeforePublish(MetadataImage image, MetadataDelta delta)
+    {
+        if (!_applier.Ready.IsCompleted) OpenLogs(image);
+        Partitions.Apply(delta, image);
+    }
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        Partitions.Forget(delta);
+        // a follower that is fenced now is waited for no longer
+        if (delta.ClusterChanged) _isrChecks.Wake();
+    }
+
+    public override async Task StopWork()
+    {
+        await _upkeep.Stop().ConfigureAwait(false);
+        _isrChecks.Dispose();
+        _isrChanges.Stop();
+    }
+
+    public override async Task Close()
+    {
+        await _fetchers.Stop().ConfigureAwait(false);
+        _upkeep.Dispose();
+    }
+
+    /// <summary>With the first image: opens the logs in the directories, and sets aside those that belong to no topic.</summary>
+    private void OpenLogs(MetadataImage image)
+    {
+        _storage.Logs.Load(partition => _policies.For(partition.Topic, image).Log);
+        _storage.Logs.RemoveStrays((partition, topicId) =>
+            image.Topics.Find(partition.Topic) is { } topic && (topicId.IsZero || topicId == topic.Id)
+            && topic.Partition(partition.Partition) is { } registration && Array.IndexOf(registration.Replicas, _node.Cluster.Self.Value) >= 0);
+    }
+
+    /// <summary>Asks the disk again for logs that it refused. Any thread; returns at once.</summary>
+    private void TryMissingLogs()
+    {
+        if (!Partitions.LackLogs) return;
+        _applier.PostIfIdle(() =>
+        {
+            Partitions.TryMissingLogs(_node.Cluster.Image);
+            _storage.Assignments.Send();
+        });
+    }
+
+    /// <summary>The run of a broker that may be in an ISR.</summary>
+    private BrokerEpoch RegisteredEpoch(int broker) =>
+        _node.Cluster.Image.Cluster.Broker(new(broker)) is { IsActive: true } registration ? registration.Epoch : BrokerEpoch.None;
+}

@@ -1,0 +1,105 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Configs;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Broker.Storage;
+using Ottla.Configuration.Settings;
+using Ottla.Log.Directories;
+using Ottla.Metadata.Image;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>The log directories: which replica is in which, compaction, and disk failures.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
+internal sealed class StorageFeature : BrokerFeature
+{
+    /// <summary>What was not assigned by then is reported anew, with what came meanwhile.</summary>
+    private const int AssignMsMax = 10_000;
+
+    private readonly NodeParts _node;
+    private readonly Cleaners? _cleaners;
+
+    public StorageFeature(NodeParts node)
+    {
+        _node = node;
+        var (settings, host) = (node.Settings, node.Host);
+        Logs = node.Directories.OpenLogs(settings, host, DirectoryFailed);
+        Assignments = new DirectoryAssignments(AssignDirectories, () => (settings.NodeId, node.OwnEpoch()), host.Time, host.Fault);
+        Logs.OnMoved = moved =>
+        {
+            Assignments.Report(moved.TopicId, moved.Partition.Partition, moved.Directory.Id);
+            Assignments.Send();
+        };
+        Logs.Cordon(settings.Log.CordonedLogDirs);
+        if (!settings.Log.CleanerEnable) return;
+        Logs.Cleaner.Options = DynamicSettings.OfCleaner(settings, host.Memory);
+        _cleaners = new Cleaners(Logs, host.Time, host.Fault, host.Loops);
+    }
+
+    public LogDirectories Logs { get; }
+
+    public DirectoryAssignments Assignments { get; }
+
+    /// <summary>The ids of the log directories that are online.</summary>
+    public IReadOnlyList<Uuid> OnlineDirectories => [.. Logs.All.Where(directory => directory.IsOnline).Select(directory => directory.Id)];
+
+    /// <summary>Those of them that take no new replicas.</summary>
+    public IReadOnlyList<Uuid> CordonedDirectories =>
+        [.. Logs.All.Where(directory => directory is { IsOnline: true, IsCordoned: true }).Select(directory => directory.Id)];
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, AlterReplicaLogDirs>(new(Logs, _node.Cluster)),
+        Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(new(Logs)),
+    ];
+
+    public override IEnumerable<IMetricSource> MetricSources() =>
+        [new LogMetrics(Logs, _node.Directories.FlushTimes, () => Assignments.Waiting, _node.Host.Time)];
+
+    public override string? WhyCannotStart(MetadataImage image) => TieredPartitions.WhyUnservable(image, _node.Settings.NodeId, Logs);
+
+    public override void SettingsChanged(BrokerSettings settings, MetadataImage image)
+    {
+        Logs.MoveBytesPerSecondMax = settings.Replication.AlterLogDirsMaxBytesPerSecond;
+        _cleaners?.Obey(DynamicSettings.OfCleaner(settings, _node.Host.Memory));
+        if (Logs.Cordon(settings.Log.CordonedLogDirs)) _node.Member.Broker?.Cordoned(CordonedDirectories);
+    }
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta) => Assignments.Send();
+
+    public override async Task StopWork()
+    {
+        if (_cleaners is not null) await _cleaners.Stop().ConfigureAwait(false);
+        Assignments.Stop();
+    }
+
+    /// <summary>Flushes all logs, and writes the clean shutdown file last.</summary>
+    public override Task Close()
+    {
+        Logs.Close(_node.OwnEpoch());
+        _cleaners?.Dispose();
+        return Task.CompletedTask;
+    }
+
+    private void DirectoryFailed(DirectoryFailure failure)
+    {
+        if (failure.MustEnd)
+        {
+            _node.Host.Fault(new IOException($"{failure.Directory.Path} is lost, and this node can't go on without it: {failure.Directory.Cause?.Message}"));
+            return;
+        }
+
+        _node.Member.Broker?.DirectoryFailed(failure.Directory.Id);
+    }
+
+    private async Task<ErrorCode> AssignDirectories(AssignReplicasToDirsRequest request)
+    {
+        var reply = await _node.Member.Own.Ask(NodeApis.AssignReplicasToDirs, _ => request, answer => answer.ErrorCode, AssignMsMax).ConfigureAwait(false);
+        return reply.Response?.ErrorCode ?? reply.Error;
+    }
+}

@@ -1,0 +1,40 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>Creating, describing and changing topics.</summary>
+internal sealed class TopicFeature(NodeParts node, ControllerLink link) : BrokerFeature
+{
+    public TopicCreation Creation { get; } = new(link, node.Dynamic, node.Cluster, node.Host.Time, node.Logger(nameof(TopicCreation)), node.Host.Fault);
+
+    /// <summary>For requests to partition leaders that are answered at once.</summary>
+    public BrokerLinks LeaderLinks { get; } = node.LinksFor("offsets");
+
+    /// <summary>Served on the controller's listeners too.</summary>
+    public static IEnumerable<Endpoint> OfController(ControllerLink link) =>
+    [
+        Serve.ByController<DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopics>(link),
+        Serve.ByController<CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitions>(link),
+        Serve.ByController<ElectLeadersRequest, ElectLeadersResponse, ElectLeaders>(link),
+        Serve.ByController<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlterPartitionReassignments>(link),
+        Serve.ByController<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, ListPartitionReassignments>(link),
+    ];
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        .. OfController(link),
+        Serve.With<CreateTopicsRequest, CreateTopicsResponse, CreateTopicsHere>(new(link, new NewLeaders(node.Cluster, LeaderLinks, node.Host.Time))),
+        Serve.With<MetadataRequest, MetadataResponse, Handlers.Metadata>(new(node.Cluster, Creation)),
+        Serve.With<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribeTopicPartitions>(
+            new(node.Cluster, node.Settings.Requests.MaxRequestPartitionSizeLimit)),
+    ];
+
+    public override Task Close()
+    {
+        LeaderLinks.Dispose();
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.Coordination.Transactions.Markers;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Broker.Transactions;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Features;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>All that takes part in transactions on a broker: the coordinator, the way of its markers, and what asks other coordinators before
+/// records or offsets are taken.</summary>
+/// <remarks>Markers and questions have links of their own, for a marker's answer waits for followers.</remarks>
+[SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
+internal sealed class TransactionFeature : BrokerFeature
+{
+    private readonly NodeParts _node;
+    private readonly GroupFeature _groups;
+    private readonly TopicCreation _creation;
+    private readonly ProducerIdBlocks _producerIds;
+    private readonly MarkerWriter _markers;
+    private readonly MarkerSender _sender;
+    private readonly TransactionVerifier _verifier;
+    private readonly BrokerLinks _markerLinks;
+    private readonly BrokerLinks _questionLinks;
+
+    public TransactionFeature(NodeParts node, ControllerLink link, ReplicationFeature replication, GroupFeature groups, TopicCreation creation)
+    {
+        (_node, _groups, _creation) = (node, groups, creation);
+        var (settings, host, cluster) = (node.Settings, node.Host, node.Cluster);
+        _markerLinks = node.LinksFor("transaction-markers");
+        _questionLinks = node.LinksFor("transaction-partitions");
+        _producerIds = new ProducerIdBlocks(link, cluster);
+        _markers = new MarkerWriter(replication.Finder, groups.Coordinator, host.Time);
+        _sender = new MarkerSender(at => DestinationOf(at, cluster.Image), cluster.Self, _markers, _markerLinks, host.Time, host.Fault, host.Loops);
+        Coordinator = new TransactionCoordinator(
+            RulesOf(settings, cluster), replication.LogOf(TopicNames.TransactionState, settings.Transactions.StateLogLoadBufferBytes), new TopicCatalog(cluster),
+            _producerIds.Next, _sender, host.Time, node.Logger(nameof(TransactionCoordinator)), host.Fault, host.Loops);
+        _sender.Told = order => Unawaited.Watch(Coordinator.Complete(order), host.Fault);
+        _verifier = new TransactionVerifier(
+            Coordinator, cluster, _questionLinks, settings.Transactions.AddPartitionsRetryBackoffMs, settings.Transactions.AddPartitionsRetryBackoffMaxMs, host.Time);
+        Gate = new TransactionGate(_verifier, Verifies);
+    }
+
+    public TransactionCoordinator Coordinator { get; }
+
+    public TransactionGate Gate { get; }
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<InitProducerIdRequest, InitProducerIdResponse, InitProducerId>(new(_producerIds.Next, Coordinator)),
+        Serve.With<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxn>(new(Coordinator, _node.Cluster)),
+        Serve.With<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddOffsetsToTxn>(new(Coordinator, _groups.Coordinator, _creation, _node.Cluster)),
+        Serve.With<EndTxnRequest, EndTxnResponse, EndTxn>(new(Coordinator)),
+        Serve.With<WriteTxnMarkersRequest, WriteTxnMarkersResponse, WriteTxnMarkers>(new(_markers, _node.Host.Time)),
+        Serve.With<TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommit>(
+            new(new TransactionalOffsets(_groups.Coordinator, _groups.Log, _verifier, Verifies))),
+        Serve.With<DescribeTransactionsRequest, DescribeTransactionsResponse, DescribeTransactions>(new(Coordinator)),
+        Serve.With<ListTransactionsRequest, ListTransactionsResponse, ListTransactions>(new(Coordinator)),
+    ];
+
+    public override IEnumerable<IMetricSource> MetricSources() => [new TransactionMetrics(Coordinator, _sender, _verifier, _node.Host.Time)];
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        CoordinatorLeadership.Apply(_node, delta, TopicNames.TransactionState, Coordinator.OnElected, Coordinator.OnResigned);
+        _sender.MetadataChanged();
+    }
+
+    /// <summary>Ends when all who wait for the coordinator have been told that it is none any more.</summary>
+    public override async Task ReleaseRequests()
+    {
+        await Coordinator.Stop().ConfigureAwait(false);
+        _sender.Dispose();
+        _markerLinks.Dispose();
+        _questionLinks.Dispose();
+    }
+
+    private bool Verifies() => _node.Dynamic.Current.Transactions.PartitionVerificationEnable;
+
+    private static MarkerDestination DestinationOf(TopicPartition at, MetadataImage image) =>
+        image.Topics.Find(at.Topic)?.Partition(at.Partition) is not { } registration ? MarkerDestination.Gone
+        : new(Exists: true, registration.HasLeader ? new(registration.Leader) : BrokerId.None);
+
+    private static TransactionRules RulesOf(BrokerSettings settings, PublishedMetadata cluster) => new()
+    {
+        StateLogPartitions = settings.Transactions.StateLogNumPartitions,
+        MaxTimeoutMs = settings.Transactions.MaxTimeoutMs,
+        TimeoutsCheckMs = settings.Transactions.AbortTimedOutIntervalMs,
+        IdExpirationMs = settings.Transactions.TransactionalIdExpirationMs,
+        IdExpirationCheckMs = settings.Transactions.RemoveExpiredIntervalMs,
+        Version = () => cluster.Image.Features.Level(FeatureCatalog.TransactionVersionName),
+    };
+}

@@ -1,0 +1,55 @@
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Service;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>Applies each committed metadata image to the broker's features, and publishes it to clients.</summary>
+/// <remarks>
+/// Owns one loop; images come to it in order. It may block on the disk (logs are opened and made here), which is why it is not the metadata
+/// loop itself.
+/// An image is published to clients after its new partitions exist, so a topic that a client reads of can be produced to at once, and before
+/// the deleted ones are gone, so whoever waits for their records is told so.
+/// </remarks>
+/// <param name="node">The node's parts.</param>
+/// <param name="features">Complete before the first image arrives.</param>
+internal sealed class MetadataApplier(NodeParts node, IReadOnlyList<BrokerFeature> features) : IMetadataSubscriber
+{
+    private readonly EventLoop _loop = new("metadata-applier", node.Host.Fault, node.Host.Loops);
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The first image is applied: everything that this broker leads can be served.</summary>
+    /// <exception cref="BrokerStartException">A feature refused that image; none is applied then.</exception>
+    public Task Ready => _ready.Task;
+
+    public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta) => _loop.Post(() => Apply(image, delta));
+
+    /// <summary>Completes when everything that was handed in before is applied.</summary>
+    public Task CaughtUp() => _loop.Run(static () => true);
+
+    /// <summary>Runs periodic work on the loop, unless other work is queued. Any thread.</summary>
+    public void PostIfIdle(Action work)
+    {
+        if (_loop.Waiting == 0) _loop.Post(work);
+    }
+
+    private void Apply(MetadataImage image, MetadataDelta delta)
+    {
+        if (!_ready.Task.IsCompleted && features.Select(feature => feature.WhyCannotStart(image)).OfType<string>().FirstOrDefault() is { } reason)
+            _ready.SetException(new BrokerStartException(reason));
+        if (_ready.Task.IsFaulted) return;
+        if (ChangesBroker(delta))
+        {
+            node.Dynamic.Apply(image);
+            foreach (var feature in features) feature.SettingsChanged(node.Dynamic.Current, image);
+        }
+
+        foreach (var feature in features) feature.BeforePublish(image, delta);
+        node.Cluster.Publish(image);
+        foreach (var feature in features) feature.AfterPublish(image, delta);
+        _ready.TrySetResult();
+    }
+
+    private bool ChangesBroker(MetadataDelta delta) =>
+        delta.ChangedConfigs.Contains(ConfigResource.DefaultBroker) || delta.ChangedConfigs.Contains(ConfigResource.Broker(node.Cluster.Self));
+}

@@ -1,0 +1,55 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>The topics of the newest image, as the group coordinator wants to see them.</summary>
+internal sealed class TopicCatalog(PublishedMetadata cluster) : ITopicCatalog
+{
+    private readonly Lock _seeing = new();
+    private volatile Seen? _seen;
+
+    private sealed record Seen(TopicsImage Topics, long Version);
+
+    public IEnumerable<string> Names => cluster.Image.Topics.ByName.Keys;
+
+    /// <summary>Images of a quiet cluster share their topics, so this stands still while only heartbeats of the quorum go by.</summary>
+    public long Version
+    {
+        get
+        {
+            if (_seen is { } seen && ReferenceEquals(seen.Topics, cluster.Image.Topics)) return seen.Version;
+            lock (_seeing)
+            {
+                var image = cluster.Image;
+                if (!ReferenceEquals(_seen?.Topics, image.Topics)) _seen = new(image.Topics, image.Provenance.EndOffset.Value);
+                return _seen!.Version;
+            }
+        }
+    }
+
+    public bool TryGet(string name, [NotNullWhen(true)] out TopicInfo? topic) => Told(cluster.Image.Topics.Find(name), out topic);
+
+    public bool TryGet(Uuid id, [NotNullWhen(true)] out TopicInfo? topic) => Told(cluster.Image.Topics.Find(id), out topic);
+
+    /// <summary>One entry for each replica whose broker has a rack, as Kafka counts them: a rack stands twice where two of its brokers have
+    /// a replica.</summary>
+    public IReadOnlyList<string>[]? RacksOf(TopicInfo topic)
+    {
+        var image = cluster.Image;
+        if (image.Topics.Find(topic.Id) is not { } found || !image.Cluster.Brokers.Values.Any(broker => broker.Rack is not null)) return null;
+        var racks = new IReadOnlyList<string>[topic.Partitions];
+        for (var number = 0; number < racks.Length; number++)
+            racks[number] = [.. found.Partition(number)?.Replicas.Select(id => image.Cluster.Broker(new(id))?.Rack).OfType<string>() ?? []];
+        return racks;
+    }
+
+    private static bool Told(TopicImage? found, [NotNullWhen(true)] out TopicInfo? topic)
+    {
+        topic = found is null ? null : new TopicInfo(found.Id, found.Name, found.PartitionCount);
+        return topic is not null;
+    }
+}

@@ -1,0 +1,179 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Cluster.Forwarding;
+using Ottla.Broker.Configs;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Configuration.Sources;
+using Ottla.Metadata.Service;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+using Ottla.Runtime.Logging;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>Topics that nobody creates on purpose: those that a client asks about (`auto.create.topics.enable`), and the broker's own.</summary>
+/// <remarks>
+/// Any thread. A name that is being created is not asked for twice; at most <see cref="AtWorkMax"/> are under way, later ones are made at the client's
+/// next try. A creation that the controller refuses is told in the log with the property to change: the client only sees that its topic does not
+/// come, and its tools say nothing.
+/// </remarks>
+internal sealed partial class TopicCreation(ControllerLink controller, DynamicSettings settings, PublishedMetadata cluster, TimeProvider time, ILogger log, Action<Exception> fault)
+    : ITopicCreation
+{
+    /// <summary>More topics than one client asks for at a time; a flood of names must not become a queue.</summary>
+    private const int AtWorkMax = 1_000;
+
+    /// <summary>How long a topic is not there yet after a client's question made it. Less than what clients wait before they ask again (100 ms and more).</summary>
+    /// <remarks>
+    /// A client may ask twice in a row and compare: a reader in a group of segmentio/kafka-go finds no topic, is assigned nothing, then learns how many
+    /// partitions to watch. Was the topic made between the two, it sees no change ever after and reads nothing. That is rare now; Apache Kafka takes as long.
+    /// </remarks>
+    private static readonly TimeSpan NotYet = TimeSpan.FromMilliseconds(40);
+
+    private readonly SharedTable<string, Task> _atWork = new(StringComparer.Ordinal);
+    private readonly SparseLog _refused = new(time, TimeSpan.FromSeconds(30));
+
+    public void Request(string topic, RequestContext context)
+    {
+        if (TopicNames.IsInternal(topic)) Unawaited.Watch(EnsureInternal(topic), fault);
+        else if (settings.Current.Topics.AutoCreateTopicsEnable) Unawaited.Watch(Ensure(topic, Plain(topic), context), fault);
+    }
+
+    public Task EnsureInternal(string topic) => topic switch
+    {
+        TopicNames.ConsumerOffsets => Ensure(topic, Offsets()),
+        TopicNames.TransactionState => Ensure(topic, Transactions()),
+        _ => Task.CompletedTask,
+    };
+
+    /// <summary>Tells at the start what will not work with these properties on this cluster.</summary>
+    public void WarnAtStart()
+    {
+        var brokers = cluster.Image.Cluster.Brokers.Count;
+        Warn(TopicNames.ConsumerOffsets, OffsetsFactor, settings.Current.Offsets.TopicReplicationFactor, "consumer group");
+        Warn(TopicNames.TransactionState, TransactionsFactor, settings.Current.Transactions.StateLogReplicationFactor, "transactional producer");
+
+        void Warn(string topic, string property, short factor, string user)
+        {
+            if (factor > brokers && cluster.Image.Topics.Find(topic) is null) LogTooFewBrokers(log, property, factor, brokers, topic, user);
+        }
+    }
+
+    /// <param name="topic">Its name.</param>
+    /// <param name="wanted">What it is to be.</param>
+    /// <param name="client">Who is charged for it; null for the broker's own.</param>
+    private Task Ensure(string topic, CreateTopicsRequest.CreatableTopic wanted, RequestContext? client = null)
+    {
+        if (_atWork.TryGetValue(topic, out var known)) return known;
+        if (_atWork.Count >= AtWorkMax) return Task.CompletedTask;
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var creating = _atWork.GetOrAdd(topic, started.Task);
+        if (creating != started.Task) return creating;
+        const string what = "automatic CreateTopics";
+        return client is null
+            ? Create(topic, wanted, started, Asker.Self(what), ForwardedClient.OfThisNode, Task.CompletedTask)
+            : Create(topic, wanted, started, new Asker(what, client.ClientId, client.ClientHost) { User = client.Principal.Name }, ForwardedClient.Of(client),
+                Task.Delay(NotYet, time, client.Stopping));
+    }
+
+    /// <param name="topic">Its name.</param>
+    /// <param name="wanted">What it is to be.</param>
+    /// <param name="done">Completes when the topic is led, or can't be made.</param>
+    /// <param name="asker">For messages.</param>
+    /// <param name="client">For the controller of another node.</param>
+    /// <param name="begin">When; canceled when the node stops before.</param>
+    private async Task Create(string topic, CreateTopicsRequest.CreatableTopic wanted, TaskCompletionSource done, Asker asker, ForwardedClient client, Task begin)
+    {
+        try
+        {
+            await begin.ConfigureAwait(false);
+            var (answer, _) = await controller.Ask<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(
+                new CreateTopicsRequest { Topics = [wanted] }, CreateTopics.Versions.Max, asker, client, CancellationToken.None).ConfigureAwait(false);
+            Tell(answer.Topics[0], wanted);
+        }
+        finally
+        {
+            _atWork.TryRemove(topic, out _);
+            done.SetResult();
+        }
+    }
+
+    private void Tell(CreateTopicsResponse.CreatableTopicResult result, CreateTopicsRequest.CreatableTopic wanted)
+    {
+        if (result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists || !_refused.MaySay(out var unsaid)) return;
+        var property = (result.ErrorCode, wanted.Name) switch
+        {
+            (ErrorCode.InvalidReplicationFactor, TopicNames.ConsumerOffsets) => OffsetsFactor,
+            (ErrorCode.InvalidReplicationFactor, TopicNames.TransactionState) => TransactionsFactor,
+            (ErrorCode.InvalidReplicationFactor, _) => "default.replication.factor",
+            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.ConsumerOffsets) => "offsets.topic.num.partitions",
+            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.TransactionState) => "transaction.state.log.num.partitions",
+            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, _) => "num.partitions",
+            _ => null,
+        };
+        var advice = property is null ? "Create it by hand." : $"Change {property} (now {settings.Current.Config.ValueOf(property).ToText()}), or create it by hand.";
+        LogRefused(log, wanted.Name, result.ErrorCode.ProtocolName(), result.ErrorMessage ?? result.ErrorCode.UsualMessage(), advice, unsaid);
+    }
+
+    private const string OffsetsFactor = "offsets.topic.replication.factor";
+    private const string TransactionsFactor = "transaction.state.log.replication.factor";
+
+    [LoggerMessage(EventId = 1201, Level = LogLevel.Warning, Message =
+        "{Property}={Factor}, but the cluster has {Brokers} broker(s): {Topic} can't be created, and no {User} will work. Set {Property}={Brokers}, or start more brokers")]
+    private static partial void LogTooFewBrokers(ILogger logger, string property, short factor, int brokers, string topic, string user);
+
+    [LoggerMessage(EventId = 1202, Level = LogLevel.Warning, Message =
+        "Topic {Topic} was not created automatically ({Error}): {Why} {Advice} ({Unsaid} more such since the last line)")]
+    private static partial void LogRefused(ILogger logger, string topic, string error, string? why, string advice, int unsaid);
+
+    /// <summary>With this broker's defaults, as Apache Kafka makes it: a controller of its own may have others, or none.</summary>
+    private CreateTopicsRequest.CreatableTopic Plain(string topic) =>
+        new() { Name = topic, NumPartitions = settings.Current.Topics.NumPartitions, ReplicationFactor = (short)settings.Current.Topics.DefaultReplicationFactor };
+
+    /// <summary>A sole voter's built-in factor assumes that it is alone. If brokers have joined, it rises towards Kafka's default.</summary>
+    private short ReplicationFactor(string name, short configured)
+    {
+        const int kafkaDefault = 3;
+        if (settings.Current.Config.Static.OriginOf(name)?.Kind != OriginKind.BuiltIn) return configured;
+        return (short)Math.Clamp(cluster.Image.Cluster.Brokers.Values.Count(broker => broker.IsActive), configured, kafkaDefault);
+    }
+
+    private CreateTopicsRequest.CreatableTopic Offsets()
+    {
+        var offsets = settings.Current.Offsets;
+        return new()
+        {
+            Name = TopicNames.ConsumerOffsets,
+            NumPartitions = offsets.TopicNumPartitions,
+            ReplicationFactor = ReplicationFactor(OffsetsFactor, offsets.TopicReplicationFactor),
+            Configs =
+            [
+                new() { Name = "compression.type", Value = "producer" },
+                new() { Name = "cleanup.policy", Value = "compact" },
+                new() { Name = "segment.bytes", Value = offsets.TopicSegmentBytes.ToString() },
+            ],
+        };
+    }
+
+    private CreateTopicsRequest.CreatableTopic Transactions()
+    {
+        var transactions = settings.Current.Transactions;
+        return new()
+        {
+            Name = TopicNames.TransactionState,
+            NumPartitions = transactions.StateLogNumPartitions,
+            ReplicationFactor = ReplicationFactor(TransactionsFactor, transactions.StateLogReplicationFactor),
+            Configs =
+            [
+                new() { Name = "compression.type", Value = "uncompressed" },
+                new() { Name = "cleanup.policy", Value = "compact" },
+                new() { Name = "unclean.leader.election.enable", Value = "false" },
+                new() { Name = "segment.bytes", Value = transactions.StateLogSegmentBytes.ToString() },
+                new() { Name = "min.insync.replicas", Value = transactions.StateLogMinIsr.ToString() },
+            ],
+        };
+    }
+}

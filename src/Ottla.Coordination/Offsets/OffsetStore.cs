@@ -1,0 +1,104 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Offsets;
+
+/// <summary>The commitments of all groups of one shard, those of open transactions apart.</summary>
+/// <remarks>
+/// Owned by the shard's loop; changes by <see cref="Replay"/> and <see cref="EndTransaction"/> alone, which is the same code after a
+/// restart. A commitment that waits for the end of its transaction becomes visible with it unless a later record has replaced or deleted it
+/// meanwhile.
+/// </remarks>
+internal sealed class OffsetStore
+{
+    private readonly Dictionary<string, Dictionary<(string Topic, int Partition), Commitment>> _groups = [];
+    private readonly Dictionary<ProducerId, Dictionary<(string Group, string Topic, int Partition), Commitment>> _open = [];
+
+    /// <summary>By group: how many open transactions hold a commitment for a partition.</summary>
+    private readonly Dictionary<string, Dictionary<(string Topic, int Partition), int>> _openPartitions = [];
+
+    private static readonly Dictionary<(string Topic, int Partition), Commitment> _nothing = [];
+
+    /// <summary>Commitments that count.</summary>
+    public int Count { get; private set; }
+
+    public IReadOnlyDictionary<string, Dictionary<(string Topic, int Partition), Commitment>> Groups => _groups;
+
+    public IReadOnlyDictionary<(string Topic, int Partition), Commitment> OfGroup(string group) => _groups.GetValueOrDefault(group) ?? _nothing;
+
+    public Commitment? Find(string group, string topic, int partition) => _groups.GetValueOrDefault(group)?.GetValueOrDefault((topic, partition));
+
+    public bool HasOpen(string group, string topic, int partition) =>
+        _openPartitions.TryGetValue(group, out var open) && open.ContainsKey((topic, partition));
+
+    public bool HasOpen(string group) => _openPartitions.ContainsKey(group);
+
+    /// <summary>The partitions for which transactions that are open have commitments of the group.</summary>
+    public IEnumerable<(string Topic, int Partition)> Open(string group) =>
+        _openPartitions.TryGetValue(group, out var open) ? open.Keys : Enumerable.Empty<(string, int)>();
+
+    public void Replay(Offset record, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)
+    {
+        var partition = (key.Group, key.Topic, key.Partition);
+        if (value is null)
+        {
+            Remove(partition);
+            foreach (var transaction in _open.Values)
+            {
+                if (transaction.Remove(partition)) Release(partition);
+            }
+            return;
+        }
+        var commitment = Commitment.From(record, value);
+        if (producer == ProducerId.None)
+        {
+            Put(partition, commitment);
+            return;
+        }
+        if (!_open.TryGetValue(producer, out var open)) _open[producer] = open = [];
+        if (!open.ContainsKey(partition)) Hold(partition);
+        open[partition] = commitment;
+    }
+
+    /// <summary>The producer's transaction has ended. One that committed no offsets here is not known, and nothing happens.</summary>
+    public void EndTransaction(ProducerId producer, bool commit)
+    {
+        if (!_open.Remove(producer, out var open)) return;
+        foreach (var (partition, commitment) in open)
+        {
+            Release(partition);
+            if (!commit) continue;
+            if (Find(partition.Group, partition.Topic, partition.Partition) is { } known && known.Record > commitment.Record) continue;
+            Put(partition, commitment);
+        }
+    }
+
+    private void Put((string Group, string Topic, int Partition) at, Commitment commitment)
+    {
+        if (!_groups.TryGetValue(at.Group, out var offsets)) _groups[at.Group] = offsets = [];
+        if (!offsets.ContainsKey((at.Topic, at.Partition))) Count++;
+        offsets[(at.Topic, at.Partition)] = commitment;
+    }
+
+    private void Remove((string Group, string Topic, int Partition) at)
+    {
+        if (!_groups.TryGetValue(at.Group, out var offsets) || !offsets.Remove((at.Topic, at.Partition))) return;
+        Count--;
+        if (offsets.Count == 0) _groups.Remove(at.Group);
+    }
+
+    private void Hold((string Group, string Topic, int Partition) at)
+    {
+        if (!_openPartitions.TryGetValue(at.Group, out var open)) _openPartitions[at.Group] = open = [];
+        open[(at.Topic, at.Partition)] = open.GetValueOrDefault((at.Topic, at.Partition)) + 1;
+    }
+
+    private void Release((string Group, string Topic, int Partition) at)
+    {
+        var open = _openPartitions[at.Group];
+        if (--open[(at.Topic, at.Partition)] > 0) return;
+        open.Remove((at.Topic, at.Partition));
+        if (open.Count == 0) _openPartitions.Remove(at.Group);
+    }
+}

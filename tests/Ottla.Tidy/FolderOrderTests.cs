@@ -1,0 +1,102 @@
+namespace Ottla.Tidy;
+
+/// <summary>Inside a project, dependencies between folders go one way.</summary>
+public sealed class FolderOrderTests
+{
+    /// <summary>
+    /// From the bottom up: a file may use types of its own layer and of those before it. A file belongs to the entry that is the longest prefix
+    /// of its path, and entries that share a string form one layer. Every new project needs an order here.
+    /// </summary>
+    private static readonly Dictionary<string, string[]> Orders = new()
+    {
+        ["Ottla.Coordination"] =
+        [
+            "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",
+            "Shards/", "Groups/", "Classic/", "Consumer/", "Offsets/", "Administration.cs GroupRecordCodec.cs", "GroupShard.cs", "GroupCoordinator.",
+            "Transactions/",
+        ],
+        ["Ottla.Broker"] =
+        [
+            "TypeForwards.cs", "Metrics/Exposition/", "Metrics/Node", "NodeStatus.cs", "BrokerHost.cs", "Metrics/Recording/", "Security/", "Quotas/", "Net/",
+            "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/", "Handlers/", "Metrics/Sources/", "Wiring/",
+            "BrokerServer.",
+        ],
+    };
+
+    /// <summary>Projects without an order, and how many pairs of their folders depend on each other. These numbers may only fall.</summary>
+    private static readonly Dictionary<string, int> MutualPairs = new()
+    {
+        ["Ottla"] = 0,
+        ["Ottla.Cli"] = 3,
+        ["Ottla.Client"] = 2,
+        ["Ottla.Configuration"] = 2,
+        ["Ottla.Console"] = 8,
+        ["Ottla.Lab"] = 0,
+        ["Ottla.Log"] = 4,
+        ["Ottla.Metadata"] = 3,
+        ["Ottla.Network"] = 1,
+        ["Ottla.Protocol"] = 1,
+        ["Ottla.Protocol.Generator"] = 0,
+        ["Ottla.Raft"] = 3,
+        ["Ottla.Runtime"] = 3,
+        ["Ottla.Web"] = 0,
+    };
+
+    public static TheoryData<string> Ordered => [.. Orders.Keys];
+
+    public static TheoryData<string> Unordered => [.. MutualPairs.Keys];
+
+    [Fact]
+    public void Every_project_has_an_order_or_a_count() =>
+        Assert.Equal(Directory.EnumerateDirectories(Path.Combine(Repository.Root, "src")).Select(Path.GetFileName).Order(), Orders.Keys.Concat(MutualPairs.Keys).Order());
+
+    [Theory]
+    [MemberData(nameof(Ordered))]
+    public void A_file_uses_only_its_own_layer_and_those_below(string project)
+    {
+        var violations = Violations(SourcesOf(project), Orders[project]);
+        Assert.True(violations.Count == 0, string.Join('\n', violations));
+    }
+
+    [Theory]
+    [MemberData(nameof(Unordered))]
+    public void No_more_folders_depend_on_each_other_than_are_recorded(string project)
+    {
+        var edges = TypeUses.In(SourcesOf(project)).Where(use => use.User.Contains('/') && use.Declarer.Contains('/'))
+            .Select(use => (From: use.User.Split('/')[0], To: use.Declarer.Split('/')[0])).ToHashSet();
+        var pairs = edges.Where(edge => string.CompareOrdinal(edge.From, edge.To) < 0 && edges.Contains((edge.To, edge.From))).Order().ToList();
+        Assert.True(pairs.Count == MutualPairs[project], $"{pairs.Count} pairs: {string.Join(' ', pairs)}. Remove a new one; record a lower count.");
+    }
+
+    [Theory]
+    [InlineData("using P.High;\nnamespace P.Low;\ninternal class A(B b);", "Low/A.cs uses B of High/B.cs")]
+    [InlineData("namespace P.Low;\ninternal class A(High.B b);", "Low/A.cs uses B of High/B.cs")]
+    [InlineData("namespace P.Low;\ninternal class A(Root r);", "Low/A.cs uses Root of Root.cs")]
+    [InlineData("using P.High;\nnamespace P.Low;\n// B\ninternal class A { string s = \"B\" + other.B; }", null)]
+    public void A_use_of_a_higher_layer_is_found(string source, string? violation)
+    {
+        var sources = new Dictionary<string, string>
+        {
+            ["Low/A.cs"] = source,
+            ["High/B.cs"] = "using P.Low;\nnamespace P.High;\npublic sealed record B(A A);",
+            ["Root.cs"] = "namespace P;\ninternal static class Root;",
+        };
+        Assert.Equal(violation, Violations(sources, ["Low/", "High/", "Root.cs"]).SingleOrDefault());
+    }
+
+    private static List<string> Violations(Dictionary<string, string> sources, string[] order)
+    {
+        var entries = order.Index().SelectMany(layer => layer.Item.Split(' '), (layer, prefix) => (layer.Index, Prefix: prefix))
+            .OrderByDescending(entry => entry.Prefix.Length).ToList();
+        var layers = sources.Keys.ToDictionary(
+            path => path, path => entries.Where(entry => path.StartsWith(entry.Prefix, StringComparison.Ordinal)).Select(entry => (int?)entry.Index).FirstOrDefault());
+        return
+        [
+            .. layers.Where(file => file.Value is null).Select(file => $"{file.Key} is in no layer"),
+            .. TypeUses.In(sources).Where(use => layers[use.User] < layers[use.Declarer]).Select(use => $"{use.User} uses {use.Type} of {use.Declarer}"),
+        ];
+    }
+
+    private static Dictionary<string, string> SourcesOf(string project) => Repository.Sources
+        .Where(path => path.StartsWith($"src/{project}/", StringComparison.Ordinal)).ToDictionary(path => path[$"src/{project}/".Length..], Repository.Read);
+}
