@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.IO.Hashing;
 
 namespace Ottla.Broker.Coordination.Consumer;
 
@@ -21,7 +22,7 @@ internal static class MetadataHash
         {
             if (catalog.TryGet(name, out var topic)) Write(bytes, OfTopic(topic, catalog.RacksOf(topic)));
         }
-        return bytes.WrittenCount == 0 ? 0 : unchecked((long)Xxh3.Hash(bytes.WrittenSpan));
+        return bytes.WrittenCount == 0 ? 0 : unchecked((long)XxHash3.HashToUInt64(bytes.WrittenSpan));
     }
 
     private static ulong OfTopic(TopicInfo topic, IReadOnlyList<string>[]? racks)
@@ -42,7 +43,7 @@ internal static class MetadataHash
                 Write(bytes, rack);
             }
         }
-        return Xxh3.Hash(bytes.WrittenSpan);
+        return XxHash3.HashToUInt64(bytes.WrittenSpan);
     }
 
     private static void Write(ArrayBufferWriter<byte> bytes, ulong value)

@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.IO.Hashing;
+using K4os.Compression.LZ4;
 using Ottla.Protocol.Batches;
 
 namespace Ottla.Protocol.Codecs;
 
-/// <summary>LZ4 in its frame format; blocks by liblz4 where it is installed, by <see cref="Lz4Block"/> otherwise.</summary>
+/// <summary>LZ4 in its frame format; blocks by liblz4 where it is installed, by K4os.Compression.LZ4 otherwise.</summary>
 /// <remarks>
 /// Written as Kafka's own producer does: independent blocks of 64 KiB, no checksum but the header's, no content size. Read is what Kafka's
 /// readers can read, since whatever is taken here is handed to them: one frame, independent blocks, checksums of blocks verified, content
@@ -80,7 +82,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
 
     private void WriteBlock(ReadOnlySpan<byte> part, IBufferWriter<byte> target, int level)
     {
-        var room = target.GetSpan(sizeof(uint) + Lz4Block.CompressedBytesMax(part.Length));
+        var room = target.GetSpan(sizeof(uint) + LZ4Codec.MaximumOutputSize(part.Length));
         var written = CompressBlock(part, room[sizeof(uint)..], level);
         var head = (uint)written;
         if (written <= 0 || written >= part.Length)
@@ -96,14 +98,14 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
 
     private int CompressBlock(ReadOnlySpan<byte> source, Span<byte> target, int level)
     {
-        if (!_native) return Lz4Block.Compress(source, target);
+        if (!_native) return LZ4Codec.Encode(source, target);
         return level == LevelDefault ? Lz4Library.Compress(source, target)
             : Lz4Library.CompressHigh(source, target, Math.Clamp(level, 1, 17));
     }
 
     private int DecompressBlock(ReadOnlySpan<byte> block, bool stored, Span<byte> target)
     {
-        if (!stored) return _native ? Lz4Library.Decompress(block, target) : Lz4Block.Decompress(block, target);
+        if (!stored) return _native ? Lz4Library.Decompress(block, target) : LZ4Codec.Decode(block, target);
         if (block.Length > target.Length) return -1;
         block.CopyTo(target);
         return block.Length;
@@ -122,7 +124,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
 
         var checksumAt = hasContentSize ? 14 : 6;
         if (source.Length <= checksumAt) return false;
-        if (!anyHeaderChecksum && (byte)(XxHash32.Compute(source[4..checksumAt]) >> 8) != source[checksumAt]) return false;
+        if (!anyHeaderChecksum && (byte)(XxHash32.HashToUInt32(source[4..checksumAt]) >> 8) != source[checksumAt]) return false;
         frame = new Frame { Position = checksumAt + 1, BlockBytesMax = 1 << 8 + 2 * (blockSize >> 4),
             HasBlockChecksums = (flags & 0x10) != 0, HasContentChecksum = (flags & 0x04) != 0 };
         return true;
@@ -150,7 +152,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
         var tail = frame.HasBlockChecksums ? sizeof(uint) : 0;
         if (length > (uint)frame.BlockBytesMax || length + tail > rest.Length - sizeof(uint)) return false;
         block = rest.Slice(sizeof(uint), (int)length);
-        if (tail > 0 && BinaryPrimitives.ReadUInt32LittleEndian(rest[(sizeof(uint) + (int)length)..]) != XxHash32.Compute(block))
+        if (tail > 0 && BinaryPrimitives.ReadUInt32LittleEndian(rest[(sizeof(uint) + (int)length)..]) != XxHash32.HashToUInt32(block))
             return false;
         frame.Position += sizeof(uint) + (int)length + tail;
         return true;

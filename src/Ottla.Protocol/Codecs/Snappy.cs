@@ -65,7 +65,7 @@ internal sealed class Snappy : ICodec
         while (TryTakeBlock(source, ref rest, out var block))
         {
             if (!SnappyBlock.TryReadLength(block, out var length, out var header)) return CodecOutcome.Malformed;
-            if (!SnappyBlock.TryDecompress(block[header..], target.Slice(written, length))) return CodecOutcome.Malformed;
+            if (!SnappyBlock.TryDecompress(block, header, target.Slice(written, length))) return CodecOutcome.Malformed;
             written += length;
         }
 
@@ -96,8 +96,8 @@ internal sealed class Snappy : ICodec
 
     private static void WriteBlock(ReadOnlySpan<byte> part, IBufferWriter<byte> target)
     {
-        var room = target.GetSpan(sizeof(int) + SnappyBlock.CompressedBytesMax(part.Length));
-        var written = SnappyBlock.Compress(part, room[sizeof(int)..]);
+        var room = target.GetSpan(sizeof(int) + Snappier.Snappy.GetMaxCompressedLength(part.Length));
+        var written = Snappier.Snappy.Compress(part, room[sizeof(int)..]);
         BinaryPrimitives.WriteInt32BigEndian(room, written);
         target.Advance(sizeof(int) + written);
     }
@@ -130,7 +130,7 @@ internal sealed class Snappy : ICodec
             if (SnappyBlock.TryReadLength(compressed, out var length, out var header))
             {
                 Grow(ref block, length);
-                if (SnappyBlock.TryDecompress(compressed[header..], block.AsSpan(0, length))) return length;
+                if (SnappyBlock.TryDecompress(compressed, header, block.AsSpan(0, length))) return length;
             }
 
             Fail(CodecOutcome.Malformed);

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Consumer;
@@ -27,7 +28,7 @@ public sealed class MetadataHashTests
     [InlineData(1025, 0xc09fdfbc398c7d82)]
     [InlineData(5000, 0x559fff92c2b7f8ee)]
     public void Xxh3_is_what_others_compute(int length, ulong expected) =>
-        Assert.Equal(expected, Xxh3.Hash([.. Enumerable.Range(0, length).Select(i => (byte)(i * 31 + 7))]));
+        Assert.Equal(expected, XxHash3.HashToUInt64([.. Enumerable.Range(0, length).Select(i => (byte)(i * 31 + 7))]));
 
     /// <summary>The group consumer-dynamic of golden-groups.txt.</summary>
     [Fact]

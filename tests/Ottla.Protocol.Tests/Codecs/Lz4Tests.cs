@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Hashing;
 using System.Text;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Codecs;
@@ -16,7 +17,7 @@ public sealed class Lz4Tests
     [InlineData("abc", 0x32d153ffu)]
     [InlineData("Nobody inspects the spammish repetition", 0xe2293b2fu)]
     public void The_hash_of_frames_is_xxHash32(string text, uint hash) =>
-        Assert.Equal(hash, XxHash32.Compute(Encoding.ASCII.GetBytes(text)));
+        Assert.Equal(hash, XxHash32.HashToUInt32(Encoding.ASCII.GetBytes(text)));
 
     [Fact]
     public void Managed_and_native_blocks_read_each_other()
@@ -39,8 +40,8 @@ public sealed class Lz4Tests
         byte[] head = [0x58 | 0x20, 0x40, (byte)stored.Length, 0, 0, 0, 0, 0, 0, 0];
         byte[] frame =
         [
-            0x04, 0x22, 0x4d, 0x18, .. head, (byte)(XxHash32.Compute(head) >> 8), (byte)stored.Length, 0, 0, 0x80, .. stored,
-            .. BitConverter.GetBytes(XxHash32.Compute(stored)), 0, 0, 0, 0,
+            0x04, 0x22, 0x4d, 0x18, .. head, (byte)(XxHash32.HashToUInt32(head) >> 8), (byte)stored.Length, 0, 0, 0x80, .. stored,
+            .. BitConverter.GetBytes(XxHash32.HashToUInt32(stored)), 0, 0, 0, 0,
         ];
         CodecTests.AssertComesBack(s_any, frame, stored);
         frame[25] ^= 1;
@@ -56,7 +57,7 @@ public sealed class Lz4Tests
             var frame = good.Written.ToArray();
             frame[4] = flags;
             frame[5] = blockSize;
-            frame[6] = (byte)(XxHash32.Compute(frame.AsSpan(4, 2)) >> 8);
+            frame[6] = (byte)(XxHash32.HashToUInt32(frame.AsSpan(4, 2)) >> 8);
             Assert.Equal(CodecOutcome.Malformed, Codec.Decompress(CompressionType.Lz4, frame, new ArrayBufferWriter<byte>(), 1000));
         }
 

@@ -25,11 +25,23 @@ public sealed class SnappyTests
         {
             foreach (var sample in (byte[][])[s_text[..length], CodecTests.Random(length), new byte[length]])
             {
-                var block = new byte[SnappyBlock.CompressedBytesMax(length)];
-                var written = SnappyBlock.Compress(sample, block);
-                Assert.Equal(sample, SnappyLibrary.Decode(block.AsSpan(0, written)));
+                using var stream = new PooledBytes();
+                new Protocol.Codecs.Snappy().Compress(sample, stream, level: 0);
+                // the stream's header and the length of its only block
+                Assert.Equal(sample, SnappyLibrary.Decode(stream.Written[20..]));
             }
         }
+    }
+
+    [Theory]
+    [InlineData(0x00)]
+    [InlineData(0x01)]
+    [InlineData(0xf0)]
+    public void A_block_that_ends_in_an_incomplete_element_is_refused(byte tag)
+    {
+        var block = SnappyLibrary.Encode(s_text.AsSpan(0, 600));
+        Assert.Equal(CodecOutcome.Done, new Protocol.Codecs.Snappy().Decompress(block, new byte[600], out _));
+        Assert.Equal(CodecOutcome.Malformed, new Protocol.Codecs.Snappy().Decompress([.. block, tag], new byte[600], out _));
     }
 
     [Fact]
