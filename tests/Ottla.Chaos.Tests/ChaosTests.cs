@@ -3,6 +3,7 @@ using Ottla.Simulator.Tests;
 namespace Ottla.Chaos.Tests;
 
 /// <summary>One short run with real processes; `ottla-chaos --minutes N` goes on for longer.</summary>
+[Long]
 public sealed class ChaosTests
 {
     [Fact]

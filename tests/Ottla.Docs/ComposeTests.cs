@@ -3,6 +3,7 @@ using Ottla.Docs.Compose;
 namespace Ottla.Docs;
 
 /// <summary>The compose files that people have, of three families of images, and our own: a lab is walked with the commands of a course.</summary>
+[Long]
 public sealed class ComposeTests
 {
     private static readonly string Packaging = Path.Combine(PagesTests.Folder, "..", "packaging", "compose");

@@ -4,6 +4,7 @@ namespace Ottla.Docs;
 
 /// <summary>What `docs/coming-from-kafka.md` says of one node, typed on a node of Apache Kafka.</summary>
 /// <remarks>Needs Java, and Kafka at `KAFKA_HOME` or at `../shared/peers/kafka` beside the checkout.</remarks>
+[Long]
 public sealed partial class MigrationTests
 {
     private const string Config = "config/server.properties";

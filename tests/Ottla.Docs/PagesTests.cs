@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace Ottla.Docs;
 
 /// <summary>Every command of the documentation is typed here, and what it prints is compared: a page can't become untrue.</summary>
+[Long]
 public sealed partial class PagesTests
 {
     internal static readonly string Folder = Path.Combine(Root(), "docs");

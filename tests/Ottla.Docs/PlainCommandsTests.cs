@@ -4,6 +4,7 @@ using Ottla.Docs.Compose;
 namespace Ottla.Docs;
 
 /// <summary>Commands that pages show without what they print are typed as well, and have to do what they are there for.</summary>
+[Long]
 public sealed partial class PlainCommandsTests
 {
     /// <summary>What no test types: it changes the machine, needs a registry, or is Kafka's own.</summary>

@@ -26,6 +26,7 @@ public sealed class SeedTests
 
     /// <summary>A seed keeps its kinds of faults while the code changes, but not their moments.</summary>
     [Theory]
+    [Long]
     [InlineData(35)]
     [InlineData(161)]
     [InlineData(3031)]

@@ -30,7 +30,8 @@ public sealed class SourceTests
         var offences =
             from path in Repository.Sources
             let found = TypeUses.NamespaceOf(Repository.Read(path))
-            where found.Length > 0
+            // the files directly in `tests` are part of every test project
+            where found.Length > 0 && Path.GetDirectoryName(path) != "tests"
             let folder = Repository.NamespaceOf(Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.'))
             where found != folder && !found.StartsWith("System.")
             select $"{path}: {found} instead of {folder}";

@@ -83,11 +83,11 @@ internal sealed class CoordinatorScene : IAsyncDisposable
     public async Task<string> StableGroup(GroupCoordinator coordinator, string group)
     {
         var joining = coordinator.Join(JoinOf(group), V8 with { ApiVersion = 3 });
-        while (!joining.IsCompleted)
+        await Patience.Until(() =>
         {
             Time.Advance(TimeSpan.Zero);
-            await Task.Yield();
-        }
+            return joining.IsCompleted;
+        });
         var joined = await joining;
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         Assert.Equal(ErrorCode.None, (await coordinator.Sync(new() { GroupId = group, MemberId = joined.MemberId, GenerationId = 1 }, V8)).ErrorCode);

@@ -29,7 +29,7 @@ public sealed class FailoverTests : IAsyncDisposable
         Assert.Equal(ErrorCode.None, await Commit(First, "g", 5));
         Log.HoldsBack = true;
         var lost = Commit(First, "g", 9);
-        await Patience.Until(() => Log.Count == 2);
+        await Patience.UntilEqual(2, () => Log.Count);
         Log.Elect(new LeaderEpoch(3));
         Log.Truncate();
         await First.OnElected(0, new LeaderEpoch(3));
@@ -55,7 +55,7 @@ public sealed class FailoverTests : IAsyncDisposable
         await First.OnElected(0, new LeaderEpoch(1));
         Log.HoldsBack = true;
         var unknown = Commit(First, "g", 9);
-        await Patience.Until(() => Log.Count == 1);
+        await Patience.UntilEqual(1, () => Log.Count);
         Log.Elect(new LeaderEpoch(2));
         First.OnResigned(0);
         Assert.Equal(ErrorCode.NotCoordinator, await unknown);
@@ -105,7 +105,7 @@ public sealed class FailoverTests : IAsyncDisposable
         await First.OnElected(0, new LeaderEpoch(1));
         Log.HoldsBack = true;
         var commits = Enumerable.Range(0, 5).Select(i => Commit(First, "g" + i, i)).ToList();
-        await Patience.Until(() => Log.Count == 5);
+        await Patience.UntilEqual(5, () => Log.Count);
         Log.HoldsBack = false;
         Log.Elect(new LeaderEpoch(1), ErrorCode.RequestTimedOut);
         foreach (var commit in commits) Assert.Equal(ErrorCode.NotCoordinator, await commit);
@@ -119,10 +119,10 @@ public sealed class FailoverTests : IAsyncDisposable
         await First.OnElected(0, new LeaderEpoch(1));
         Log.HoldsBack = true;
         var uncommitted = Commit(First, "a", 1);
-        await Patience.Until(() => Log.Count == 1);
+        await Patience.UntilEqual(1, () => Log.Count);
         Log.Gate = new TaskCompletionSource();
         var underWay = Commit(First, "b", 2);
-        await Patience.Until(() => Log.Asked == 2);
+        await Patience.UntilEqual(2, () => Log.Asked);
         var reads = Log.Reads;
         Log.HoldsBack = false;
         Log.Elect(new LeaderEpoch(1), ErrorCode.RequestTimedOut);
@@ -140,7 +140,7 @@ public sealed class FailoverTests : IAsyncDisposable
         Log.HoldsBack = true;
         var commit = Commit(First, "g", 9);
         var read = Committed(First, "g");
-        await Patience.Until(() => Log.Count == 1);
+        await Patience.UntilEqual(1, () => Log.Count);
         await First.Heartbeat(new() { GroupId = "" }, V8);
         _scene.Time.Advance(TimeSpan.FromMilliseconds(4_999));
         Assert.False(commit.IsCompleted || read.IsCompleted);

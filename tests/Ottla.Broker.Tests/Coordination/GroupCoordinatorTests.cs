@@ -154,7 +154,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         _log.HoldsBack = true;
         var commit = Commit("g", 0, 7);
         var fetch = Committed(_coordinator, "g", 0);
-        await Patience.Until(() => _log.Count == 1);
+        await Patience.UntilEqual(1, () => _log.Count);
         var listed = _coordinator.ListGroups(new(), V8);
         Assert.False(commit.IsCompleted || fetch.IsCompleted);
         Assert.False(listed.IsCompleted);
@@ -197,11 +197,11 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
             Protocols = [new() { Name = "range", Metadata = new byte[] { 0, 0, 0, 0, 0, 0 } }],
         };
         var joining = _coordinator.Join(request, V8 with { ApiVersion = 3 });
-        while (!joining.IsCompleted)
+        await Patience.Until(() =>
         {
             _time.Advance(TimeSpan.Zero);
-            await Task.Yield();
-        }
+            return joining.IsCompleted;
+        });
         var joined = await joining;
         Assert.Equal((ErrorCode.None, 1), (joined.ErrorCode, joined.GenerationId));
         Assert.Equal(1, _time.Armed);

@@ -133,7 +133,7 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
         _scene.Log.BytesMax = 1_000;
         _scene.Log.Gate = new TaskCompletionSource();
         var deleting = First.DeleteGroups(new() { GroupsNames = ["g"] }, V8);
-        await Patience.Until(() => _scene.Log.Asked == 101);
+        await Patience.UntilEqual(101, () => _scene.Log.Asked);
         _scene.Log.AppendError = ErrorCode.NotEnoughReplicas;
         _scene.Log.Gate.SetResult();
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await deleting).Results[0].ErrorCode);

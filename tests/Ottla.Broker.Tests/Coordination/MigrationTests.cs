@@ -11,6 +11,7 @@ namespace Ottla.Broker.Tests.Coordination;
 
 /// <summary>Groups that change their protocol while they have members (KIP-848); the conversations are those that members have with Apache
 /// Kafka.</summary>
+[Long]
 public sealed class MigrationTests
 {
     private readonly Brain _brain = Made();

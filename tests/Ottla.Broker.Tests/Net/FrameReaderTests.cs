@@ -100,7 +100,7 @@ public sealed class FrameReaderTests
         var waiting = memory.Enter();
         Assert.False(waiting.IsCompleted);
         reader.Release();
-        await waiting.WaitAsync(Nodes.Patience.Long);
+        await waiting.WaitAsync(Patience.Long);
         reader.Release();
         Assert.Equal([7], Next(reader));
     }
@@ -123,7 +123,7 @@ public sealed class FrameReaderTests
             Assert.False(memory.Enter().IsCompleted);
         }
 
-        await memory.Enter().WaitAsync(Nodes.Patience.Long);
+        await memory.Enter().WaitAsync(Patience.Long);
     }
 
     /// <summary>The next frame, copied and given back.</summary>

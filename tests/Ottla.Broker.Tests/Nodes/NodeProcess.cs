@@ -8,9 +8,6 @@ namespace Ottla.Broker.Tests.Nodes;
 /// <summary>The program itself in a process of its own, on a folder of the real disk, to be killed and started again.</summary>
 internal sealed class NodeProcess : IDisposable
 {
-    /// <summary>A start on a machine that is busy with other tests.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
-
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-killed-").FullName;
     private readonly int _port;
     private readonly ConcurrentQueue<string?> _lines = new();
@@ -63,9 +60,8 @@ internal sealed class NodeProcess : IDisposable
     {
         _process = Run("start", Properties);
         IsKilled = false;
-        var begun = TimeProvider.System.GetTimestamp();
-        while (!await Answers())
-            Assert.True(!_process.HasExited && TimeProvider.System.GetElapsedTime(begun) < _patience, Output);
+        await Patience.Until(async () => (Answers: await Answers(), _process.HasExited, Output), node => node.Answers || node.HasExited);
+        Assert.False(_process.HasExited, Output);
     }
 
     public Task<WireClient> Connect() => WireClient.Connect(_port);

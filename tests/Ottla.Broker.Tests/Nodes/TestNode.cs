@@ -157,32 +157,3 @@ internal sealed class TestNode : IAsyncDisposable
         }
     }
 }
-
-/// <summary>How long a test waits for what must come; it is never waited for in vain where all is well.</summary>
-internal static class Patience
-{
-    public static readonly TimeSpan Long = TimeSpan.FromSeconds(20);
-
-    /// <summary>Looks again and again until it is so.</summary>
-    public static async Task Until(Func<bool> isSo)
-    {
-        var begun = TimeProvider.System.GetTimestamp();
-        while (!isSo())
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(begun) < Long, "it has not come to pass");
-            await Task.Yield();
-        }
-    }
-
-    /// <summary>Asks again and again until the answer is as wished; returns it.</summary>
-    public static async Task<T> Until<T>(Func<Task<T>> ask, Func<T, bool> isSo)
-    {
-        var begun = TimeProvider.System.GetTimestamp();
-        while (true)
-        {
-            var answer = await ask();
-            if (isSo(answer)) return answer;
-            Assert.True(TimeProvider.System.GetElapsedTime(begun) < Long, "it has not come to pass");
-        }
-    }
-}

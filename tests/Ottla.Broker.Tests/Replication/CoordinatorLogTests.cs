@@ -119,12 +119,12 @@ public sealed class CoordinatorLogTests
             new GroupSettings(), _log, topics, _scene.Time, new Random(1), NullLogger.Instance, fault => Assert.Fail(fault.ToString()), PoolScheduler.Shared);
         await coordinator.OnElected(0, E0);
         var commit = CoordinatorScene.Commit(coordinator, "g", 7);
-        await Patience.Until(() => _partition.Log!.LogEndOffset.Value == 1);
+        await Patience.UntilEqual(1, () => _partition.Log!.LogEndOffset.Value);
         Assert.False(commit.IsCompleted);
         Everybody(1);
         Assert.Equal(ErrorCode.None, await commit.WaitAsync(Patience.Long));
         var lost = CoordinatorScene.Commit(coordinator, "g", 8);
-        await Patience.Until(() => _partition.Log!.LogEndOffset.Value == 2);
+        await Patience.UntilEqual(2, () => _partition.Log!.LogEndOffset.Value);
         _scene.Apply(_partition, All, [2, 3], leader: 2, epoch: 1, partitionEpoch: 1);
         coordinator.OnResigned(0);
         Assert.Equal(ErrorCode.NotCoordinator, await lost.WaitAsync(Patience.Long));

@@ -21,13 +21,13 @@ public sealed class IsrChangesTests
         var (first, second) = (Leader(), Leader());
         var answer = Await();
         changes.Propose(first, Proposal(7));
-        await Patience.Until(() => _sent.Count == 1);
+        await Patience.UntilEqual(1, () => _sent.Count);
         changes.Propose(first, Proposal(8));
         changes.Propose(second, Proposal(9));
         changes.Propose(second, Proposal(10));
         var last = Await();
         answer.SetResult(new AlterPartitionResponse());
-        await Patience.Until(() => _sent.Count == 2);
+        await Patience.UntilEqual(2, () => _sent.Count);
         Assert.Equal([[7], [8, 10]], _sent.Select(request => request.Topics.SelectMany(topic => topic.Partitions).Select(partition => partition.PartitionEpoch)));
         var partition = _sent.First().Topics[0].Partitions[0];
         Assert.Equal([(1, 101L), (2, -1L)], partition.NewIsrWithEpochs.Select(member => (member.BrokerId, member.BrokerEpoch)));
@@ -43,12 +43,12 @@ public sealed class IsrChangesTests
         ReplicaScene.Fetch(partition, 3, 0);
         var answer = Await();
         Changes().Propose(partition, _scene.Proposals.Single());
-        await Patience.Until(() => _sent.Count == 1);
+        await Patience.UntilEqual(1, () => _sent.Count);
         answer.SetResult(new AlterPartitionResponse
         {
             Topics = [new() { TopicId = ReplicaScene.Id, Partitions = [new() { PartitionIndex = 0, LeaderId = 1, LeaderEpoch = 0, PartitionEpoch = 1, Isr = [1, 2, 3] }] }],
         });
-        await Patience.Until(() => partition.Isr.Length == 3);
+        await Patience.UntilEqual(3, () => partition.Isr.Length);
     }
 
     [Fact]
@@ -58,10 +58,10 @@ public sealed class IsrChangesTests
         ReplicaScene.Fetch(partition, 3, 0);
         var answer = Await();
         Changes().Propose(partition, _scene.Proposals.Single());
-        await Patience.Until(() => _sent.Count == 1);
+        await Patience.UntilEqual(1, () => _sent.Count);
         answer.SetException(new IOException("gone"));
         // the scene takes what the partition asks for again
-        await Patience.Until(() => _scene.Proposals.Count == 2);
+        await Patience.UntilEqual(2, () => _scene.Proposals.Count);
         Assert.Same(_scene.Proposals[0], _scene.Proposals[1]);
     }
 

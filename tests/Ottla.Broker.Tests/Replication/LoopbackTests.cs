@@ -52,7 +52,7 @@ public sealed class LoopbackTests : IAsyncLifetime
         {
             Assert.Equal(50, node.Partition.Log!.LogEndOffset.Value);
             // without another record, too (KIP-1166)
-            await Patience.Until(() => node.Partition.HighWatermark.Value.Value == 50);
+            await Patience.UntilEqual(50, () => node.Partition.HighWatermark.Value.Value);
         }
     }
 
@@ -67,7 +67,7 @@ public sealed class LoopbackTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, await Append(2, "b").WaitAsync(Patience.Long));
         Tell(leader: 2, epoch: 1, [2, 3], 1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await lost.WaitAsync(Patience.Long));
-        await Patience.Until(() => _nodes[1].Partition.HighWatermark.Value.Value == 2);
+        await Patience.UntilEqual(2, () => _nodes[1].Partition.HighWatermark.Value.Value);
         Assert.Equal(2, _nodes[1].Partition.Log!.LogEndOffset.Value);
         Assert.Equal(1, _nodes[1].Partition.Log!.LatestEpoch.Value);
         await Patience.Until(() => _nodes[2].Proposed(isr => isr.Contains(1)));
@@ -80,10 +80,10 @@ public sealed class LoopbackTests : IAsyncLifetime
         for (var i = 0; i < 10; i++) await Append(1, $"record {i}").WaitAsync(Patience.Long);
         Assert.Equal(ErrorCode.None, _nodes[1].Partition.DeleteRecords(7, out _, out _));
         Tell(leader: 1, epoch: 0, [1, 2], 3);
-        await Patience.Until(() => _nodes[3].Partition.HighWatermark.Value.Value == 10);
+        await Patience.UntilEqual(10, () => _nodes[3].Partition.HighWatermark.Value.Value);
         Assert.Equal(7, _nodes[3].Partition.Log!.LogStartOffset.Value);
         // and the other follower's log begins there, too
-        await Patience.Until(() => _nodes[2].Partition.Log!.LogStartOffset.Value == 7);
+        await Patience.UntilEqual(7, () => _nodes[2].Partition.Log!.LogStartOffset.Value);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class LoopbackTests : IAsyncLifetime
         Tell(leader: 1, epoch: 0, [1, 2], 1, 2);
         await Append(1, "a").WaitAsync(Patience.Long);
         // the follower knows all, and its next fetch waits for ten minutes
-        await Patience.Until(() => _nodes[2].Partition.HighWatermark.Value.Value == 1);
+        await Patience.UntilEqual(1, () => _nodes[2].Partition.HighWatermark.Value.Value);
         var late = All.ToDictionary(id => id, id => _nodes[id].Scene.Host(_nodes[id].Partition.Topic, 1, All, [1, 2], leader: 1));
         var append = ReplicaScene.Append(late[1], "b");
         _nodes[2].Fetcher(1)!.Follow(late[2], new LeaderEpoch(0));

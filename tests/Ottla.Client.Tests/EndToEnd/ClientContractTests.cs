@@ -147,6 +147,6 @@ public sealed class ClientContractTests(TestNode node) : IClassFixture<TestNode>
     {
         using var admin = new AdminClient(node.Options(), node.Platform);
         (await admin.CreatePartitions(topic, 4, null)).ThrowIfFailed();
-        while ((await admin.DescribeAll(_patience.Token)).Topic(topic)!.Partitions.Count < 4) await Task.Yield();
+        await Patience.Until(async () => (await admin.DescribeAll(_patience.Token)).Topic(topic)!.Partitions.Count, count => count >= 4);
     }
 }

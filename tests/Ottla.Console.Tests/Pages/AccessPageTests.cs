@@ -3,6 +3,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
 
+[Long]
 public sealed class AccessPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

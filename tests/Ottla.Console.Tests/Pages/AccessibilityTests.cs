@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>WCAG 2.2 AA as far as a program can judge it (axe-core), in light and dark, and without a mouse.</summary>
+[Long]
 public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Theory]

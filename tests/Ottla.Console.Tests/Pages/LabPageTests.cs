@@ -8,6 +8,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>A course's exercise on `ottla lab`: three real processes, of which the browser kills one.</summary>
+[Long]
 public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>, IAsyncDisposable
 {
     private static readonly LocatorAssertionsToHaveCountOptions Patiently = new() { Timeout = 120_000 };

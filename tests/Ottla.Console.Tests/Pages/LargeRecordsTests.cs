@@ -4,6 +4,7 @@ using Ottla.Client.Producing;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>Many may search at a time, and few of them hold huge records.</summary>
+[Long]
 public sealed class LargeRecordsTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     private const int RecordBytes = 17 << 20;

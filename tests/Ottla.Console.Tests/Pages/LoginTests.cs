@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>A console with `ottla.console.users` and `ottla.console.readonly`.</summary>
+[Long]
 public sealed class LoginTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     private const string Password = "correct horse";

@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>Replicas and leaders on the move between two brokers.</summary>
+[Long]
 public sealed class MovePageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Theory]

@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>The pages as people use them, in Chromium, on a real node.</summary>
+[Long]
 public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Theory]

@@ -4,6 +4,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>What a single node has not, and what takes long to come about, has no barriers either. The answers are made up.</summary>
+[Long]
 public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>What people look for in records beyond reading them.</summary>
+[Long]
 public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

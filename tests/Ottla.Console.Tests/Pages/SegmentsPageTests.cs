@@ -10,6 +10,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>When a topic's records are deleted.</summary>
+[Long]
 public sealed class SegmentsPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     private const int HourMs = 3_600_000;

@@ -3,6 +3,7 @@ using System.Net;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>The list of topics is put together from answers of different moments.</summary>
+[Long]
 public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

@@ -9,6 +9,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>What goes through the cluster, and where that is known from.</summary>
+[Long]
 public sealed class TrafficPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

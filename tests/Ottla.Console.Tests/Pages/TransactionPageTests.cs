@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
 
+[Long]
 public sealed class TransactionPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Ottla.Console.Tests.Pages;
 
 /// <summary>Who votes in the metadata quorum, changed on the page of the brokers.</summary>
+[Long]
 public sealed class VotersPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]

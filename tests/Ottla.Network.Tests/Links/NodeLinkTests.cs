@@ -45,12 +45,12 @@ public sealed class NodeLinkTests
         using var link = Link(peer);
         Assert.Equal(LinkFailure.Refused, (await link.Send(Metadata, new MetadataRequest())).Error?.Failure);
         var second = link.Send(Metadata, new MetadataRequest()).AsTask();
-        await Until(() => _time.TimersSet == 2);
+        await Patience.UntilEqual(2, () => _time.TimersSet);
         Assert.Equal(0, peer.Connections);
         _time.Advance(60);
         using (var answer = await second) Assert.True(answer.HasMessage);
         peer.Last.End(isReset: false);
-        await Until(() => !link.IsOpen);
+        await Patience.Until(() => !link.IsOpen);
         // it had answered, so there is nothing to wait for
         using (var answer = await link.Send(Metadata, new MetadataRequest())) Assert.True(answer.HasMessage);
         Assert.Equal(2, peer.Connections);
@@ -62,11 +62,11 @@ public sealed class NodeLinkTests
         var peer = ScriptedPeer.Serving((_, _) => null);
         using var link = Link(peer);
         var first = link.Send(Metadata, new MetadataRequest()).AsTask();
-        await Until(() => link.IsOpen);
+        await Patience.Until(() => link.IsOpen);
         peer.Last.End(isReset: true);
         Assert.Equal(LinkFailure.Reset, (await first).Error?.Failure);
         var second = link.Send(Metadata, new MetadataRequest(), timeoutMs: 10).AsTask();
-        await Until(() => _time.TimersSet == 2);
+        await Patience.UntilEqual(2, () => _time.TimersSet);
         _time.Advance(10);
         Assert.Equal(LinkFailure.TimedOut, (await second).Error?.Failure);
         Assert.Equal(1, peer.Connections);
@@ -101,7 +101,7 @@ public sealed class NodeLinkTests
         peer.IsSilent = true;
         using var link = Link(peer);
         var waiting = link.Send(Metadata, new MetadataRequest(), timeoutMs: 200).AsTask();
-        await Until(() => _time.TimersSet == 2);
+        await Patience.UntilEqual(2, () => _time.TimersSet);
         _time.Advance(200);
         Assert.Equal(LinkFailure.TimedOut, (await waiting).Error?.Failure);
     }
@@ -137,7 +137,7 @@ public sealed class NodeLinkTests
         var link = Link(peer);
         link.Ended += why => Assert.Fail($"{why}");
         var waiting = link.Send(Metadata, new MetadataRequest()).AsTask();
-        await Until(() => link.IsOpen);
+        await Patience.Until(() => link.IsOpen);
         link.Dispose();
         Assert.Equal(LinkFailure.ClosedHere, (await waiting).Error?.Failure);
         Assert.Equal(LinkFailure.ClosedHere, (await link.Send(Metadata, new MetadataRequest())).Error?.Failure);
@@ -205,10 +205,4 @@ public sealed class NodeLinkTests
     });
 
     private NodeLink Link(ScriptedPeer peer) => new(new("scripted", 1), new LinkOptions { ClientId = "test" }, new(peer, _time, new Random(1)));
-
-    /// <summary>Lets other threads go on until it holds.</summary>
-    private static async Task Until(Func<bool> holds)
-    {
-        while (!holds()) await Task.Yield();
-    }
 }

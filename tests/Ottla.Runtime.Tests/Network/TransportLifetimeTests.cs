@@ -18,9 +18,7 @@ public sealed class TransportLifetimeTests
         UseTransport();
         var before = EpollDescriptors();
         for (var i = 0; i < 100; i++) UseTransport();
-        using var patience = new CancellationTokenSource(_patience);
-        while (EpollDescriptors() > before && !patience.IsCancellationRequested) await Task.Yield();
-        Assert.InRange(EpollDescriptors(), 0, before);
+        await Patience.Until(() => Task.FromResult(EpollDescriptors()), open => open <= before);
 
         static void UseTransport()
         {

@@ -35,7 +35,7 @@ public sealed class TransactionCoordinatorTests : IAsyncDisposable
         await Begin();
         _log.HoldsBack = true;
         var ending = End();
-        await Patience.Until(() => _log.Count == 3);
+        await Patience.UntilEqual(3, () => _log.Count);
         Assert.Null(Told());
         Assert.False(ending.IsCompleted);
         _log.Commit();
@@ -49,7 +49,7 @@ public sealed class TransactionCoordinatorTests : IAsyncDisposable
         await Begin();
         _log.HoldsBack = true;
         var ending = End();
-        await Patience.Until(() => _log.Count == 3);
+        await Patience.UntilEqual(3, () => _log.Count);
         _log.Elect(new LeaderEpoch(2));
         Assert.Equal(ErrorCode.NotCoordinator, (await ending).Error);
         var elected = _coordinator.OnElected(0, new LeaderEpoch(2));
