@@ -3,13 +3,13 @@ using Ottla.Docs.Compose;
 namespace Ottla.Docs;
 
 /// <summary>The compose files that people have, of three families of images, and our own: a lab is walked with the commands of a course.</summary>
-[Long]
 public sealed class ComposeTests
 {
     private static readonly string Packaging = Path.Combine(PagesTests.Folder, "..", "packaging", "compose");
     private static readonly string Labs = Path.Combine(PagesTests.Folder, "..", "tests", "Ottla.Docs", "Compose", "Labs");
 
     [Theory]
+    [Long]
     [InlineData("apache.yml", "localhost:9092")]
     [InlineData("bitnami.yml", "localhost:9092")]
     [InlineData("confluent.yml", "kafka-1:29092")]
@@ -23,6 +23,7 @@ public sealed class ComposeTests
 
     /// <summary>The same in the image itself, with the scripts, volumes and health checks of the files. Needs root, buildah and what packaging/image/build makes.</summary>
     [Theory]
+    [Trait("Category", "Image")]
     [InlineData("apache.yml", "localhost:9092")]
     [InlineData("apache-roles.yml", "broker-1:19092")]
     [InlineData("bitnami.yml", "localhost:9092")]
@@ -75,6 +76,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
+    [Long]
     public async Task The_weather_streams()
     {
         using var lab = new ComposeLab(Path.Combine(Packaging, "weather.yml"));

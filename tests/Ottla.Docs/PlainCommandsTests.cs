@@ -87,7 +87,8 @@ public sealed partial class PlainCommandsTests
     public async Task No_command_is_left_out()
     {
         var root = Path.Combine(PagesTests.Folder, "..");
-        var integration = await File.ReadAllTextAsync(Path.Combine(root, ".ci/run"), TestContext.Current.CancellationToken);
+        var integration = await File.ReadAllTextAsync(Path.Combine(root, ".ci/run"), TestContext.Current.CancellationToken)
+            + await File.ReadAllTextAsync(Path.Combine(root, ".ci/full"), TestContext.Current.CancellationToken);
         var steps = PagesTests.Pages.SelectMany(page => Step.Of(File.ReadAllLines(Path.Combine(PagesTests.Folder, page.Data)))).Select(static step => step.Command).ToList();
         Assert.All(PlainCommand.All, command => Assert.True(
             Program().IsMatch(command.Text) || RunsContainer().IsMatch(command.Text) || InContainer().IsMatch(command.Text) || MigrationTests.InPlace().IsMatch(command.Text)
