@@ -10,9 +10,8 @@ public sealed partial class PlainCommandsTests
     /// <summary>What no test types: it changes the machine, needs a registry, or is Kafka's own.</summary>
     private static readonly string[] Untyped =
     [
-        "apt install ./ottla_VERSION_amd64.deb",
-        "dotnet tool install -g ottla",
-        "dnx ottla start",
+        "apt install ./artifacts/packages/ottla_*_amd64.deb",
+        "dotnet tool install ottla --global --source artifacts/packages",
         "ottla NAME",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",
@@ -34,9 +33,7 @@ public sealed partial class PlainCommandsTests
         if (command.Contains("start server.properties", StringComparison.Ordinal)) await reader.Does("ottla storage format -t $(ottla storage random-uuid) -c server.properties");
         if (command.Contains("--bootstrap-server", StringComparison.Ordinal)) await reader.Starts("ottla start");
 
-        // what was built with the tests; .ci/run sees that it builds for release
-        var built = $"--no-build -c {Path.GetFileName(Path.GetDirectoryName(AppContext.BaseDirectory.TrimEnd('/')))} --project {PagesTests.Folder}/../";
-        var typed = command.Replace("-c Release --project ", built, StringComparison.Ordinal)
+        var typed = WithTestBuild(command)
             .Replace("HOST:PORT", "127.0.0.1:9092", StringComparison.Ordinal)
             .Replace(" ID ", " $(ottla storage random-uuid) ", StringComparison.Ordinal);
         if (!new Step(0, typed, []).StaysUp)
@@ -59,6 +56,17 @@ public sealed partial class PlainCommandsTests
 
         using var browser = new HttpClient { Timeout = TimeSpan.FromSeconds(30) };
         Assert.Contains("<title>", await browser.GetStringAsync(new Uri(reader.Real(console)), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_README_produces_and_consumes_a_message()
+    {
+        using var reader = new Reader();
+        await reader.Starts("ottla start");
+        var readMe = await File.ReadAllLinesAsync(Path.Combine(PagesTests.Folder, "../README.md"), TestContext.Current.CancellationToken);
+        var steps = Step.Of(readMe).ToList();
+        Assert.NotEmpty(steps);
+        foreach (var step in steps) Assert.Null(await reader.Type(step with { Command = WithTestBuild(step.Command) }));
     }
 
     /// <summary>The engine is ours: a compose file with the values of the command line.</summary>
@@ -95,6 +103,14 @@ public sealed partial class PlainCommandsTests
             || PagesTests.OfTool().IsMatch(command.Text) || steps.Exists(step => step.Contains(command.Text, StringComparison.Ordinal))
             || Untyped.Contains(command.Text) || integration.Contains(OutputFolder().Replace(command.Text, ""), StringComparison.Ordinal),
             $"No test types {command}"));
+    }
+
+    // runs what was built with the tests; .ci/run checks the release build
+    private static string WithTestBuild(string command)
+    {
+        var configuration = Path.GetFileName(Path.GetDirectoryName(AppContext.BaseDirectory.TrimEnd('/')));
+        return command.Replace("--no-build ", "", StringComparison.Ordinal)
+            .Replace("-c Release --project ", $"--no-build -c {configuration} --project {PagesTests.Folder}/../", StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> Texts(Regex kind) => PlainCommand.All.Select(static command => command.Text).Where(text => kind.IsMatch(text)).Distinct();

@@ -136,7 +136,8 @@ internal sealed partial class Reader : IDisposable
         {
             // a properties file has its own
             if (!command.Contains(".properties", StringComparison.Ordinal)) start.Environment["KAFKA_LISTENERS"] = $"PLAINTEXT://127.0.0.1:{_ports["9092"]}";
-            start.Environment["OTTLA_HTTP_LISTENER"] = $"127.0.0.1:{_ports["8080"]}";
+            // the nodes of a cluster have one each in their files
+            if (!command.Contains("start node", StringComparison.Ordinal)) start.Environment["OTTLA_HTTP_LISTENER"] = $"127.0.0.1:{_ports["8080"]}";
         }
 
         return Process.Start(start)!;

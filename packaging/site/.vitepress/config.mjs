@@ -5,7 +5,7 @@ const course = ['1-messages', '2-groups', '3-replicas', '4-retention', '5-guaran
 
 export default defineConfig({
   title: 'Ottla',
-  description: 'Apache Kafka reborn as one .NET program',
+  description: 'A Kafka-compatible broker in one .NET program',
   srcDir: 'pages',
   outDir: '../../artifacts/site',
   cleanUrls: false,
@@ -27,23 +27,36 @@ export default defineConfig({
     ],
     sidebar: [
       {
-        text: 'Begin',
+        text: 'Getting started',
         items: [
-          { text: 'What it is', link: '/' },
+          { text: 'Overview', link: '/' },
           { text: 'Quick start', link: '/docs/quick-start' },
-          { text: 'Coming from Apache Kafka', link: '/docs/coming-from-kafka' },
-          { text: 'In a container', link: '/docs/containers' },
+          { text: 'Installing', link: '/docs/install' },
+          { text: 'Containers', link: '/docs/containers' },
+          { text: 'Migrating from Apache Kafka', link: '/docs/coming-from-kafka' },
+          { text: 'Compatibility and limits', link: '/docs/compatibility' },
         ],
       },
       { text: 'Course', items: course.map((page) => ({ text: page.replace(/^(\d)-(.)/, (_, number, letter) => `${number}. ${letter.toUpperCase()}`), link: `/docs/course/${page}` })) },
       {
-        text: 'Every day',
+        text: 'Using Ottla',
         items: [
-          { text: 'Running it', link: '/docs/operation' },
+          { text: 'The console', link: '/docs/console' },
+          { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
-          { text: 'When something goes wrong', link: '/docs/troubleshooting' },
-          { text: 'Every error', link: '/docs/errors' },
+          { text: 'The client library', link: '/docs/client' },
           { text: 'Questions and answers', link: '/docs/questions' },
+        ],
+      },
+      {
+        text: 'Running a cluster',
+        items: [
+          { text: 'A three-node cluster', link: '/docs/cluster' },
+          { text: 'Operations', link: '/docs/operation' },
+          { text: 'Monitoring', link: '/docs/monitoring' },
+          { text: 'Durability', link: '/docs/durability' },
+          { text: 'Performance', link: '/docs/performance' },
+          { text: 'Troubleshooting', link: '/docs/troubleshooting' },
         ],
       },
       {
@@ -52,6 +65,7 @@ export default defineConfig({
           { text: 'Commands', link: '/docs/reference/commands' },
           { text: 'Configs', link: '/docs/reference/configs' },
           { text: 'Metrics', link: '/docs/reference/metrics' },
+          { text: 'Error codes', link: '/docs/errors' },
           { text: 'Architecture', link: '/ARCHITECTURE' },
         ],
       },

@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Tests.Nodes;
 
-/// <summary>What a broker advertises is what a stock Apache Kafka 4.4.0 does, but for what is named here; and README tells it.</summary>
+/// <summary>What a broker advertises is what a stock Apache Kafka 4.4.0 does, but for what is named here; the docs have the table.</summary>
 public sealed class AdvertisedVersionsTests
 {
     /// <summary>Key and versions of a stock broker.</summary>
@@ -16,8 +16,8 @@ public sealed class AdvertisedVersionsTests
         77:1-1 78:1-2 79:1-2 80:0-1 81:0-0 83:0-0 84:0-0 85:0-1 86:0-0 87:0-1 88:0-1 89:0-1 90:0-1 91:0-0 92:0-0 93:0-0 94:0-0
         """;
 
-    private const string ShareGroups = "share groups are not there yet";
-    private const string StreamsGroups = "streams groups are not there yet";
+    private const string ShareGroups = "share groups are not supported";
+    private const string StreamsGroups = "streams groups are not supported";
 
     private const string Telemetry = "only while a client-metrics subscription exists and the node exports metrics; Kafka needs a plug-in";
 
@@ -53,13 +53,13 @@ public sealed class AdvertisedVersionsTests
     }
 
     [Fact]
-    public async Task The_table_in_README_is_what_the_broker_advertises()
+    public async Task The_table_in_the_docs_is_what_the_broker_advertises()
     {
         var table = new StringBuilder("| Key | API | Versions |\n|---|---|---|\n");
         foreach (var (key, versions) in (await Advertised()).OrderBy(api => api.Key)) table.Append($"| {(short)key} | {key} | {versions.Replace("-", " to ")} |\n");
         foreach (var reason in _reasons.GroupBy(api => api.Value, api => api.Key))
             table.Append($"| {string.Join(", ", reason.Order().Select(key => (short)key))} | | {reason.Key} |\n");
-        Assert.True(ReadMe().Contains(table.ToString(), StringComparison.Ordinal), $"README.md must have this table:\n{table}");
+        Assert.True(Page().Contains(table.ToString(), StringComparison.Ordinal), $"docs/compatibility.md must have this table:\n{table}");
     }
 
     [Fact]
@@ -75,6 +75,6 @@ public sealed class AdvertisedVersionsTests
         return response.ApiKeys.ToDictionary(api => (ApiKey)api.ApiKey, api => $"{api.MinVersion}-{api.MaxVersion}");
     }
 
-    private static string ReadMe([CallerFilePath] string here = "") =>
-        File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "..", "README.md")).ReplaceLineEndings("\n");
+    private static string Page([CallerFilePath] string here = "") =>
+        File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "..", "docs", "compatibility.md")).ReplaceLineEndings("\n");
 }
