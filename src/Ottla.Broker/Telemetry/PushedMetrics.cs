@@ -29,11 +29,11 @@ internal sealed class PushedMetrics : IMetricSource
         (_time, _charactersMax) = (time, Math.Min(CharactersMax, bytesMax / sizeof(char)));
         Metrics =
         [
-            Metric.Gauge("kafka_client_telemetry", "What clients have sent of their metrics (KIP-714), by the client's name for it.", Write),
-            Metric.Gauge("kafka_server_client_metrics_instance_count", "Clients that have sent metrics of late.", () => Clients),
+            Metric.Gauge("kafka_client_telemetry", "Metrics pushed by clients (KIP-714), labeled with the client's metric name.", Write),
+            Metric.Gauge("kafka_server_client_metrics_instance_count", "Number of clients that recently pushed metrics.", () => Clients),
             Metric.Counter("kafka_server_client_metrics_unknown_subscription_request_count",
-                "How often clients sent what another subscription asked for; they learn of the new one then.", () => Volatile.Read(ref _unknownSubscriptions)),
-            Metric.Counter("ottla_client_telemetry_left_out", "Values that clients have sent beyond what is kept.", () => Volatile.Read(ref _leftOut)),
+                "Metric pushes with an outdated subscription ID. The client then requests the current subscription.", () => Volatile.Read(ref _unknownSubscriptions)),
+            Metric.Counter("ottla_client_telemetry_left_out", "Pushed metric values that were dropped because of the storage limit.", () => Volatile.Read(ref _leftOut)),
         ];
     }
 

@@ -31,32 +31,32 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
         (_controller, _isActive) = (controller, isActive);
         Metrics =
         [
-            Metric.Gauge(Prefix + "activecontrollercount", "1 where this node is the active controller.", () => isActive() ? 1 : 0),
-            Metric.Counter(Prefix + "newactivecontrollerscount", "How often this node has heard of a newly elected controller, be it the same one again.",
+            Metric.Gauge(Prefix + "activecontrollercount", "1 if this node is the active controller, otherwise 0.", () => isActive() ? 1 : 0),
+            Metric.Counter(Prefix + "newactivecontrollerscount", "Controller elections that this node has observed, including re-elections of the same controller.",
                 () => _elections),
-            Metric.Gauge(Prefix + "activebrokercount", "Brokers that serve.", () => CountBrokers(Active)),
-            Metric.Gauge(Prefix + "fencedbrokercount", "Brokers that are registered and not let in.", () => CountBrokers(Fenced)),
-            Metric.Gauge(Prefix + "controlledshutdownbrokercount", "Brokers that stop.", () => CountBrokers(ControlledShutdown)),
-            Metric.Gauge(Prefix + "brokerregistrationstate", "Of each broker: 10 fenced, 20 in controlled shutdown, 30 active.", Registrations),
-            Metric.Gauge(Prefix + "timesincelastheartbeatreceivedms", "How long ago the active controller heard of each broker, in ms.", samples =>
+            Metric.Gauge(Prefix + "activebrokercount", "Number of active (unfenced) brokers.", () => CountBrokers(Active)),
+            Metric.Gauge(Prefix + "fencedbrokercount", "Number of registered brokers that are fenced.", () => CountBrokers(Fenced)),
+            Metric.Gauge(Prefix + "controlledshutdownbrokercount", "Number of brokers in controlled shutdown.", () => CountBrokers(ControlledShutdown)),
+            Metric.Gauge(Prefix + "brokerregistrationstate", "Registration state of each broker: 10 fenced, 20 in controlled shutdown, 30 active.", Registrations),
+            Metric.Gauge(Prefix + "timesincelastheartbeatreceivedms", "Time since the active controller received each broker's last heartbeat, in ms.", samples =>
             {
                 foreach (var (broker, ms) in _silences) samples.Add(Math.Max(0, ms), new Label("broker", broker));
             }),
-            Metric.Counter(Prefix + "timedoutbrokerheartbeatcount", "Brokers that this controller fenced because they were silent for a session.", () => _timedOut),
-            Metric.Gauge(Prefix + "globaltopiccount", "Topics of the cluster.", () => _image.Topics.Count),
-            Metric.Gauge(Prefix + "globalpartitioncount", "Partitions of the cluster.", () => _partitions.All),
-            Metric.Gauge(Prefix + "offlinepartitionscount", "Partitions without a leader.", () => _partitions.Offline),
-            Metric.Gauge(Prefix + "preferredreplicaimbalancecount", "Partitions that another than their preferred replica leads.", () => _partitions.Imbalanced),
-            Metric.Gauge(Prefix + "lastappliedrecordoffset", "Last offset of the metadata log that this controller has acted on.",
+            Metric.Counter(Prefix + "timedoutbrokerheartbeatcount", "Brokers that this controller fenced after a session timeout.", () => _timedOut),
+            Metric.Gauge(Prefix + "globaltopiccount", "Number of topics in the cluster.", () => _image.Topics.Count),
+            Metric.Gauge(Prefix + "globalpartitioncount", "Number of partitions in the cluster.", () => _partitions.All),
+            Metric.Gauge(Prefix + "offlinepartitionscount", "Number of offline partitions (partitions without a leader).", () => _partitions.Offline),
+            Metric.Gauge(Prefix + "preferredreplicaimbalancecount", "Number of partitions whose leader is not the preferred replica.", () => _partitions.Imbalanced),
+            Metric.Gauge(Prefix + "lastappliedrecordoffset", "Offset of the last metadata record that this controller applied.",
                 () => _image.Provenance.EndOffset.Value - 1),
-            Metric.Gauge(Prefix + "lastcommittedrecordoffset", "Last offset of the metadata log that is committed.", () => _image.Provenance.EndOffset.Value - 1),
-            Metric.Gauge(Prefix + "lastappliedrecordtimestamp", "When that record was written, in ms since 1970.", () => _image.LastTimestampMs),
-            Metric.Gauge(Prefix + "lastappliedrecordlagms", "How long ago that was; a quiet cluster writes each half second.",
+            Metric.Gauge(Prefix + "lastcommittedrecordoffset", "Offset of the last committed metadata record.", () => _image.Provenance.EndOffset.Value - 1),
+            Metric.Gauge(Prefix + "lastappliedrecordtimestamp", "Timestamp of the last applied metadata record, in ms since the Unix epoch.", () => _image.LastTimestampMs),
+            Metric.Gauge(Prefix + "lastappliedrecordlagms", "Age of the last applied metadata record, in ms. An idle cluster writes a record every 500 ms.",
                 () => time.GetUtcNow().ToUnixTimeMilliseconds() - _image.LastTimestampMs),
-            Metric.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Leaders that this controller chose among replicas that may lack records.",
+            Metric.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Unclean leader elections by this controller. The new leader may be missing records.",
                 () => Volatile.Read(ref _unclean)),
             Metric.Counter("kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total",
-                "Leaders that it chose outside of the ISR, among replicas that lack nothing (KIP-966).", () => Volatile.Read(ref _eligible)),
+                "Leaders that this controller elected from the eligible leader replicas: outside the ISR, but without data loss (KIP-966).", () => Volatile.Read(ref _eligible)),
         ];
     }
 

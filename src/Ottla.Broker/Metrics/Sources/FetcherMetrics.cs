@@ -19,13 +19,14 @@ internal sealed class FetcherMetrics : IMetricSource
         var all = new Label(Client, "Replica");
         Metrics =
         [
-            Metric.Gauge("kafka_server_replicafetchermanager_maxlag", "The most committed records that a follower on this broker lacks.",
+            Metric.Gauge("kafka_server_replicafetchermanager_maxlag", "Largest lag of any follower replica on this broker, in committed records.",
                 samples => samples.Add(_figures.SelectMany(fetcher => fetcher.Partitions).Select(partition => partition.Lag).DefaultIfEmpty().Max(), all)),
-            Metric.Gauge("kafka_server_replicafetchermanager_failedpartitionscount", "Partitions that can't be fetched from their leaders; the log says why.",
+            Metric.Gauge("kafka_server_replicafetchermanager_failedpartitionscount", "Number of partitions that this broker fails to fetch from their leaders. The broker "
+                + "log has the cause.",
                 samples => samples.Add(_figures.Sum(fetcher => fetcher.Partitions.Count(partition => partition.HasFailed)), all)),
-            ByFetcher("requests", "Fetches that a leader has answered.", static fetcher => fetcher.Requests),
-            ByFetcher("bytes", "Bytes of the records that they brought.", static fetcher => fetcher.Bytes),
-            Metric.Gauge("kafka_server_fetcherlagmetrics_consumerlag", "Committed records that a follower lacks.", samples =>
+            ByFetcher("requests", "Fetch requests of this replica fetcher that received a response.", static fetcher => fetcher.Requests),
+            ByFetcher("bytes", "Record bytes that this replica fetcher received.", static fetcher => fetcher.Bytes),
+            Metric.Gauge("kafka_server_fetcherlagmetrics_consumerlag", "Lag of a follower replica, in committed records.", samples =>
             {
                 foreach (var (name, (at, lag, _)) in _figures.SelectMany(fetcher => fetcher.Partitions, (fetcher, partition) => (fetcher.Name, partition)).Take(partitionsMax))
                     samples.Add(lag, new Label(Client, name), new Label("topic", at.Topic), new Label("partition", at.Partition));

@@ -15,28 +15,29 @@ internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMem
 
     public IReadOnlyList<Metric> Metrics => field ??=
     [
-        Metric.Gauge(OfSockets + "connection_count", "Connections that are open.", samples => OfEach(samples, static listener => listener.Connections)),
-        Metric.Counter(OfSockets + "connection_creation_total", "Connections that were accepted.", samples => OfEach(samples, static listener => listener.Accepted)),
-        Metric.Counter(OfSockets + "connection_close_total", "Those of them that have ended.",
+        Metric.Gauge(OfSockets + "connection_count", "Number of open connections.", samples => OfEach(samples, static listener => listener.Connections)),
+        Metric.Counter(OfSockets + "connection_creation_total", "Connections accepted.", samples => OfEach(samples, static listener => listener.Accepted)),
+        Metric.Counter(OfSockets + "connection_close_total", "Connections closed.",
             samples => OfEach(samples, static listener => listener.Accepted - listener.Connections)),
-        Metric.Gauge(OfSockets + "connections", "Those that are open, by what their clients call themselves (KIP-511).", BySoftware),
-        Metric.Counter(OfSockets + "request_total", "Requests that came.", samples => OfEach(samples, static listener => listener.Traffic.Requests)),
-        Metric.Counter(OfSockets + "incoming_byte_total", "Their bytes.", samples => OfEach(samples, static listener => listener.Traffic.BytesIn)),
-        Metric.Counter(OfSockets + "response_total", "Answers that were given.", samples => OfEach(samples, static listener => listener.Traffic.Responses)),
-        Metric.Counter(OfSockets + "outgoing_byte_total", "Their bytes, with records.", samples => OfEach(samples, static listener => listener.Traffic.BytesOut)),
+        Metric.Gauge(OfSockets + "connections", "Number of open connections, by client software name and version (KIP-511).", BySoftware),
+        Metric.Counter(OfSockets + "request_total", "Requests received.", samples => OfEach(samples, static listener => listener.Traffic.Requests)),
+        Metric.Counter(OfSockets + "incoming_byte_total", "Request bytes received.", samples => OfEach(samples, static listener => listener.Traffic.BytesIn)),
+        Metric.Counter(OfSockets + "response_total", "Responses sent.", samples => OfEach(samples, static listener => listener.Traffic.Responses)),
+        Metric.Counter(OfSockets + "outgoing_byte_total", "Response bytes sent, including records.", samples => OfEach(samples, static listener => listener.Traffic.BytesOut)),
         Muted("produce", QuotaKind.Produce, "producer_byte_rate"),
         Muted("fetch", QuotaKind.Fetch, "consumer_byte_rate"),
         Muted("request", QuotaKind.RequestTime, "request_percentage"),
         Muted("controllermutation", QuotaKind.Mutations, "controller_mutation_rate"),
-        Metric.Counter(OfSockets + "expired_connections_killed_count", "Connections that were closed because nothing came on them for connections.max.idle.ms.",
+        Metric.Counter(OfSockets + "expired_connections_killed_count", "Connections closed after being idle for connections.max.idle.ms.",
             samples => OfEach(samples, static listener => listener.Expired)),
-        Metric.Counter("kafka_network_socketserver_expiredconnectionskilledcount", "The same of all listeners.",
+        Metric.Counter("kafka_network_socketserver_expiredconnectionskilledcount", "Connections closed after being idle for connections.max.idle.ms, on all listeners.",
             () => listeners.Sum(static listener => listener.Expired)),
-        Metric.Gauge("kafka_network_socketserver_memorypoolused", "Bytes of large requests that are being received or are at work.", () => memory.Used),
-        Metric.Gauge("kafka_network_socketserver_memorypoolavailable", "Bytes that are left for them before others have to wait.", () => Math.Max(0, memory.Max - memory.Used)),
+        Metric.Gauge("kafka_network_socketserver_memorypoolused", "Bytes used by large requests that are being received or processed.", () => memory.Used),
+        Metric.Gauge("kafka_network_socketserver_memorypoolavailable", "Bytes still available for large requests. When none are left, further large "
+            + "requests wait.", () => Math.Max(0, memory.Max - memory.Used)),
     ];
 
-    private Metric Muted(string name, QuotaKind kind, string quota) => Metric.Gauge($"kafka_server_{name}_queue_size", $"Connections that are held back for {quota}.",
+    private Metric Muted(string name, QuotaKind kind, string quota) => Metric.Gauge($"kafka_server_{name}_queue_size", $"Number of connections throttled by the {quota} quota.",
         () => listeners.Sum(listener => listener.Open.Count(connection => connection.MutedBy == kind)));
 
     private void BySoftware(ISamples samples)

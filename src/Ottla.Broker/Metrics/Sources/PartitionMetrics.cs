@@ -17,23 +17,24 @@ internal sealed class PartitionMetrics : IMetricSource
         (_partitions, _max) = (partitions, max);
         Metrics =
         [
-            Of("cluster_partition_replicascount", "Replicas of a partition that this broker leads.", static partition => partition.State.Replicas),
-            Of("cluster_partition_insyncreplicascount", "Replicas that are in sync, of a partition that this broker leads.",
+            Of("cluster_partition_replicascount", "Number of replicas of a partition that this broker leads.", static partition => partition.State.Replicas),
+            Of("cluster_partition_insyncreplicascount", "ISR size of a partition that this broker leads.",
                 static partition => partition.State.InSync),
-            Of("cluster_partition_underreplicated", "1 where a partition that this broker leads lacks an in-sync replica.",
+            Of("cluster_partition_underreplicated", "1 if a partition that this broker leads is under-replicated.",
                 static partition => partition.State.IsUnderReplicated ? 1 : 0),
-            Of("cluster_partition_underminisr", "1 where fewer than min.insync.replicas are in sync: acks=all is refused.",
+            Of("cluster_partition_underminisr", "1 if the ISR is smaller than min.insync.replicas, so writes with acks=all are rejected.",
                 static partition => partition.State.IsUnderMinIsr ? 1 : 0),
-            Of("cluster_partition_atminisr", "1 where one in-sync replica less would refuse acks=all.", static partition => partition.State.IsAtMinIsr ? 1 : 0),
-            OfLog("cluster_partition_laststableoffsetlag", "Committed records that wait for the end of a transaction.",
+            Of("cluster_partition_atminisr", "1 if the ISR size equals min.insync.replicas, so one more lost replica "
+                + "blocks acks=all.", static partition => partition.State.IsAtMinIsr ? 1 : 0),
+            OfLog("cluster_partition_laststableoffsetlag", "Records between the last stable offset and the high watermark, held back by open transactions.",
                 static (partition, log) => partition.HighWatermark.Value - partition.LastStableOffset(log).Value),
-            OfLog("log_log_logendoffset", "Offset of the next record.", static (_, log) => log.LogEndOffset.Value),
-            OfLog("log_log_logstartoffset", "Offset of the first record.", static (_, log) => log.LogStartOffset.Value),
-            OfLog("log_log_numlogsegments", "Segments of the log.", static (_, log) => log.SegmentCount),
-            OfLog("log_log_size", "Bytes of all segments.", static (_, log) => log.SizeInBytes),
-            OfLog("log_log_retentionsizeinpercent", "Share of retention.bytes that is used, in percent; 0 without one.", static (_, log) =>
+            OfLog("log_log_logendoffset", "Log end offset: the offset of the next record.", static (_, log) => log.LogEndOffset.Value),
+            OfLog("log_log_logstartoffset", "Log start offset: the offset of the first record.", static (_, log) => log.LogStartOffset.Value),
+            OfLog("log_log_numlogsegments", "Number of segments in the log.", static (_, log) => log.SegmentCount),
+            OfLog("log_log_size", "Total size of the log's segments, in bytes.", static (_, log) => log.SizeInBytes),
+            OfLog("log_log_retentionsizeinpercent", "Log size as a percentage of retention.bytes; 0 if there is no size limit.", static (_, log) =>
                 log.Settings.RetentionBytes > 0 ? log.SizeInBytes * 100 / log.Settings.RetentionBytes : 0),
-            Metric.Gauge("ottla_metrics_partitions_left_out", "Partitions beyond ottla.metrics.partitions.max, without series of their own.",
+            Metric.Gauge("ottla_metrics_partitions_left_out", "Number of partitions without per-partition metrics because of ottla.metrics.partitions.max.",
                 () => Math.Max(0, _partitions.Count - _shown.Count)),
         ];
     }

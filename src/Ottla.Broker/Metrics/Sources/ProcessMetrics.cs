@@ -28,21 +28,21 @@ internal sealed class ProcessMetrics : IMetricSource
         _before = (transport.Busy ?? TimeSpan.Zero, time.GetTimestamp());
         Metrics =
         [
-            Metric.Counter("process_cpu_seconds_total", "Processor time of this process, of user and system.", static () => ProcessUsage.Cpu.TotalSeconds),
-            Metric.Gauge("process_resident_memory_bytes", "Memory that this process holds.", static () => ProcessUsage.ResidentBytes),
-            Metric.Gauge("process_open_fds", "Files and sockets that are open.", static samples =>
+            Metric.Counter("process_cpu_seconds_total", "User and system CPU time of this process, in seconds.", static () => ProcessUsage.Cpu.TotalSeconds),
+            Metric.Gauge("process_resident_memory_bytes", "Resident memory of this process, in bytes.", static () => ProcessUsage.ResidentBytes),
+            Metric.Gauge("process_open_fds", "Number of open file descriptors (files and sockets).", static samples =>
             {
                 if (ProcessUsage.OpenFiles is { } files) samples.Add(files);
             }),
-            Metric.Gauge("process_start_time_seconds", "When the node started, in s since 1970.", () => started / 1000d),
-            Metric.Gauge("kafka_server_app_info_start_time_ms", "The same in ms.", () => started),
-            Metric.Gauge("process_max_fds", "Files and sockets that may be open.", () => openFilesMax),
+            Metric.Gauge("process_start_time_seconds", "Start time of the node, in seconds since the Unix epoch.", () => started / 1000d),
+            Metric.Gauge("kafka_server_app_info_start_time_ms", "Start time of the node, in ms since the Unix epoch.", () => started),
+            Metric.Gauge("process_max_fds", "Limit on open file descriptors (files and sockets).", () => openFilesMax),
             Metric.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent",
-                "Share of the time since the last reading in which the thread that serves connections had nothing to do, from 0 to 1.", Idle),
+                "Fraction of time (0 to 1) that the network thread was idle since the last scrape.", Idle),
             Metric.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-                "The same: that thread handles the requests, too.", Idle),
+                "Fraction of time (0 to 1) that the network thread, which also handles requests, was idle since the last scrape.", Idle),
             .. from name in (string[])["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"]
-               select Metric.Gauge($"{OfServer}linux_disk_{name}", $"{name} of /proc/self/io.", samples =>
+               select Metric.Gauge($"{OfServer}linux_disk_{name}", $"The {name} counter from /proc/self/io.", samples =>
                {
                    foreach (var (found, value) in _io)
                    {
@@ -51,7 +51,7 @@ internal sealed class ProcessMetrics : IMetricSource
                }),
         ];
         if (state is not null)
-            Metrics = [.. Metrics, Metric.Gauge(OfServer + "brokerstate", "1 starting, 3 running, 6 and 7 stopping.", () => state())];
+            Metrics = [.. Metrics, Metric.Gauge(OfServer + "brokerstate", "Broker state: 1 starting, 3 running, 6 and 7 shutting down.", () => state())];
     }
 
     public IReadOnlyList<Metric> Metrics { get; }

@@ -15,11 +15,11 @@ internal sealed class QuotaMetrics(ClientQuotas quotas) : IMetricSource
 
     public IReadOnlyList<Metric> Metrics => field ??=
     [
-        Metric.Gauge("kafka_server_quota_byte_rate", "Bytes a second that those who share a quota have produced or fetched lately.",
+        Metric.Gauge("kafka_server_quota_byte_rate", "Recent produce or fetch rate of the clients that share a quota, in bytes per second.",
             samples => OfEach(samples, static use => use.Kind == QuotaKind.RequestTime ? null : use.PerSecond)),
-        Metric.Gauge("kafka_server_quota_request_time", "Percent of one thread that their requests have taken.",
+        Metric.Gauge("kafka_server_quota_request_time", "Request processing time of the clients that share a quota, as a percentage of one thread.",
             samples => OfEach(samples, static use => use.Kind == QuotaKind.RequestTime ? use.PerSecond : null)),
-        Metric.Gauge("kafka_server_quota_throttle_time", "Ms for which they were held back, on average of the times that they were.",
+        Metric.Gauge("kafka_server_quota_throttle_time", "Average throttle time of the clients that share a quota, in ms. Only throttled requests count.",
             samples => OfEach(samples, static use => use.ThrottleMs)),
     ];
 

@@ -32,32 +32,32 @@ internal sealed class ReplicaMetrics : IMetricSource
         (_partitions, _transactionMsMax, _time) = (partitions, transactionMsMax, time);
         Metrics =
         [
-            Metric.Gauge(Prefix + "partitioncount", "Partitions of which this broker has a replica.", () => _counts.All),
-            Metric.Gauge(Prefix + "leadercount", "Those that it leads.", () => _counts.Led),
-            Metric.Gauge(Prefix + "offlinereplicacount", "Those whose log directory is offline.", () => _counts.Offline),
-            Metric.Gauge(Prefix + "underreplicatedpartitions", "Partitions that it leads and that lack an in-sync replica.", () => _counts.UnderReplicated),
-            Metric.Gauge(Prefix + "underminisrpartitioncount", "Partitions that it leads and that refuse acks=all: fewer than min.insync.replicas are in sync.",
+            Metric.Gauge(Prefix + "partitioncount", "Number of partitions with a replica on this broker.", () => _counts.All),
+            Metric.Gauge(Prefix + "leadercount", "Number of partitions that this broker leads.", () => _counts.Led),
+            Metric.Gauge(Prefix + "offlinereplicacount", "Number of replicas on this broker whose log directory is offline.", () => _counts.Offline),
+            Metric.Gauge(Prefix + "underreplicatedpartitions", "Number of under-replicated partitions that this broker leads.", () => _counts.UnderReplicated),
+            Metric.Gauge(Prefix + "underminisrpartitioncount", "Number of partitions led by this broker whose ISR is smaller than min.insync.replicas. They reject acks=all.",
                 () => _counts.UnderMinIsr),
-            Metric.Gauge(Prefix + "atminisrpartitioncount", "Partitions that it leads and that would refuse acks=all with one in-sync replica less.",
+            Metric.Gauge(Prefix + "atminisrpartitioncount", "Number of partitions led by this broker whose ISR size equals min.insync.replicas.",
                 () => _counts.AtMinIsr),
-            Metric.Gauge(Prefix + "reassigningpartitions", "Partitions that it leads and whose replicas are being moved.", () => _counts.Reassigning),
-            Metric.Gauge(Prefix + "produceridcount", "Idempotent producers that its logs remember.", () => _counts.Producers),
-            Metric.Counter(Prefix + "isrshrinks_total", "How often a replica fell out of sync, of partitions that it leads.", () => moves.Shrinks),
-            Metric.Counter(Prefix + "isrexpands_total", "How often a replica came back into sync.", () => moves.Expands),
-            Metric.Counter(Prefix + "failedisrupdates_total", "How often the controller did not agree to another ISR.", () => moves.Refused),
+            Metric.Gauge(Prefix + "reassigningpartitions", "Number of partitions led by this broker that are being reassigned.", () => _counts.Reassigning),
+            Metric.Gauge(Prefix + "produceridcount", "Number of producer IDs tracked by this broker's logs.", () => _counts.Producers),
+            Metric.Counter(Prefix + "isrshrinks_total", "ISR shrinks in partitions that this broker leads.", () => moves.Shrinks),
+            Metric.Counter(Prefix + "isrexpands_total", "ISR expansions in partitions that this broker leads.", () => moves.Expands),
+            Metric.Counter(Prefix + "failedisrupdates_total", "ISR updates that the controller did not accept.", () => moves.Refused),
             Metric.Gauge(Prefix + "partitionswithlatetransactionscount",
-                "Partitions with a transaction that is open for longer than transaction.max.timeout.ms allows, and five minutes: it hangs (see ottla transactions).",
+                "Number of partitions with a hanging transaction: open for longer than transaction.max.timeout.ms plus five minutes (see ottla transactions).",
                 () => _counts.Late),
-            Metric.Counter("kafka_server_delayedfetchmetrics_expires_total", "Fetches that waited in vain, by who fetches.", samples =>
+            Metric.Counter("kafka_server_delayedfetchmetrics_expires_total", "Delayed fetch requests whose wait time expired, by fetcher type.", samples =>
             {
                 samples.Add(expirations.OfConsumers, new Label("fetcherType", "consumer"));
                 samples.Add(expirations.OfFollowers, new Label("fetcherType", "follower"));
             }),
             Metric.Counter("kafka_server_delayedproducemetrics_expires_total",
-                "How often a partition's followers did not have records within the time that their producer gave (REQUEST_TIMED_OUT).", () => expirations.Produced),
-            Metric.Gauge(OfSessions + "numincrementalfetchsessions", "Fetch sessions (KIP-227) of consumers and followers.", () => sessions.Count),
-            Metric.Gauge(OfSessions + "numincrementalfetchpartitionscached", "Partitions of all fetch sessions.", () => sessions.Partitions),
-            Metric.Counter(OfSessions + "incrementalfetchsessionevictions_total", "Fetch sessions that were ended for others.", () => sessions.Evictions),
+                "Produce requests that timed out waiting for followers (REQUEST_TIMED_OUT), counted per partition.", () => expirations.Produced),
+            Metric.Gauge(OfSessions + "numincrementalfetchsessions", "Number of consumer and follower fetch sessions (KIP-227).", () => sessions.Count),
+            Metric.Gauge(OfSessions + "numincrementalfetchpartitionscached", "Number of partitions in all fetch sessions.", () => sessions.Partitions),
+            Metric.Counter(OfSessions + "incrementalfetchsessionevictions_total", "Fetch sessions evicted to make room for new ones.", () => sessions.Evictions),
         ];
     }
 

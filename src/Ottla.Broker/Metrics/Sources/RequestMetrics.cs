@@ -23,17 +23,17 @@ internal sealed class RequestMetrics : IMetricSource
         (_meter, _time) = (meter, time);
         Metrics =
         [
-            Metric.Counter(Prefix + "requests_total", "Requests that were answered, by API and version.", Requests),
-            Metric.Counter(Prefix + "errors_total", "Errors that answers told of, each partition's or group's by itself.", Errors),
-            Summary("totaltimems", "From the last byte of a request until its answer is ready, in ms.", static times => (times.AtOnce, times.Waits?.Total)),
-            Summary("localtimems", "The part of it in which this broker worked, in ms.", static times => (times.AtOnce, times.Waits?.Local)),
-            Summary("remotetimems", "The part of it in which others were waited for: replicas, producers, members of a group; in ms.",
+            Metric.Counter(Prefix + "requests_total", "Requests completed, by API and version.", Requests),
+            Metric.Counter(Prefix + "errors_total", "Errors returned in responses. Each partition or group in a response counts separately.", Errors),
+            Summary("totaltimems", "Time from receiving the last byte of a request until its response is ready, in ms.", static times => (times.AtOnce, times.Waits?.Total)),
+            Summary("localtimems", "Time that this broker spent processing a request, in ms.", static times => (times.AtOnce, times.Waits?.Local)),
+            Summary("remotetimems", "Time that a request waited for replicas, producers or group members, in ms.",
                 static times => (null, times.Waits?.Remote)),
-            Summary("throttletimems", "How long clients were held back because they were over a quota, in ms.", static times => (null, times.Throttles)),
-            Summary("responsesendtimems", "How long clients took to take answers, in ms.", static times => (null, times.Sends)),
-            Metric.Gauge("kafka_server_delayedoperationpurgatory_numdelayedoperations", "Requests that wait for records or replicas.", Waiting),
-            Metric.Gauge("kafka_server_delayedoperationpurgatory_purgatorysize", "The same: each waits once, wherever its partitions are.", Waiting),
-            Summary("requestbytes", "Sizes of requests in bytes.", static times => (times.Bytes, null), unit: 1),
+            Summary("throttletimems", "Time that clients were throttled for exceeding a quota, in ms.", static times => (null, times.Throttles)),
+            Summary("responsesendtimems", "Time spent sending a response to the client, in ms.", static times => (null, times.Sends)),
+            Metric.Gauge("kafka_server_delayedoperationpurgatory_numdelayedoperations", "Number of delayed requests that are waiting for records or replicas.", Waiting),
+            Metric.Gauge("kafka_server_delayedoperationpurgatory_purgatorysize", "Number of delayed requests. Each counts once, regardless of its number of partitions.", Waiting),
+            Summary("requestbytes", "Request size, in bytes.", static times => (times.Bytes, null), unit: 1),
         ];
     }
 

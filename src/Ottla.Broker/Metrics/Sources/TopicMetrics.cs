@@ -21,22 +21,22 @@ internal sealed class TopicMetrics : IMetricSource
         (_partitions, _topicsMax) = (partitions, topicsMax);
         Metrics =
         [
-            ByTopic("bytesin", "Bytes of records that producers brought.", static counts => counts.BytesIn),
-            ByTopic("bytesout", "Bytes of records that consumers got.", static counts => counts.BytesOut),
-            ByTopic("messagesin", "Records that producers brought.", static counts => counts.MessagesIn),
-            ByTopic("totalproducerequests", "Partitions that produce requests named.", static counts => counts.ProduceRequests),
-            ByTopic("totalfetchrequests", "Partitions of which fetches told something.", static counts => counts.FetchRequests),
-            ByTopic("failedproducerequests", "Those of them to which nothing could be appended, though the client did nothing wrong.",
+            ByTopic("bytesin", "Record bytes received from producers.", static counts => counts.BytesIn),
+            ByTopic("bytesout", "Record bytes sent to consumers.", static counts => counts.BytesOut),
+            ByTopic("messagesin", "Records received from producers.", static counts => counts.MessagesIn),
+            ByTopic("totalproducerequests", "Produce requests, counted once per partition.", static counts => counts.ProduceRequests),
+            ByTopic("totalfetchrequests", "Fetch requests, counted once per partition in the response.", static counts => counts.FetchRequests),
+            ByTopic("failedproducerequests", "Produce requests that failed with a broker-side error, counted once per partition.",
                 static counts => counts.FailedProduceRequests),
-            ByTopic("failedfetchrequests", "Those of them that could not be read.", static counts => counts.FailedFetchRequests),
-            ByTopic("bytesrejected", "Bytes of batches that were larger than the topic takes.", static counts => counts.BytesRejected),
-            OfAll("invalidmessagecrcrecords", "Batches that came broken.", static counts => counts.CorruptBatches),
-            OfAll("invalidoffsetorsequencerecords", "Batches that were refused for their offsets or sequence.", static counts => counts.MisnumberedBatches),
-            OfAll("nokeycompactedtopicrecords", "Records without a key that compacted topics refused.", static counts => counts.KeylessRecords),
-            OfAll("replicationbytesin", "Bytes that this broker got as a follower.", static counts => counts.ReplicationBytesIn),
-            OfAll("replicationbytesout", "Bytes that followers got of this broker.", static counts => counts.ReplicationBytesOut),
-            OfAll("reassignmentbytesin", "Those of them for replicas that are being added, here.", static counts => counts.ReassignmentBytesIn),
-            OfAll("reassignmentbytesout", "Those of them for replicas that are being added, elsewhere.", static counts => counts.ReassignmentBytesOut),
+            ByTopic("failedfetchrequests", "Fetch requests that failed to read the log, counted once per partition.", static counts => counts.FailedFetchRequests),
+            ByTopic("bytesrejected", "Bytes of batches rejected for exceeding the topic's size limit.", static counts => counts.BytesRejected),
+            OfAll("invalidmessagecrcrecords", "Batches rejected as corrupt.", static counts => counts.CorruptBatches),
+            OfAll("invalidoffsetorsequencerecords", "Batches rejected for invalid offsets or sequence numbers.", static counts => counts.MisnumberedBatches),
+            OfAll("nokeycompactedtopicrecords", "Records rejected by compacted topics because they have no key.", static counts => counts.KeylessRecords),
+            OfAll("replicationbytesin", "Bytes that this broker fetched as a follower.", static counts => counts.ReplicationBytesIn),
+            OfAll("replicationbytesout", "Bytes that this broker sent to followers.", static counts => counts.ReplicationBytesOut),
+            OfAll("reassignmentbytesin", "Bytes that this broker fetched for replicas that a reassignment is adding.", static counts => counts.ReassignmentBytesIn),
+            OfAll("reassignmentbytesout", "Bytes that this broker sent to replicas that a reassignment is adding.", static counts => counts.ReassignmentBytesOut),
         ];
     }
 

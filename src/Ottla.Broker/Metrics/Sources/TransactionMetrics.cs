@@ -16,13 +16,13 @@ internal sealed class TransactionMetrics : IMetricSource
 
     public TransactionMetrics(TransactionCoordinator coordinator, MarkerSender markers, TransactionVerifier verifier, TimeProvider time) => Metrics =
     [
-        Metric.Gauge(OfMarkers + "unknowndestinationqueuesize", "Markers that wait for their partition to have a leader, or for another try.",
+        Metric.Gauge(OfMarkers + "unknowndestinationqueuesize", "Number of transaction markers waiting for a partition leader or for a retry.",
             () => markers.Parked),
-        Metric.Gauge(OfMarkers + "logappendretryqueuesize", "Transactions that have ended everywhere, whose coordinator could not write that down yet.",
+        Metric.Gauge(OfMarkers + "logappendretryqueuesize", "Number of transactions whose markers are written but whose completion is not yet in the transaction log.",
             () => coordinator.Uncompleted),
-        Metric.Counter(OfQuestions + "verificationfailurerate_count", "Questions to coordinators whether a partition is part of a transaction that were not answered with yes.",
+        Metric.Counter(OfQuestions + "verificationfailurerate_count", "Failed verifications that a partition is part of a transaction.",
             () => verifier.Failures),
-        Metric.Summary(OfQuestions + "verificationtimems", "How long such questions took, in ms.", samples =>
+        Metric.Summary(OfQuestions + "verificationtimems", "Time to verify with the coordinator that a partition is part of a transaction, in ms.", samples =>
         {
             var now = new Distribution();
             verifier.Times.AddTo(now);
