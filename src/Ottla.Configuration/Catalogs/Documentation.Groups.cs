@@ -4,110 +4,105 @@ internal static partial class Documentation
 {
     private const string GroupsTable = """
         group.initial.rebalance.delay.ms How long the first rebalance of a new group waits for more members.
-        group.min.session.timeout.ms The shortest session that a member may ask for.
-        group.max.session.timeout.ms The longest session that a member may ask for.
-        group.max.size How many members a group may have.
-        group.coordinator.append.linger.ms How long a coordinator gathers records before it writes them; -1 writes as soon as it is idle.
-        group.coordinator.background.threads Threads that compute assignments of Apache Kafka's coordinators.
-        group.coordinator.cached.buffer.max.bytes The largest buffer that a coordinator keeps for its next batch.
-        group.coordinator.rebalance.protocols The kinds of groups that the broker serves.
-        group.coordinator.threads Threads of Apache Kafka's coordinators.
-        offset.metadata.max.bytes The longest note that may be committed with an offset.
-        offsets.commit.timeout.ms How long a commit waits until enough replicas have it.
-        offsets.load.buffer.size Bytes of committed offsets that are read at a time when a coordinator takes a partition over.
-        offsets.retention.check.interval.ms How often committed offsets are looked through for those whose time is over.
-        offsets.retention.minutes How long a group without members keeps its committed offsets.
-        offsets.topic.compression.codec The codec of committed offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
-        offsets.topic.num.partitions Partitions of the topic of committed offsets; never changed once it is there.
-        offsets.topic.replication.factor Replicas of the topic of committed offsets; groups do not work until that many brokers are there.
-        offsets.topic.segment.bytes Size of a segment of committed offsets; small ones load and compact fast.
-        group.consumer.assignment.interval.ms,consumer.assignment.interval.ms Least time between two assignments of a consumer group.
-        group.consumer.assignor.offload.enable,consumer.assignor.offload.enable Whether assignments of a consumer group are computed aside.
-        group.consumer.assignors Assignors of consumer groups; the first is for members that name none.
+        group.min.session.timeout.ms Minimum session timeout that a member may request.
+        group.max.session.timeout.ms Maximum session timeout that a member may request.
+        group.max.size Maximum number of members in a group.
+        group.coordinator.append.linger.ms How long the group coordinator batches records before it writes them; -1 writes as soon as it is idle.
+        group.coordinator.background.threads Number of threads that compute assignments in Apache Kafka's group coordinator.
+        group.coordinator.cached.buffer.max.bytes Maximum size of a buffer that the group coordinator keeps for reuse.
+        group.coordinator.rebalance.protocols Group protocols that are enabled on the broker.
+        group.coordinator.threads Number of group coordinator threads in Apache Kafka.
+        offset.metadata.max.bytes Maximum size of the metadata in an offset commit.
+        offsets.commit.timeout.ms How long an offset commit waits for replication before it times out.
+        offsets.load.buffer.size Bytes read at a time when a coordinator loads a partition of __consumer_offsets.
+        offsets.retention.check.interval.ms How often the coordinator checks for expired committed offsets.
+        offsets.retention.minutes How long committed offsets are retained after a group becomes empty.
+        offsets.topic.compression.codec Compression codec of __consumer_offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+        offsets.topic.num.partitions Number of partitions of __consumer_offsets. Does not change once the topic exists.
+        offsets.topic.replication.factor Replication factor of __consumer_offsets. Groups are unavailable until this many brokers are running.
+        offsets.topic.segment.bytes Segment size of __consumer_offsets. Smaller segments are compacted and loaded faster.
+        group.consumer.assignment.interval.ms,consumer.assignment.interval.ms Minimum interval between assignment computations for a consumer group.
+        group.consumer.assignor.offload.enable,consumer.assignor.offload.enable Whether assignments of a consumer group are computed on a background thread.
+        group.consumer.assignors Server-side assignors for consumer groups. The first is the default for members that specify none.
         group.consumer.heartbeat.interval.ms,consumer.heartbeat.interval.ms How often members of a consumer group send a heartbeat.
-        group.consumer.max.assignment.interval.ms The most that a group may set as consumer.assignment.interval.ms.
-        group.consumer.max.heartbeat.interval.ms The most that a group may set as consumer.heartbeat.interval.ms.
-        group.consumer.max.session.timeout.ms The most that a group may set as consumer.session.timeout.ms.
-        group.consumer.max.size How many members a consumer group may have.
-        group.consumer.migration.policy Whether groups may change between the classic protocol and the consumer protocol, and in which
-          direction.
-        group.consumer.min.assignment.interval.ms The least that a group may set as consumer.assignment.interval.ms.
-        group.consumer.min.heartbeat.interval.ms The least that a group may set as consumer.heartbeat.interval.ms.
-        group.consumer.min.session.timeout.ms The least that a group may set as consumer.session.timeout.ms.
-        group.consumer.regex.refresh.interval.ms How often the topics that match a group's patterns are looked up again.
-        group.consumer.session.timeout.ms,consumer.session.timeout.ms Silence after which a member of a consumer group is taken for dead.
-        group.share.assignment.interval.ms,share.assignment.interval.ms Least time between two assignments of a share group.
-        group.share.assignor.offload.enable,share.assignor.offload.enable Whether assignments of a share group are computed aside.
-        group.share.assignors Assignors of share groups.
-        group.share.delivery.count.limit,share.delivery.count.limit How often a record is delivered before it is given up.
-        group.share.dlq.manager.class.name Class that writes given-up records to dead letter queues.
+        group.consumer.max.assignment.interval.ms Maximum value that a group may set for consumer.assignment.interval.ms.
+        group.consumer.max.heartbeat.interval.ms Maximum value that a group may set for consumer.heartbeat.interval.ms.
+        group.consumer.max.session.timeout.ms Maximum value that a group may set for consumer.session.timeout.ms.
+        group.consumer.max.size Maximum number of members in a consumer group.
+        group.consumer.migration.policy Whether groups may migrate between the classic and consumer protocols, and in which direction.
+        group.consumer.min.assignment.interval.ms Minimum value that a group may set for consumer.assignment.interval.ms.
+        group.consumer.min.heartbeat.interval.ms Minimum value that a group may set for consumer.heartbeat.interval.ms.
+        group.consumer.min.session.timeout.ms Minimum value that a group may set for consumer.session.timeout.ms.
+        group.consumer.regex.refresh.interval.ms How often regular expression subscriptions are matched against the topics again.
+        group.consumer.session.timeout.ms,consumer.session.timeout.ms Time without a heartbeat after which a member is removed from a consumer group.
+        group.share.assignment.interval.ms,share.assignment.interval.ms Minimum interval between assignment computations for a share group.
+        group.share.assignor.offload.enable,share.assignor.offload.enable Whether assignments of a share group are computed on a background thread.
+        group.share.assignors Server-side assignors for share groups.
+        group.share.delivery.count.limit,share.delivery.count.limit Maximum number of delivery attempts for a record.
+        group.share.dlq.manager.class.name Java class that writes undeliverable records to dead letter queues.
         group.share.heartbeat.interval.ms,share.heartbeat.interval.ms How often members of a share group send a heartbeat.
-        group.share.initialize.retry.interval.ms How long a share group waits before it tries again to initialize its partitions.
-        group.share.max.assignment.interval.ms The most that a group may set as share.assignment.interval.ms.
-        group.share.max.delivery.count.limit The most that a group may set as share.delivery.count.limit.
-        group.share.max.heartbeat.interval.ms The most that a group may set as share.heartbeat.interval.ms.
-        group.share.max.partition.max.record.locks The most that a group may set as share.partition.max.record.locks.
-        group.share.max.record.lock.duration.ms The most that a group may set as share.record.lock.duration.ms.
-        group.share.max.session.timeout.ms The most that a group may set as share.session.timeout.ms.
-        group.share.max.share.sessions Share sessions that the broker remembers.
-        group.share.max.size How many members a share group may have.
-        group.share.min.assignment.interval.ms The least that a group may set as share.assignment.interval.ms.
-        group.share.min.delivery.count.limit The least that a group may set as share.delivery.count.limit.
-        group.share.min.heartbeat.interval.ms The least that a group may set as share.heartbeat.interval.ms.
-        group.share.min.partition.max.record.locks The least that a group may set as share.partition.max.record.locks.
-        group.share.min.record.lock.duration.ms The least that a group may set as share.record.lock.duration.ms.
-        group.share.min.session.timeout.ms The least that a group may set as share.session.timeout.ms.
-        group.share.partition.max.record.locks,share.partition.max.record.locks Records of a partition that a share group may have out at a
-          time.
-        group.share.persister.class.name Class that stores how far share groups are.
-        group.share.record.lock.duration.ms,share.record.lock.duration.ms How long a member has a record to itself before another may get
-          it.
-        group.share.session.timeout.ms,share.session.timeout.ms Silence after which a member of a share group is taken for dead.
-        share.auto.offset.reset Where a share group begins to read: earliest, latest, or a duration before now.
-        share.isolation.level Whether a share group sees records of transactions that are not committed.
-        share.renew.acknowledge.enable Whether a member may ask for more time for a record that it has.
-        share.coordinator.append.linger.ms How long a share coordinator gathers records before it writes them; -1 writes as soon as it is
-          idle.
-        share.coordinator.cached.buffer.max.bytes The largest buffer that a share coordinator keeps for its next batch.
-        share.coordinator.cold.partition.snapshot.interval.ms How often the state of a quiet partition is written anew, so that old records
-          can go.
-        share.coordinator.load.buffer.size Bytes of share state that are read at a time when a coordinator takes a partition over.
-        share.coordinator.snapshot.update.records.per.snapshot Updates of a partition's share state after which the whole of it is written.
-        share.coordinator.state.topic.compression.codec The codec of share state: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
-        share.coordinator.state.topic.min.isr How many replicas of the share state must have a record before it counts.
-        share.coordinator.state.topic.num.partitions Partitions of the topic of share state; never changed once it is there.
-        share.coordinator.state.topic.prune.interval.ms How often share state that is no longer needed is deleted.
-        share.coordinator.state.topic.replication.factor Replicas of the topic of share state.
-        share.coordinator.state.topic.segment.bytes Size of a segment of share state; small ones load and compact fast.
-        share.coordinator.threads Threads of Apache Kafka's share coordinators.
-        share.coordinator.write.timeout.ms How long a write of share state waits until enough replicas have it.
-        group.streams.acceptable.recovery.lag,streams.acceptable.recovery.lag Records by which a copy of a task's state may lag and still
-          take the task over.
-        group.streams.assignment.interval.ms,streams.assignment.interval.ms Least time between two assignments of a streams group.
-        group.streams.assignor.offload.enable,streams.assignor.offload.enable Whether assignments of a streams group are computed aside.
-        group.streams.assignors Assignors of streams groups; the first is for groups that name none.
+        group.share.initialize.retry.interval.ms Backoff before a share group retries initializing its partitions.
+        group.share.max.assignment.interval.ms Maximum value that a group may set for share.assignment.interval.ms.
+        group.share.max.delivery.count.limit Maximum value that a group may set for share.delivery.count.limit.
+        group.share.max.heartbeat.interval.ms Maximum value that a group may set for share.heartbeat.interval.ms.
+        group.share.max.partition.max.record.locks Maximum value that a group may set for share.partition.max.record.locks.
+        group.share.max.record.lock.duration.ms Maximum value that a group may set for share.record.lock.duration.ms.
+        group.share.max.session.timeout.ms Maximum value that a group may set for share.session.timeout.ms.
+        group.share.max.share.sessions Maximum number of share sessions on the broker.
+        group.share.max.size Maximum number of members in a share group.
+        group.share.min.assignment.interval.ms Minimum value that a group may set for share.assignment.interval.ms.
+        group.share.min.delivery.count.limit Minimum value that a group may set for share.delivery.count.limit.
+        group.share.min.heartbeat.interval.ms Minimum value that a group may set for share.heartbeat.interval.ms.
+        group.share.min.partition.max.record.locks Minimum value that a group may set for share.partition.max.record.locks.
+        group.share.min.record.lock.duration.ms Minimum value that a group may set for share.record.lock.duration.ms.
+        group.share.min.session.timeout.ms Minimum value that a group may set for share.session.timeout.ms.
+        group.share.partition.max.record.locks,share.partition.max.record.locks Maximum number of in-flight records per partition for a share group.
+        group.share.persister.class.name Java class that persists share group state.
+        group.share.record.lock.duration.ms,share.record.lock.duration.ms How long a member holds the lock on an acquired record before it can be
+            delivered to another member.
+        group.share.session.timeout.ms,share.session.timeout.ms Time without a heartbeat after which a member is removed from a share group.
+        share.auto.offset.reset Where a share group starts reading: earliest, latest, or a duration before now.
+        share.isolation.level Whether a share group reads records of uncommitted transactions.
+        share.renew.acknowledge.enable Whether a member may renew the lock on a record that it has acquired.
+        share.coordinator.append.linger.ms How long the share coordinator batches records before it writes them; -1 writes as soon as it is idle.
+        share.coordinator.cached.buffer.max.bytes Maximum size of a buffer that the share coordinator keeps for reuse.
+        share.coordinator.cold.partition.snapshot.interval.ms How often the state of an idle share partition is snapshotted, so that old records can
+            be deleted.
+        share.coordinator.load.buffer.size Bytes read at a time when a coordinator loads a partition of the share state topic.
+        share.coordinator.snapshot.update.records.per.snapshot Number of updates to a share partition's state between two snapshots.
+        share.coordinator.state.topic.compression.codec Compression codec of the share state topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+        share.coordinator.state.topic.min.isr Minimum ISR size for writes to the share state topic.
+        share.coordinator.state.topic.num.partitions Number of partitions of the share state topic. Does not change once the topic exists.
+        share.coordinator.state.topic.prune.interval.ms How often obsolete share state is deleted.
+        share.coordinator.state.topic.replication.factor Replication factor of the share state topic.
+        share.coordinator.state.topic.segment.bytes Segment size of the share state topic. Smaller segments are compacted and loaded faster.
+        share.coordinator.threads Number of share coordinator threads in Apache Kafka.
+        share.coordinator.write.timeout.ms How long a write of share state waits for replication before it times out.
+        group.streams.acceptable.recovery.lag,streams.acceptable.recovery.lag Maximum lag, in records, at which a member's copy of a task's state is
+            recent enough to take over the task.
+        group.streams.assignment.interval.ms,streams.assignment.interval.ms Minimum interval between assignment computations for a streams group.
+        group.streams.assignor.offload.enable,streams.assignor.offload.enable Whether assignments of a streams group are computed on a background thread.
+        group.streams.assignors Server-side assignors for streams groups. The first is the default for groups that specify none.
         streams.assignor.name The assignor of this streams group.
         group.streams.heartbeat.interval.ms,streams.heartbeat.interval.ms How often members of a streams group send a heartbeat.
         group.streams.initial.rebalance.delay.ms,streams.initial.rebalance.delay.ms How long the first rebalance of a new streams group
           waits for more members.
-        group.streams.max.assignment.interval.ms The most that a group may set as streams.assignment.interval.ms.
-        group.streams.max.heartbeat.interval.ms The most that a group may set as streams.heartbeat.interval.ms.
-        group.streams.max.session.timeout.ms The most that a group may set as streams.session.timeout.ms.
-        group.streams.max.size How many members a streams group may have.
-        group.streams.max.standby.replicas The most that a group may set as streams.num.standby.replicas.
-        group.streams.max.warmup.replicas The most that a group may set as streams.num.warmup.replicas.
-        group.streams.min.assignment.interval.ms The least that a group may set as streams.assignment.interval.ms.
-        group.streams.min.heartbeat.interval.ms The least that a group may set as streams.heartbeat.interval.ms.
-        group.streams.min.session.timeout.ms The least that a group may set as streams.session.timeout.ms.
-        group.streams.min.task.offset.interval.ms The least that a group may set as streams.task.offset.interval.ms.
-        group.streams.num.standby.replicas,streams.num.standby.replicas Copies of each task's state that are kept up to date on other
-          members.
-        group.streams.num.warmup.replicas,streams.num.warmup.replicas Copies of tasks' states that may be made at a time, to move the tasks
-          there.
-        group.streams.rack.aware.assignment.tags,streams.rack.aware.assignment.tags Tags of members over whose values copies of a state are
-          spread.
-        group.streams.session.timeout.ms,streams.session.timeout.ms Silence after which a member of a streams group is taken for dead.
-        group.streams.task.offset.interval.ms,streams.task.offset.interval.ms How often members tell how far the states of their tasks are.
-        group.streams.topology.description.plugin.class Class that describes the topologies of streams groups.
+        group.streams.max.assignment.interval.ms Maximum value that a group may set for streams.assignment.interval.ms.
+        group.streams.max.heartbeat.interval.ms Maximum value that a group may set for streams.heartbeat.interval.ms.
+        group.streams.max.session.timeout.ms Maximum value that a group may set for streams.session.timeout.ms.
+        group.streams.max.size Maximum number of members in a streams group.
+        group.streams.max.standby.replicas Maximum value that a group may set for streams.num.standby.replicas.
+        group.streams.max.warmup.replicas Maximum value that a group may set for streams.num.warmup.replicas.
+        group.streams.min.assignment.interval.ms Minimum value that a group may set for streams.assignment.interval.ms.
+        group.streams.min.heartbeat.interval.ms Minimum value that a group may set for streams.heartbeat.interval.ms.
+        group.streams.min.session.timeout.ms Minimum value that a group may set for streams.session.timeout.ms.
+        group.streams.min.task.offset.interval.ms Minimum value that a group may set for streams.task.offset.interval.ms.
+        group.streams.num.standby.replicas,streams.num.standby.replicas Number of standby replicas of each task's state on other members.
+        group.streams.num.warmup.replicas,streams.num.warmup.replicas Maximum number of warm-up replicas that are built at a time to move tasks to
+            other members.
+        group.streams.rack.aware.assignment.tags,streams.rack.aware.assignment.tags Member tags used to spread standby replicas for rack awareness.
+        group.streams.session.timeout.ms,streams.session.timeout.ms Time without a heartbeat after which a member is removed from a streams group.
+        group.streams.task.offset.interval.ms,streams.task.offset.interval.ms How often members report the offsets of their tasks' state.
+        group.streams.topology.description.plugin.class Java class that describes the topologies of streams groups.
         """;
 }

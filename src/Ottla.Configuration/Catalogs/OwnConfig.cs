@@ -15,13 +15,14 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
 
     public static IReadOnlyList<OwnConfig> All { get; } =
     [
-        new(HttpListenerName, null, "HOST:PORT for the console, /metrics and /health; without a properties file 127.0.0.1:8080."),
+        new(HttpListenerName, null, "HOST:PORT for the console, /metrics and /health. Defaults to 127.0.0.1:8080 when there is no properties file."),
         new(ConsoleSettings.UsersName, null,
-            "Who may log in to the console: what ottla console password prints, with commas between. Without it only this machine is served; * lets in anybody."),
-        new(ConsoleSettings.ReadOnlyName, "false", "Whether the console only shows."),
-        new("ottla.log.dir", null, "A folder for the node's own log, server.log, besides standard output."),
-        new(MetricsSettings.PartitionsMaxName, Text(new MetricsSettings().PartitionsMax), "Partitions with metrics of their own; 0 for none."),
-        new(MetricsSettings.GroupOffsetsMaxName, Text(new MetricsSettings().GroupOffsetsMax), "Partitions of groups whose lag is told; 0 for none."),
+            "Console users: comma-separated entries from ottla console password. If not set, only local connections are allowed; * allows anyone."),
+        new(ConsoleSettings.ReadOnlyName, "false", "Whether the console is read-only."),
+        new("ottla.log.dir", null, "Directory for the node's server.log, which is written in addition to standard output."),
+        new(MetricsSettings.PartitionsMaxName, Text(new MetricsSettings().PartitionsMax), "Maximum number of partitions with per-partition metrics; 0 disables them."),
+        new(MetricsSettings.GroupOffsetsMaxName, Text(new MetricsSettings().GroupOffsetsMax), "Maximum number of committed offsets (group and partition) with lag metrics; 0 "
+            + "disables them."),
     ];
 
     public static bool IsKnown(string name) => All.Any(config => config.Name == name);

@@ -7,32 +7,32 @@ namespace Ottla.Configuration.Catalogs;
 public static class WithoutEffect
 {
     private const string Reasons = """
-        authorizer.,super.users,allow.everyone. there are no ACLs yet, so whoever reaches the node may do everything
-        ssl.,sasl.,security.providers,principal.builder.,connections.max.reauth.,connection.failed. there is no authentication yet: connections are plain
-        delegation.token. there are no delegation tokens yet, as there is no authentication
-        remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. there is no tiered storage yet: records stay in log.dirs
-        group.share.,share.,errors.deadletterqueue. there are no share groups yet
-        group.streams.,streams. there are no streams groups yet
-        num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. as many threads as there are processors share all work
-        num.replica.alter.log.dirs.threads moves between directories run beside all other work, as fast as replica.alter.log.dirs.io.max.bytes.per.second lets them
-        fetch.purgatory.,producer.purgatory.,delete.records.purgatory. a request that waits leaves nothing behind that has to be purged
-        queued.max.requests each connection has one request at work, and queued.max.request.bytes bounds what they hold together
-        socket.connection.setup. an attempt to reach another node ends after ten seconds
-        request.timeout.ms,controller.socket.timeout.ms what nodes ask one another has time-outs of its own, of half a minute at most
-        controller.quorum.append.linger.ms the controller writes at once, and together what was decided while its disk was at work
-        controller.performance. how long the controller's work takes is among the metrics
-        early.start.listeners controllers serve as soon as they can, and clients are served when the broker is ready
-        server.max.startup.time.ms a node that waits for others says so and goes on trying
-        internal.metadata.max. it is for Kafka's own tests
-        log.preallocate,preallocate a segment's file grows with its records
-        offsets.topic.compression.codec committed offsets are stored as they are, and compacted
-        group.coordinator.cached.buffer.max.bytes coordinators share their buffers with everybody
-        group.consumer.assignor.offload.,consumer.assignor.offload. the loop that owns a group works its assignment out
-        unstable. only what is stable is served
-        kafka.metrics.,metric.,metrics. metrics are read at ottla.http.listener, or pushed by OpenTelemetry
-        create.topic.policy.,alter.config.policy.,client.quota.callback. it names a class of Java; a node that is given one does not start
+        authorizer.,super.users,allow.everyone. ACLs are not supported yet, so every client may perform every operation
+        ssl.,sasl.,security.providers,principal.builder.,connections.max.reauth.,connection.failed. authentication and TLS are not supported yet
+        delegation.token. delegation tokens need authentication, which is not supported yet
+        remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. tiered storage is not supported yet
+        group.share.,share.,errors.deadletterqueue. share groups are not supported yet
+        group.streams.,streams. streams groups are not supported yet
+        num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. all work shares one thread per processor
+        num.replica.alter.log.dirs.threads moves between log directories use the shared threads, limited by replica.alter.log.dirs.io.max.bytes.per.second
+        fetch.purgatory.,producer.purgatory.,delete.records.purgatory. delayed requests leave nothing behind to purge
+        queued.max.requests each connection processes one request at a time, and queued.max.request.bytes limits their total size
+        socket.connection.setup. connections to other nodes have a fixed timeout of 10 seconds
+        request.timeout.ms,controller.socket.timeout.ms requests between nodes have their own timeouts, of at most 30 seconds
+        controller.quorum.append.linger.ms the controller writes immediately, and batches the records that arrive during a disk write
+        controller.performance. controller timings are reported as metrics
+        early.start.listeners controllers accept requests as early as possible, and client listeners when the broker is ready
+        server.max.startup.time.ms a node that is waiting for other nodes logs this and keeps retrying
+        internal.metadata.max. it is only for Kafka's own tests
+        log.preallocate,preallocate segment files grow as records are appended
+        offsets.topic.compression.codec committed offsets are stored uncompressed, and compacted
+        group.coordinator.cached.buffer.max.bytes coordinators use the shared buffer pool
+        group.consumer.assignor.offload.,consumer.assignor.offload. assignments are computed on the event loop that owns the group
+        unstable. only stable versions are supported
+        kafka.metrics.,metric.,metrics. metrics are scraped from ottla.http.listener or pushed with OpenTelemetry
+        create.topic.policy.,alter.config.policy.,client.quota.callback. Ottla cannot load Java classes, and does not start if this is set
         zookeeper. Ottla keeps its metadata in a KRaft quorum and does not use ZooKeeper
-        transaction.two.phase.commit.enable a stock Apache Kafka offers no two-phase commit either
+        transaction.two.phase.commit.enable a standard Apache Kafka broker does not offer two-phase commit either
         """;
 
     /// <summary>For a config that is applied to the whole broker but was given with a `listener.name.` prefix.</summary>

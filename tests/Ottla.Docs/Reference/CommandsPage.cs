@@ -9,9 +9,9 @@ internal static class CommandsPage
     public static async Task<string> Write(Reader reader)
     {
         var page = new StringBuilder("""
-            # Every command
+            # Command reference
 
-            `ottla VERB` is Kafka's `kafka-VERB.sh`, with the same options. `ottla tools link DIR` makes links of those names.
+            `ottla VERB` corresponds to Kafka's `kafka-VERB.sh` and takes the same options. `ottla tools link DIR` creates links with Kafka's script names.
 
 
             """);

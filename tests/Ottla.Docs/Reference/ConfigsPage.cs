@@ -10,35 +10,35 @@ internal static class ConfigsPage
     public static string Write()
     {
         var page = new StringBuilder("""
-            # Every config
+            # Configuration reference
 
-            Those of Apache Kafka mean here what they mean there. Some are taken and have *no effect*, for the reason that is given; the node
-            says the same in its log when they are set.
-            *While it runs*: whether `ottla configs --alter` changes it without a restart, for one broker or for all at once.
+            Apache Kafka's configs have the same meaning in Ottla. Some are accepted but have *no effect*. The tables give the reason, and the node
+            logs it when such a config is set.
+            *Dynamic update* shows whether `ottla configs --alter` can change the config without a restart, per broker or cluster-wide.
 
 
             """);
-        Add(page, "Of a node, in server.properties", BrokerConfigs.Catalog, static config => config.Update switch
+        Add(page, "Broker and controller configs (server.properties)", BrokerConfigs.Catalog, static config => config.Update switch
         {
             UpdateMode.ReadOnly => "no",
-            UpdateMode.PerBroker => "a broker",
-            _ => "all",
+            UpdateMode.PerBroker => "per broker",
+            _ => "cluster-wide",
         }, Obeyed.ByBroker);
-        Add(page, "Of a topic", TopicConfigs.Catalog, static _ => "yes", Obeyed.ByTopic);
-        Add(page, "Of a group", GroupConfigs.Catalog, static _ => "yes", Obeyed.ByGroup);
-        Add(page, "Of clients that push metrics", ClientMetricsConfigs.Catalog, static _ => "yes", static _ => true);
-        page.Append("## Ottla's own, in server.properties\n\n| Config | Default | |\n|---|---|---|\n");
+        Add(page, "Topic configs", TopicConfigs.Catalog, static _ => "yes", Obeyed.ByTopic);
+        Add(page, "Group configs", GroupConfigs.Catalog, static _ => "yes", Obeyed.ByGroup);
+        Add(page, "Client metrics configs", ClientMetricsConfigs.Catalog, static _ => "yes", static _ => true);
+        page.Append("## Ottla-specific configs (server.properties)\n\n| Config | Default | Description |\n|---|---|---|\n");
         foreach (var own in OwnConfig.All) page.Append($"| `{own.Name}` | {own.Default ?? "none"} | {Cell(own.Documentation)} |\n");
         return page.ToString();
     }
 
     private static void Add(StringBuilder page, string title, ConfigCatalog catalog, Func<ConfigDefinition, string> whileRunning, Func<string, bool> isObeyed)
     {
-        page.Append($"## {title}\n\n| Config | Default | Values | While it runs | |\n|---|---|---|---|---|\n");
+        page.Append($"## {title}\n\n| Config | Default | Valid values | Dynamic update | Description |\n|---|---|---|---|---|\n");
         foreach (var config in catalog.All)
         {
             if (config.IsInternal) continue;
-            var usual = config.IsRequired ? "needed" : config.DefaultText switch { null => "none", "" => "empty", var text => $"`{text}`" };
+            var usual = config.IsRequired ? "required" : config.DefaultText switch { null => "none", "" => "empty", var text => $"`{text}`" };
             var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : $" *No effect*: {WithoutEffect.Reason(config.Name)}.");
             page.Append($"| `{config.Name}` | {Cell(usual)} | {Cell(config.Allowed.Describe(config))} | {whileRunning(config)} | {Cell(meaning)} |\n");
         }

@@ -15,14 +15,14 @@ internal static class MetricsPage
         await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
         await Work(reader);
         var page = new StringBuilder("""
-            # Every metric
+            # Metrics reference
 
-            At `http://ADDRESS/metrics`, with `ottla.http.listener=ADDRESS` in the node's properties.
-            The names are those that the Prometheus JMX exporter's example makes of Kafka's MBeans.
-            A metric that has no series at the moment is left out there. This list is of a single node; in a cluster there are also those of its followers
-            (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag in other brokers' partitions.
+            Set `ottla.http.listener=ADDRESS` in the node's properties to serve metrics at `http://ADDRESS/metrics`.
+            The names match those that the Prometheus JMX exporter's example configuration produces from Kafka's MBeans.
+            Metrics that currently have no series are omitted. This list comes from a single node. In a cluster, a broker also reports follower metrics
+            (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag of partitions on other brokers.
 
-            | Metric | Kind | |
+            | Metric | Type | Description |
             |---|---|---|
 
             """);
