@@ -20,12 +20,12 @@ internal enum LabAction
 internal sealed record LabCommand(LabAction Action, int Node = 0)
 {
     public const string Usage = """
-        kill N     end node N at once, as a crash would
-        stop N     stop node N in good order
-        freeze N   make node N stand still: it keeps its connections and answers nobody
-        start N    start node N again, or let a frozen one go on
-        status     what each node does, and whether the partitions are in sync
-        quit       stop all nodes (Ctrl-C does, too)
+        kill N     kill node N immediately, like a crash
+        stop N     stop node N gracefully
+        freeze N   suspend node N: its connections stay open but it does not respond
+        start N    restart node N, or resume it if frozen
+        status     show each node's state and whether the partitions are in sync
+        quit       stop all nodes (same as Ctrl-C)
         """;
 
     /// <summary>Whether a word is the beginning of a command, so that `ottla lab kill 2` is told from `ottla lab 3`.</summary>

@@ -25,9 +25,9 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
 
     private const string Help = $"""
         usage: ottla lab [NODES] [--keep DIR]
-        Starts a cluster on this machine, each node a process of its own, and says what to type next. --keep leaves the nodes' data in DIR.
+        Starts a cluster on this machine, with one process per node, and suggests next steps. --keep keeps the nodes' data in DIR.
 
-        At its prompt, or behind `ottla lab` in another terminal:
+        Commands, at its prompt or as `ottla lab COMMAND` in another terminal:
         {LabCommand.Usage}
         """;
 

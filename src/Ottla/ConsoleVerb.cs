@@ -15,15 +15,14 @@ namespace Ottla;
 internal sealed class ConsoleVerb : IVerb
 {
     private const int Failed = 1;
-    private const string Usage = "usage: ottla console --bootstrap-server HOST:PORT[,HOST:PORT]... [--command-config FILE] [--listen PORT] [--read-only]\n" +
-        "                     [--metrics BROKER=HOST:PORT[,...]]   (where brokers that are not Ottla serve /metrics)\n" +
-        "       ottla console password [USER]";
+    private const string Usage = "usage: ottla console --bootstrap-server HOST:PORT[,HOST:PORT]... [--command-config FILE] [--listen PORT] [--read-only]\n                   "
+        + "  [--metrics BROKER=HOST:PORT[,...]]   (the /metrics addresses of non-Ottla brokers)\n       ottla console password [USER]";
 
     public async Task<int> Run(string[] args, CliContext context)
     {
         if (args.Contains("--help"))
         {
-            context.Out.WriteLine("The console: the cluster in a browser, on this machine.");
+            context.Out.WriteLine("Serves the web console for a cluster on this machine.");
             context.Out.WriteLine(Usage);
             context.Flush();
             return 0;

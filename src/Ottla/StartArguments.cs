@@ -15,14 +15,14 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
         usage: ottla start [FILE.properties] [--override NAME=VALUE]... [--container] [--healthy]
         Runs a node until Ctrl-C or SIGTERM.
 
-        Without a file it is a cluster of its own: it listens at 127.0.0.1:9092, formats ./data by itself, and shows its console at http://127.0.0.1:8080.
-        With one it is the node that server.properties describes. Its directories are formatted once, by ottla storage format.
+        Without a file, runs a single-node cluster: it listens on 127.0.0.1:9092, formats ./data automatically, and serves the console at http://127.0.0.1:8080.
+        With a file, runs the node that the file configures. Format its directories once beforehand with ottla storage format.
 
-          --override NAME=VALUE    sets a config, whatever the file says
-          --container              looks for properties, data and variables where the images of Apache Kafka have them, and formats an empty volume
-          --healthy                starts nothing, but asks the node that was started with the same arguments: status 0 where it answers
+          --override NAME=VALUE    sets a config, overriding the file
+          --container              uses the paths and environment variables of Apache Kafka's container images, and formats an empty volume
+          --healthy                checks the node that was started with the same arguments instead of starting one; exits with 0 if it responds
 
-        Variables of the environment set configs as in a container: KAFKA_LOG_RETENTION_HOURS=24 is log.retention.hours=24.
+        Environment variables set configs as in a container: KAFKA_LOG_RETENTION_HOURS=24 sets log.retention.hours=24.
         """;
 
     /// <summary>Far above any real configuration.</summary>

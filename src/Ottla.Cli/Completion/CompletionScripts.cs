@@ -58,7 +58,7 @@ internal sealed class CompletionScripts : IVerb
         };
         var isAnswer = script is not null || args is ["--help"];
         (isAnswer ? context.Out : context.Error).WriteLine(script?.Replace(Tools, string.Join(',', Verbs.OfKafka), StringComparison.Ordinal) ??
-            "usage: ottla completion bash|zsh|fish|powershell     prints a script that says where it goes");
+            "usage: ottla completion bash|zsh|fish|powershell     prints a completion script with installation instructions");
         return Task.FromResult(isAnswer ? 0 : 1);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class CommandHelp(string program, string description, CommandOpt
         }
 
         output.WriteHeading("optional arguments:");
-        Lines.Write(output, "  -h, --help", OptionColumns, "show this page");
+        Lines.Write(output, "  -h, --help", OptionColumns, "show this help");
         foreach (var option in command?.Options ?? globals) Write(option, output);
     }
 

@@ -32,18 +32,18 @@ internal static class OptionTable
 
     private static Group GroupOf(Option option) =>
         option.Name is "help" or "version" ? Group.Page
-        : option.Name == "output" || option.Description.StartsWith("Ours", StringComparison.Ordinal) ? Group.Ours
+        : option.Name == "output" || option.Description.StartsWith("Ottla only", StringComparison.Ordinal) ? Group.Ours
         : _connections.Contains(option.Name) ? Group.Cluster
         : _actions.Contains(option.Name) && !option.Description.StartsWith("With ", StringComparison.Ordinal) ? Group.Action
         : Group.Detail;
 
     private static string Title(Group group) => group switch
     {
-        Group.Action => "What to do",
-        Group.Cluster => "Whom to ask, and how",
-        Group.Detail => "With what",
-        Group.Ours => "What Apache Kafka's tool does not have",
-        _ => "This page",
+        Group.Action => "Actions",
+        Group.Cluster => "Connection",
+        Group.Detail => "Options",
+        Group.Ours => "Ottla extensions",
+        _ => "Help",
     };
 
     private static string Left(Option option) => option.Argument switch

@@ -5,7 +5,7 @@ namespace Ottla.Cli.Options;
 /// <summary>What may stand behind `--output`.</summary>
 internal static class OutputNames
 {
-    public const string Description = "Ours: print json (an object a line) or a table, whatever Kafka's tool prints.";
+    public const string Description = "Ottla only: print json (one object per line) or a table instead of Kafka's output format.";
 
     /// <exception cref="UsageException">It is neither.</exception>
     public static OutputFormat Parse(string text) => text switch

@@ -15,8 +15,8 @@ internal sealed class BrokerApiVersions : OptionTool
 
     public BrokerApiVersions()
     {
-        _server = Parser.Value("bootstrap-server", "String: server(s) to use for bootstrapping", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
+        _server = Parser.Value("bootstrap-server", "String: server(s) to use for bootstrapping", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
         AddOutput();
     }
 

@@ -24,18 +24,18 @@ internal sealed class ClientMetrics : OptionTool
 
     public ClientMetrics()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
-        _alter = Parser.Flag("alter", "Make or change a subscription.");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
+        _alter = Parser.Flag("alter", "Create or change a subscription.");
         _delete = Parser.Flag("delete", "Delete a subscription.");
         _describe = Parser.Flag("describe", "Show subscriptions.");
         _list = Parser.Flag("list", "List the names of the subscriptions.");
-        _name = Parser.Value("name", "String: name", "The subscription.");
-        _generateName = Parser.Flag("generate-name", "With --alter: make a name.");
-        _interval = Parser.Value("interval", "String: push interval", "With --alter: ms from one push to the next; empty is the default.");
-        _match = Parser.Value("match", "String: k1=v1,k2=v2", "With --alter: which clients, by regular expressions of what they tell "
-            + "(client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port); empty is all.");
-        _metrics = Parser.Value("metrics", "String: m1,m2", "With --alter: which metrics, by how their names begin; `*` is all, empty is none.");
+        _name = Parser.Value("name", "String: name", "The subscription name.");
+        _generateName = Parser.Flag("generate-name", "With --alter: generate a name.");
+        _interval = Parser.Value("interval", "String: push interval", "With --alter: the push interval in ms; empty restores the default.");
+        _match = Parser.Value("match", "String: k1=v1,k2=v2", "With --alter: regular expressions that select clients by client_id, client_instance_id, client_software_name, "
+            + "client_software_version, client_source_address or client_source_port; empty matches all.");
+        _metrics = Parser.Value("metrics", "String: m1,m2", "With --alter: metric name prefixes; `*` selects all, empty selects none.");
         AddOutput();
     }
 

@@ -7,26 +7,26 @@ namespace Ottla.Cli.Tools;
 internal sealed class ClusterTool : CommandTool
 {
     private static readonly CommandOption _servers =
-        new("bootstrap-server", 'b', "The brokers to connect to first, HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-server", 'b', "The brokers to bootstrap from, as HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
 
     private static readonly CommandOption _controllers =
-        new("bootstrap-controller", 'C', "Instead of brokers: the controllers.") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-controller", 'C', "The controllers to bootstrap from, instead of brokers.") { Group = "nodes", NeedsOneOfGroup = true };
 
-    private static readonly CommandOption _oldConfig = new("config", '\0', "Deprecated: --command-config.") { Group = "properties" };
-    private static readonly CommandOption _config = new("command-config", 'c', "A file with properties for the admin client.") { Group = "properties" };
+    private static readonly CommandOption _oldConfig = new("config", '\0', "Deprecated: use --command-config.") { Group = "properties" };
+    private static readonly CommandOption _config = new("command-config", 'c', "Properties file for the admin client.") { Group = "properties" };
     private static readonly CommandOption _id = new("id", 'i', "The id of the broker.", Required: true) { IsInteger = true };
     private static readonly CommandOption _fenced =
-        new("include-fenced-brokers", '\0', "Brokers that are fenced, too.", TakesValue: false);
+        new("include-fenced-brokers", '\0', "Include fenced brokers.", TakesValue: false);
 
     private static readonly Command _clusterId = new("cluster-id", "Print the cluster's id.", _servers, _controllers, _oldConfig, _config);
     private static readonly Command _unregister =
-        new("unregister", "Forget a broker that does not come back.", _servers, _controllers, _oldConfig, _config, _id);
+        new("unregister", "Unregister a broker that was permanently removed.", _servers, _controllers, _oldConfig, _config, _id);
 
     private static readonly Command _list =
-        new("list-endpoints", "List the nodes and where they listen.", _servers, _controllers, _oldConfig, _config, _fenced, Output);
+        new("list-endpoints", "List the nodes and their endpoints.", _servers, _controllers, _oldConfig, _config, _fenced, Output);
 
     protected override CommandParser Parser { get; } =
-        new("kafka-cluster", "Tells and changes what a cluster is made of.", _clusterId, _unregister, _list);
+        new("kafka-cluster", "Shows and changes the membership of a cluster.", _clusterId, _unregister, _list);
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {

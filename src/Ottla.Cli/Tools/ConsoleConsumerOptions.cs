@@ -10,46 +10,46 @@ internal sealed class ConsoleConsumerOptions(OptionParser parser)
     /// <summary>Groups of consumers that name none get a number below this.</summary>
     private const int RandomGroups = 100_000;
 
-    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic to read.");
+    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic to consume from.");
 
     public Option Include { get; } =
-        parser.Value("include", "String: Java regex (String)", "A regular expression: read every topic that it matches.");
+        parser.Value("include", "String: Java regex (String)", "Consume from all topics that match this regular expression.");
 
     public Option Partition { get; } =
-        parser.Value("partition", "Integer: partition", "Read this partition alone, from the end unless --offset says otherwise.");
+        parser.Value("partition", "Integer: partition", "Consume only this partition, starting at its end unless --offset is given.");
 
     public Option Offset { get; } =
-        parser.Value("offset", "String: consume offset", "Where to begin: a number, earliest or latest.", "latest");
+        parser.Value("offset", "String: consume offset", "The offset to start from: a number, earliest or latest.", "latest");
 
     public Option CommandProperty { get; } =
-        parser.Value("command-property", "String: consumer_prop", "A setting of the consumer, NAME=VALUE.");
+        parser.Value("command-property", "String: consumer_prop", "A consumer property, as NAME=VALUE.");
 
-    public Option ConsumerProperty { get; } = parser.Value("consumer-property", "String: consumer_prop", "Deprecated: --command-property.");
+    public Option ConsumerProperty { get; } = parser.Value("consumer-property", "String: consumer_prop", "Deprecated: use --command-property.");
 
-    public Option CommandConfig { get; } = parser.Value("command-config", "String: config file", "A file of settings of the consumer.");
+    public Option CommandConfig { get; } = parser.Value("command-config", "String: config file", "Properties file for the consumer.");
 
-    public Option ConsumerConfig { get; } = parser.Value("consumer.config", "String: config file", "Deprecated: --command-config.");
+    public Option ConsumerConfig { get; } = parser.Value("consumer.config", "String: config file", "Deprecated: use --command-config.");
 
     public FormatterOptions Formatter { get; } = new(parser);
 
     public Option FromBeginning { get; } =
-        parser.Flag("from-beginning", "Begin at the earliest record where the group has committed nothing.");
+        parser.Flag("from-beginning", "Start at the earliest offset if the group has no committed offset.");
 
-    public Option MaxMessages { get; } = parser.Value("max-messages", "Integer: num_messages", "End after so many records.");
+    public Option MaxMessages { get; } = parser.Value("max-messages", "Integer: num_messages", "Exit after this many records.");
 
-    public Option TimeoutMs { get; } = parser.Value("timeout-ms", "Long: timeout_ms", "End when no record has come for so long.");
+    public Option TimeoutMs { get; } = parser.Value("timeout-ms", "Long: timeout_ms", "Exit if no record arrives within this time.");
 
-    public Option SkipMessageOnError { get; } = parser.Flag("skip-message-on-error", "Go on after a record that cannot be printed.");
+    public Option SkipMessageOnError { get; } = parser.Flag("skip-message-on-error", "Skip records that cannot be printed instead of exiting.");
 
     public Option BootstrapServer { get; } =
-        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
+        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
 
-    public Option SystestEvents { get; } = parser.Flag("enable-systest-events", "Print events of the tool's own life.");
+    public Option SystestEvents { get; } = parser.Flag("enable-systest-events", "Print lifecycle events for system tests.");
 
     public Option IsolationLevel { get; } =
         parser.Value("isolation-level", "String", "read_committed or read_uncommitted.", "read_uncommitted");
 
-    public Option Group { get; } = parser.Value("group", "String: consumer group id", "The group to read in.");
+    public Option Group { get; } = parser.Value("group", "String: consumer group id", "The consumer group id.");
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
     public void Check(ParsedOptions options)

@@ -24,18 +24,19 @@ internal sealed class DelegationTokens : OptionTool
 
     public DelegationTokens()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: command-config", "A file with properties for the admin client: tokens are for those who logged in.", required: true);
-        _create = Parser.Flag("create", "Make a token.");
-        _renew = Parser.Flag("renew", "Make a token last for longer.");
-        _expire = Parser.Flag("expire", "Make a token end sooner.");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: command-config", "Properties file for the admin client. Token operations require authentication.", required: true);
+        _create = Parser.Flag("create", "Create a token.");
+        _renew = Parser.Flag("renew", "Renew a token.");
+        _expire = Parser.Flag("expire", "Expire a token early.");
         _describe = Parser.Flag("describe", "List tokens.");
-        _owner = Parser.OptionalValue("owner-principal", "String: owner-principal", "Whose token it is: User:NAME; whoever asks by default.");
-        _renewer = Parser.OptionalValue("renewer-principal", "String: renewer-principal", "Who may renew the token, besides its owner.");
-        _life = Parser.OptionalValue("max-life-time-period", "Long: max-life-time-period", "How long the token may be renewed, in ms; -1 is the broker's default.");
-        _renewPeriod = Parser.OptionalValue("renew-time-period", "Long: renew-time-period", "For how long, in ms; -1 is the broker's default.");
-        _expiryPeriod = Parser.OptionalValue("expiry-time-period", "Long: expiry-time-period", "In how many ms it ends; -1 is at once.");
-        _hmac = Parser.OptionalValue("hmac", "String: hmac", "The token, as --create printed it.");
+        _owner = Parser.OptionalValue("owner-principal", "String: owner-principal", "The token owner, as User:NAME; the caller by default.");
+        _renewer = Parser.OptionalValue("renewer-principal", "String: renewer-principal", "A principal that may renew the token, in addition to its owner.");
+        _life = Parser.OptionalValue("max-life-time-period", "Long: max-life-time-period", "Maximum lifetime of the token, including renewals, in ms; -1 uses the "
+            + "broker's default.");
+        _renewPeriod = Parser.OptionalValue("renew-time-period", "Long: renew-time-period", "The renewal period in ms; -1 uses the broker's default.");
+        _expiryPeriod = Parser.OptionalValue("expiry-time-period", "Long: expiry-time-period", "Time until the token expires, in ms; -1 expires it immediately.");
+        _hmac = Parser.OptionalValue("hmac", "String: hmac", "The token's HMAC, as printed by --create.");
         AddOutput();
     }
 

@@ -14,10 +14,10 @@ internal sealed class DeleteRecords : OptionTool
 
     public DeleteRecords()
     {
-        _server = Parser.Value("bootstrap-server", "String: server(s) to use for bootstrapping", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: command config property file path", "A file with properties for the admin client.");
+        _server = Parser.Value("bootstrap-server", "String: server(s) to use for bootstrapping", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: command config property file path", "Properties file for the admin client.");
         _file = Parser.Value("offset-json-file", "String: Offset json file path",
-            "What to delete: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\": 1}", required: true);
+            "JSON file with the offsets to delete up to: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\": 1}", required: true);
     }
 
     protected override string Purpose => "This tool helps to delete records of the given partitions down to the specified offset.";

@@ -25,24 +25,24 @@ internal sealed class DumpLog : OptionTool
 
     public DumpLog()
     {
-        _printData = Parser.Flag("print-data-log", "Print keys and values of records. Follows by itself from naming a decoder.");
-        _verifyIndexOnly = Parser.Flag("verify-index-only", "Check indexes and print nothing of them.");
-        _sanityCheck = Parser.Flag("index-sanity-check", "Make the check that a broker makes of an index after a crash.");
-        _files = Parser.Value("files", "String: file1, file2, ...", "The files to print, with commas between them.", required: true);
+        _printData = Parser.Flag("print-data-log", "Print record keys and values. Implied by any decoder option.");
+        _verifyIndexOnly = Parser.Flag("verify-index-only", "Verify indexes without printing them.");
+        _sanityCheck = Parser.Flag("index-sanity-check", "Run the index check that a broker runs after a crash.");
+        _files = Parser.Value("files", "String: file1, file2, ...", "Comma-separated list of files to dump.", required: true);
         _maxMessageSize = Parser.Value("max-message-size", "Integer: size", "Size of the largest batch.", "5242880");
-        _maxBytes = Parser.Value("max-bytes", "Integer: size", "How many bytes of a log to read.", "2147483647");
-        _deep = Parser.Flag("deep-iteration", "Print a line for each record. Follows by itself from --print-data-log.");
+        _maxBytes = Parser.Value("max-bytes", "Integer: size", "Maximum number of bytes to read from a log.", "2147483647");
+        _deep = Parser.Flag("deep-iteration", "Print one line per record. Implied by --print-data-log.");
         _valueDecoder =
             Parser.OptionalValue("value-decoder-class", "String",
-                "What makes text of values: text, json, hex, or one of Kafka's decoders by its class.", "org.apache.kafka.tools.api.StringDecoder");
+                "The decoder for values: text, json, hex, or the class name of one of Kafka's decoders.", "org.apache.kafka.tools.api.StringDecoder");
         _keyDecoder =
-            Parser.OptionalValue("key-decoder-class", "String", "What makes text of keys: as for values.", "org.apache.kafka.tools.api.StringDecoder");
-        _offsets = Parser.Flag("offsets-decoder", "The log is one of __consumer_offsets.");
-        _transactions = Parser.Flag("transaction-log-decoder", "The log is one of __transaction_state.");
-        _metadata = Parser.Flag("cluster-metadata-decoder", "The log is that of the cluster's metadata.");
-        _shareState = Parser.Flag("share-group-state-decoder", "The log is one of __share_group_state.");
-        _remoteLogs = Parser.Flag("remote-log-metadata-decoder", "The log is one of __remote_log_metadata.");
-        _skipMetadata = Parser.Flag("skip-record-metadata", "With the data of records: leave out everything but keys and values.");
+            Parser.OptionalValue("key-decoder-class", "String", "The decoder for keys; same choices as for values.", "org.apache.kafka.tools.api.StringDecoder");
+        _offsets = Parser.Flag("offsets-decoder", "Decode records of __consumer_offsets.");
+        _transactions = Parser.Flag("transaction-log-decoder", "Decode records of __transaction_state.");
+        _metadata = Parser.Flag("cluster-metadata-decoder", "Decode records of the cluster metadata log.");
+        _shareState = Parser.Flag("share-group-state-decoder", "Decode records of __share_group_state.");
+        _remoteLogs = Parser.Flag("remote-log-metadata-decoder", "Decode records of __remote_log_metadata.");
+        _skipMetadata = Parser.Flag("skip-record-metadata", "When printing records, print only keys and values.");
     }
 
     protected override string Purpose =>

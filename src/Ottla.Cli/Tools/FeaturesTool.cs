@@ -10,31 +10,31 @@ namespace Ottla.Cli.Tools;
 internal sealed class FeaturesTool : CommandTool
 {
     private static readonly CommandOption _servers =
-        new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
 
     private static readonly CommandOption _controllers =
-        new("bootstrap-controller", '\0', "Instead of brokers: the controllers.") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-controller", '\0', "The controllers to bootstrap from, instead of brokers.") { Group = "nodes", NeedsOneOfGroup = true };
 
-    private static readonly CommandOption _config = new("command-config", '\0', "A file with properties for the admin client.");
-    private static readonly CommandOption _node = new("node-id", '\0', "The node to ask.") { IsInteger = true };
-    private static readonly CommandOption _metadata = new("metadata", '\0', "Deprecated: the level of metadata.version, as 4.4-IV2.");
-    private static readonly CommandOption _release = new("release-version", '\0', "A release: the levels that belong to it, as 4.4.");
-    private static readonly CommandOption _feature = new("feature", '\0', "A feature and its level, NAME=LEVEL.", Repeatable: true);
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the admin client.");
+    private static readonly CommandOption _node = new("node-id", '\0', "The node to query.") { IsInteger = true };
+    private static readonly CommandOption _metadata = new("metadata", '\0', "Deprecated: the metadata.version level, such as 4.4-IV2.");
+    private static readonly CommandOption _release = new("release-version", '\0', "Use the feature levels of this release, such as 4.4.");
+    private static readonly CommandOption _feature = new("feature", '\0', "A feature and its level, as NAME=LEVEL.", Repeatable: true);
     private static readonly CommandOption _disabled = new("feature", '\0', "The feature.", Repeatable: true);
     private static readonly CommandOption _needed = _feature with { Required = true };
-    private static readonly CommandOption _unsafe = new("unsafe", '\0', "Although metadata may be lost.", TakesValue: false);
-    private static readonly CommandOption _dryRun = new("dry-run", '\0', "Say whether it would be done.", TakesValue: false);
+    private static readonly CommandOption _unsafe = new("unsafe", '\0', "Proceed even if metadata may be lost.", TakesValue: false);
+    private static readonly CommandOption _dryRun = new("dry-run", '\0', "Validate the change without applying it.", TakesValue: false);
 
-    private static readonly Command _describe = new("describe", "Show the levels.", _node, Output);
-    private static readonly Command _upgrade = new("upgrade", "Raise levels.", _metadata, _release, _feature, _dryRun);
-    private static readonly Command _downgrade = new("downgrade", "Lower levels.", _metadata, _release, _feature, _unsafe, _dryRun);
-    private static readonly Command _disable = new("disable", "Take features away.", _disabled, _unsafe, _dryRun);
-    private static readonly Command _mapping = new("version-mapping", "Print the levels that belong to a release.", _release);
-    private static readonly Command _dependencies = new("feature-dependencies", "Print what a level of a feature needs.", _needed);
+    private static readonly Command _describe = new("describe", "Show feature levels.", _node, Output);
+    private static readonly Command _upgrade = new("upgrade", "Upgrade feature levels.", _metadata, _release, _feature, _dryRun);
+    private static readonly Command _downgrade = new("downgrade", "Downgrade feature levels.", _metadata, _release, _feature, _unsafe, _dryRun);
+    private static readonly Command _disable = new("disable", "Disable features.", _disabled, _unsafe, _dryRun);
+    private static readonly Command _mapping = new("version-mapping", "Print the feature levels of a release.", _release);
+    private static readonly Command _dependencies = new("feature-dependencies", "Print the dependencies of a feature level.", _needed);
 
     protected override int HelpStatus => 0;
 
-    protected override CommandParser Parser { get; } = new("kafka-features", "Shows and changes the levels of a cluster's features.",
+    protected override CommandParser Parser { get; } = new("kafka-features", "Shows and changes a cluster's feature levels.",
         _describe, _upgrade, _downgrade, _disable, _mapping, _dependencies)
     {
         Globals = [_servers, _controllers, _config],

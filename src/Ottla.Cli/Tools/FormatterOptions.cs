@@ -7,22 +7,21 @@ namespace Ottla.Cli.Tools;
 internal sealed class FormatterOptions(OptionParser parser)
 {
     private readonly Option _formatter =
-        parser.Value("formatter", "String: class", "What prints records.", "org.apache.kafka.tools.consumer.DefaultMessageFormatter");
+        parser.Value("formatter", "String: class", "The class that formats records.", "org.apache.kafka.tools.consumer.DefaultMessageFormatter");
 
     private readonly Option _formatterProperty = parser.Value(
         "formatter-property", "String: prop",
-        "How records are printed: print.key, print.value, print.timestamp, print.partition, print.offset, print.headers, print.epoch, "
-        + "print.delivery, key.separator, line.separator, headers.separator, null.literal, key.deserializer, value.deserializer, "
-        + "headers.deserializer.");
+        "A formatter property: print.key, print.value, print.timestamp, print.partition, print.offset, print.headers, print.epoch, print.delivery, key.separator, "
+            + "line.separator, headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer.");
 
-    private readonly Option _property = parser.Value("property", "String: prop", "Deprecated: --formatter-property.");
+    private readonly Option _property = parser.Value("property", "String: prop", "Deprecated: use --formatter-property.");
 
-    private readonly Option _formatterConfig = parser.Value("formatter-config", "String: config file", "A file of such properties.");
+    private readonly Option _formatterConfig = parser.Value("formatter-config", "String: config file", "Properties file for the line reader.");
 
     private readonly Option _keyDeserializer = parser.Value("key-deserializer", "String: deserializer for key",
-        "What the key's bytes stand for: the class name of one of Kafka's deserializers.");
+        "The deserializer for keys: the class name of one of Kafka's deserializers.");
 
-    private readonly Option _valueDeserializer = parser.Value("value-deserializer", "String: deserializer for values", "What the value's bytes stand for.");
+    private readonly Option _valueDeserializer = parser.Value("value-deserializer", "String: deserializer for values", "The deserializer for values.");
 
     /// <exception cref="UsageException">Options exclude each other.</exception>
     /// <exception cref="ToolException">There is no such formatter or deserializer, or the file of properties cannot be read.</exception>

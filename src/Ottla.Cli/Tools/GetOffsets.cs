@@ -19,16 +19,16 @@ internal sealed class GetOffsets : OptionTool
 
     public GetOffsets()
     {
-        _server = Parser.Value("bootstrap-server", "String: HOST1:PORT1,...", "The brokers to connect to first.", required: true);
-        _config = Parser.Value("command-config", "String: config file", "A file with properties for the admin client.");
-        _topic = Parser.Value("topic", "String: topic", "Topics: a regular expression. All without it.");
-        _partitions = Parser.Value("partitions", "String: partition ids", "Their partitions, `0,1`. All without it.");
+        _server = Parser.Value("bootstrap-server", "String: HOST1:PORT1,...", "The brokers to bootstrap from.", required: true);
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the admin client.");
+        _topic = Parser.Value("topic", "String: topic", "A regular expression for the topics; all topics by default.");
+        _partitions = Parser.Value("partitions", "String: partition ids", "The partitions, such as `0,1`; all by default.");
         _topicPartitions = Parser.Value("topic-partitions", "String: topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3",
-            "Topics, each a regular expression, with a partition or a range of them; the end of a range lies outside of it.");
+            "Topic patterns (regular expressions), each with a partition or a range. The end of a range is exclusive.");
         _time = Parser.Value("time", "String: <timestamp> / -1 or latest / ...",
-            "Which offset: earliest, latest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or of the first record from a time in ms on.",
+            "The offset to get: earliest, latest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or the first at or after a timestamp in ms.",
             "latest");
-        _noInternal = Parser.Flag("exclude-internal-topics", "Without the topics of the cluster itself.");
+        _noInternal = Parser.Flag("exclude-internal-topics", "Exclude internal topics.");
         AddOutput();
     }
 

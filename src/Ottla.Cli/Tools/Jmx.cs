@@ -21,17 +21,18 @@ internal sealed class Jmx : OptionTool
 
     public Jmx()
     {
-        _objectName = Parser.Value("object-name", "String: name", "An MBean, `kafka.server:type=ReplicaManager,name=PartitionCount`; may be given several times. All without it.");
-        _attributes = Parser.Value("attributes", "String: name", "Which attributes of the MBeans, with commas between them; all without it.");
-        _interval = Parser.Value("reporting-interval", "Integer: ms", "Ms from one line to the next.", "2000");
-        _oneTime = Parser.OptionalValue("one-time", "Boolean: one-time", "Print once and end.", "false");
-        _dateFormat = Parser.Value("date-format", "String: format", "How times are printed; ms since 1970 without it.");
-        _url = Parser.Value("jmx-url", "String: service-url", "Where the node shows its metrics: http://HOST:PORT, as its ottla.http.listener has it.",
+        _objectName = Parser.Value("object-name", "String: name", "An MBean name, such as `kafka.server:type=ReplicaManager,name=PartitionCount`. Can be repeated; "
+            + "all by default.");
+        _attributes = Parser.Value("attributes", "String: name", "Comma-separated list of MBean attributes; all by default.");
+        _interval = Parser.Value("reporting-interval", "Integer: ms", "Interval between output lines, in ms.", "2000");
+        _oneTime = Parser.OptionalValue("one-time", "Boolean: one-time", "Print once and exit.", "false");
+        _dateFormat = Parser.Value("date-format", "String: format", "The timestamp format; ms since the Unix epoch by default.");
+        _url = Parser.Value("jmx-url", "String: service-url", "The node's metrics address: http://HOST:PORT, as set in ottla.http.listener.",
             "service:jmx:rmi:///jndi/rmi://:9999/jmxrmi");
         _reportFormat = Parser.Value("report-format", "String: report-format", "original, properties, csv or tsv.", "original");
-        Parser.Value("jmx-auth-prop", "String: jmx-auth-prop", "Not used: /metrics asks for no password.");
-        Parser.Value("jmx-ssl-enable", "Boolean: ssl-enable", "Not used: /metrics speaks plain HTTP.", "false");
-        _wait = Parser.Flag("wait", "Wait until all metrics that were asked for are there.");
+        Parser.Value("jmx-auth-prop", "String: jmx-auth-prop", "Ignored: /metrics needs no password.");
+        Parser.Value("jmx-ssl-enable", "Boolean: ssl-enable", "Ignored: /metrics uses plain HTTP.", "false");
+        _wait = Parser.Flag("wait", "Wait until all requested metrics are available.");
     }
 
     protected override string Purpose => "Dump JMX values to standard output.";

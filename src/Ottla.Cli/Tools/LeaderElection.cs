@@ -19,15 +19,15 @@ internal sealed class LeaderElection : OptionTool
 
     public LeaderElection()
     {
-        _server = Parser.Value("bootstrap-server", "String: host:port", "The brokers to connect to first, HOST:PORT,...");
-        _config = Parser.Value("command-config", "String: config file", "A file with properties for the admin client.");
-        _oldConfig = Parser.Value("admin.config", "String: config file", "Deprecated: --command-config.");
+        _server = Parser.Value("bootstrap-server", "String: host:port", "The brokers to bootstrap from, as HOST:PORT,...");
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the admin client.");
+        _oldConfig = Parser.Value("admin.config", "String: config file", "Deprecated: use --command-config.");
         _type = Parser.Value("election-type", "[PREFERRED,UNCLEAN]: election type",
             "preferred: the first replica of each partition, if it is in sync. unclean: any that lives, where there is no leader; records may be lost.");
-        _topic = Parser.Value("topic", "String: topic name", "The topic; --partition has to be there, too.");
+        _topic = Parser.Value("topic", "String: topic name", "The topic. Requires --partition.");
         _partition = Parser.Value("partition", "Integer: partition id", "The partition of --topic.");
         _all = Parser.Flag("all-topic-partitions", "All partitions of all topics.");
-        _file = Parser.Value("path-to-json-file", "String: Path to JSON file", "The partitions: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1}]}");
+        _file = Parser.Value("path-to-json-file", "String: Path to JSON file", "JSON file with the partitions: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1}]}");
     }
 
     protected override string Purpose => "This tool attempts to elect a new leader for a set of topic partitions.";

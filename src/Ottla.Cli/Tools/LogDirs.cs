@@ -19,11 +19,11 @@ internal sealed class LogDirs : OptionTool
 
     public LogDirs()
     {
-        _server = Parser.Value("bootstrap-server", "String: The server(s) to use for bootstrapping", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: Admin client property file", "A file with properties for the admin client.");
+        _server = Parser.Value("bootstrap-server", "String: The server(s) to use for bootstrapping", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: Admin client property file", "Properties file for the admin client.");
         _describe = Parser.Flag("describe", "Describe the log directories.");
-        _topics = Parser.Value("topic-list", "String: Topic list", "Only replicas of these topics, `t1,t2`.");
-        _brokers = Parser.Value("broker-list", "String: Broker list", "Only these brokers, `0,1`.");
+        _topics = Parser.Value("topic-list", "String: Topic list", "Only replicas of these topics, such as `t1,t2`.");
+        _brokers = Parser.Value("broker-list", "String: Broker list", "Only these brokers, such as `0,1`.");
         AddOutput();
     }
 

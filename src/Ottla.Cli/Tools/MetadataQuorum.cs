@@ -11,24 +11,24 @@ namespace Ottla.Cli.Tools;
 internal sealed class MetadataQuorum : CommandTool
 {
     private static readonly CommandOption _servers =
-        new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...") { Group = "nodes", NeedsOneOfGroup = true };
 
     private static readonly CommandOption _controllers =
-        new("bootstrap-controller", '\0', "Instead of brokers: the controllers.") { Group = "nodes", NeedsOneOfGroup = true };
+        new("bootstrap-controller", '\0', "The controllers to bootstrap from, instead of brokers.") { Group = "nodes", NeedsOneOfGroup = true };
 
     private static readonly CommandOption _config =
-        new("command-config", '\0', "A file with properties for the admin client; for add-controller the properties of the controller.");
+        new("command-config", '\0', "Properties file for the admin client; for add-controller, the controller's properties file.");
 
-    private static readonly CommandOption _status = new("status", '\0', "The quorum as a whole.", TakesValue: false);
-    private static readonly CommandOption _replication = new("replication", '\0', "How far each node is.", TakesValue: false);
-    private static readonly CommandOption _human = new("human-readable", '\0', "Times as spans.", TakesValue: false);
-    private static readonly CommandOption _dryRun = new("dry-run", '\0', "Say what would be done.", TakesValue: false);
+    private static readonly CommandOption _status = new("status", '\0', "Show a summary of the quorum.", TakesValue: false);
+    private static readonly CommandOption _replication = new("replication", '\0', "Show the replication progress of each node.", TakesValue: false);
+    private static readonly CommandOption _human = new("human-readable", '\0', "Show timestamps as relative times.", TakesValue: false);
+    private static readonly CommandOption _dryRun = new("dry-run", '\0', "Show the change without applying it.", TakesValue: false);
     private static readonly CommandOption _id = new("controller-id", 'i', "The id of the controller to remove.", Required: true) { IsInteger = true };
-    private static readonly CommandOption _directory = new("controller-directory-id", 'd', "The id of its metadata log's directory.", Required: true);
+    private static readonly CommandOption _directory = new("controller-directory-id", 'd', "The directory id of the controller's metadata log.", Required: true);
 
     private static readonly Command _describe = new("describe", "Describe the quorum.", _status, _replication, _human, Output);
-    private static readonly Command _add = new("add-controller", "Let a controller vote that runs already.", _dryRun);
-    private static readonly Command _remove = new("remove-controller", "Take a controller's vote away.", _id, _directory, _dryRun);
+    private static readonly Command _add = new("add-controller", "Add a running controller to the voters.", _dryRun);
+    private static readonly Command _remove = new("remove-controller", "Remove a controller from the voters.", _id, _directory, _dryRun);
 
     protected override CommandParser Parser { get; } = new("kafka-metadata-quorum", "Describes and changes the metadata quorum.", _describe, _add, _remove)
     {

@@ -14,7 +14,7 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
     protected OptionTool()
     {
-        _help = Parser.Flag("help", "Print this page.");
+        _help = Parser.Flag("help", "Print this help.");
         _version = Parser.Flag("version", "Print the version.");
     }
 

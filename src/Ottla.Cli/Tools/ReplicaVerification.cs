@@ -19,12 +19,12 @@ internal sealed class ReplicaVerification : OptionTool
 
     public ReplicaVerification()
     {
-        _brokers = Parser.Value("broker-list", "String: hostname:port,...,hostname:port", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _fetchSize = Parser.Value("fetch-size", "Integer: bytes", "Bytes to fetch of a partition at once.", "1048576");
-        _maxWait = Parser.Value("max-wait-ms", "Integer: ms", "How long a broker may wait for new records.", "1000");
-        _topics = Parser.Value("topics-include", "String: Java regex (String)", "A regular expression: verify every topic that it matches.", ".*");
-        _time = Parser.Value("time", "Long: timestamp/-1(latest)/-2(earliest)", "Where to begin: ms since 1970, -1 (the end) or -2 (the beginning).", "-1");
-        _interval = Parser.Value("report-interval-ms", "Long: ms", "Ms from one report to the next.", "30000");
+        _brokers = Parser.Value("broker-list", "String: hostname:port,...,hostname:port", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _fetchSize = Parser.Value("fetch-size", "Integer: bytes", "Maximum bytes per partition in one fetch.", "1048576");
+        _maxWait = Parser.Value("max-wait-ms", "Integer: ms", "Maximum time that a fetch waits for new records.", "1000");
+        _topics = Parser.Value("topics-include", "String: Java regex (String)", "Verify all topics that match this regular expression.", ".*");
+        _time = Parser.Value("time", "Long: timestamp/-1(latest)/-2(earliest)", "Where to start: a timestamp in ms since the Unix epoch, -1 (latest) or -2 (earliest).", "-1");
+        _interval = Parser.Value("report-interval-ms", "Long: ms", "Interval between reports, in ms.", "30000");
     }
 
     protected override string Purpose => "Validate that all replicas for a set of topics have the same data.";

@@ -29,7 +29,7 @@ internal sealed class ServerStop : IVerb
         if (Array.Find(args, arg => !arg.StartsWith(Role, StringComparison.Ordinal) && !arg.StartsWith(Node, StringComparison.Ordinal)) is not null)
         {
             context.Error.WriteLine($"usage: ottla server-stop [{Role}ROLE] [{Node}ID]");
-            context.Error.WriteLine("Ends the nodes that run on this machine: all of this user, or those of a role (broker, controller) or an id.");
+            context.Error.WriteLine("Stops the current user's nodes on this machine: all of them, or those with the given role (broker, controller) or id.");
             return 1;
         }
 

@@ -12,7 +12,7 @@ namespace Ottla.Cli.Tools;
 internal sealed class Storage : IVerb, IHasOptions
 {
     private readonly CommandParser _parser = new(
-        "ottla storage", "Prepares and examines the log directories of a node.",
+        "ottla storage", "Formats and inspects the log directories of a node.",
         StorageOptions.Info, StorageOptions.Format, StorageOptions.VersionMapping, StorageOptions.FeatureDependencies,
             StorageOptions.RandomUuid);
 

@@ -9,7 +9,7 @@ internal sealed class ToolLinks : IVerb
         {
             var (to, status) = args is ["--help"] ? (context.Out, 0) : (context.Error, 1);
             to.WriteLine("usage: ottla tools link DIR");
-            to.WriteLine("Makes kafka-topics.sh, kafka-topics and the like in DIR, as links to this program.");
+            to.WriteLine("Creates links to this program in DIR, named kafka-topics.sh, kafka-topics and so on.");
             return Task.FromResult(status);
         }
 

@@ -6,10 +6,10 @@ namespace Ottla.Cli.Tools;
 internal sealed class TopicsOptions(OptionParser parser)
 {
     public Option BootstrapServer { get; } =
-        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
+        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
 
     public Option CommandConfig { get; } =
-        parser.Value("command-config", "String: property file", "A file with properties for the admin client.");
+        parser.Value("command-config", "String: property file", "Properties file for the admin client.");
 
     public Option List { get; } = parser.Flag("list", "List the topics.");
 
@@ -22,50 +22,50 @@ internal sealed class TopicsOptions(OptionParser parser)
     public Option Describe { get; } = parser.Flag("describe", "Show partitions, leaders and replicas of topics.");
 
     public Option Topic { get; } =
-        parser.Value("topic", "String: topic", "The topic; with every action but --create a regular expression.");
+        parser.Value("topic", "String: topic", "The topic name. For all actions except --create, a regular expression.");
 
     public Option TopicId { get; } = parser.Value("topic-id", "String: topic-id", "The id of the topic to describe.");
 
     public Option Config { get; } =
-        parser.Value("config", "String: name=value", "A config of the topic to create; may be given several times.");
+        parser.Value("config", "String: name=value", "A config for the new topic. Can be repeated.");
 
-    public Option DeleteConfig { get; } = parser.Value("delete-config", "String: name", "Not supported any more: use the configs tool.");
+    public Option DeleteConfig { get; } = parser.Value("delete-config", "String: name", "No longer supported: use the configs tool.");
 
     public Option Partitions { get; } =
-        parser.Value("partitions", "Integer: # of partitions", "How many partitions the topic gets (--create) or is to have (--alter).");
+        parser.Value("partitions", "Integer: # of partitions", "The number of partitions of a new topic (--create), or the new total (--alter).");
 
     public Option ReplicationFactor { get; } =
-        parser.Value("replication-factor", "Integer: replication factor", "How many copies each partition of the topic to create gets.");
+        parser.Value("replication-factor", "Integer: replication factor", "The replication factor of the new topic.");
 
     public Option ReplicaAssignment { get; } = parser.Value(
         "replica-assignment", "String: broker1:broker2,...",
             "The brokers of each partition: a colon between those of one, a comma between partitions.");
 
     public Option UnderReplicated { get; } =
-        parser.Flag("under-replicated-partitions", "With --describe: partitions that lack in-sync replicas.");
+        parser.Flag("under-replicated-partitions", "With --describe: only under-replicated partitions.");
 
-    public Option Unavailable { get; } = parser.Flag("unavailable-partitions", "With --describe: partitions without a leader.");
+    public Option Unavailable { get; } = parser.Flag("unavailable-partitions", "With --describe: only partitions without a leader.");
 
     public Option UnderMinIsr { get; } =
-        parser.Flag("under-min-isr-partitions", "With --describe: partitions with fewer in-sync replicas than min.insync.replicas.");
+        parser.Flag("under-min-isr-partitions", "With --describe: only partitions whose ISR is smaller than min.insync.replicas.");
 
     public Option AtMinIsr { get; } =
-        parser.Flag("at-min-isr-partitions", "With --describe: partitions with just as many in-sync replicas as min.insync.replicas.");
+        parser.Flag("at-min-isr-partitions", "With --describe: only partitions whose ISR size equals min.insync.replicas.");
 
-    public Option WithOverrides { get; } = parser.Flag("topics-with-overrides", "With --describe: topics that have configs of their own.");
+    public Option WithOverrides { get; } = parser.Flag("topics-with-overrides", "With --describe: only topics with config overrides.");
 
-    public Option Groups { get; } = parser.Flag("groups", "Ours, with --describe: which groups read the topic, and how far behind they are together.");
+    public Option Groups { get; } = parser.Flag("groups", "Ottla only, with --describe: show the topic's consumer groups and their total lag.");
 
-    public Option IfExists { get; } = parser.Flag("if-exists", "With --alter, --delete, --describe: no error if there is no such topic.");
+    public Option IfExists { get; } = parser.Flag("if-exists", "With --alter, --delete, --describe: do not fail if the topic does not exist.");
 
-    public Option IfNotExists { get; } = parser.Flag("if-not-exists", "With --create: no error if there is one already.");
+    public Option IfNotExists { get; } = parser.Flag("if-not-exists", "With --create: do not fail if the topic already exists.");
 
     public Option ExcludeInternal { get; } =
-        parser.Flag("exclude-internal", "With --list, --describe: without the topics of the cluster itself.");
+        parser.Flag("exclude-internal", "With --list, --describe: exclude internal topics.");
 
     public Option PartitionSizeLimit { get; } = parser.Value(
         "partition-size-limit-per-response", "Integer: maximum partition count",
-            "With --describe: how many partitions to ask for at once.");
+            "With --describe: maximum number of partitions per response.");
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
     public void Check(ParsedOptions options)

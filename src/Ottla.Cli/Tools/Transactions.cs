@@ -12,41 +12,41 @@ internal sealed class Transactions : CommandTool
     /// <summary>The longest that `transaction.max.timeout.ms` lets one last by default, in minutes.</summary>
     private const int MaxTimeoutMinutes = 15;
 
-    private static readonly CommandOption _servers = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...", Required: true);
-    private static readonly CommandOption _config = new("command-config", '\0', "A file with properties for the admin client.");
+    private static readonly CommandOption _servers = new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...", Required: true);
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the admin client.");
     private static readonly CommandOption _version = new("version", 'v', "Print the version.", TakesValue: false);
-    private static readonly CommandOption _duration = new("duration-filter", '\0', "Only transactions that go on for more than so many milliseconds.") { IsLong = true };
-    private static readonly CommandOption _pattern = new("transactional-id-pattern", '\0', "Only ids that a regular expression matches.");
+    private static readonly CommandOption _duration = new("duration-filter", '\0', "Only transactions that have been running for longer than this, in ms.") { IsLong = true };
+    private static readonly CommandOption _pattern = new("transactional-id-pattern", '\0', "Only transactional ids that match this regular expression.");
     private static readonly CommandOption _id = new("transactional-id", '\0', "The transactional id.", Required: true);
     private static readonly CommandOption _fencedId = new("transactionalId", '\0', "The transactional id.", Required: true);
-    private static readonly CommandOption _broker = new("broker-id", '\0', "The broker to ask.") { IsInteger = true };
+    private static readonly CommandOption _broker = new("broker-id", '\0', "The broker to query.") { IsInteger = true };
     private static readonly CommandOption _topic = new("topic", '\0', "The topic.");
     private static readonly CommandOption _partition = new("partition", '\0', "The partition.") { IsInteger = true };
     private static readonly CommandOption _theTopic = _topic with { Required = true };
     private static readonly CommandOption _thePartition = _partition with { Required = true };
     private static readonly CommandOption _maxTimeout =
-        new("max-transaction-timeout", '\0', "The longest that a transaction may last, in minutes; 15 by default.") { IsInteger = true };
+        new("max-transaction-timeout", '\0', "The maximum transaction timeout, in minutes; 15 by default.") { IsInteger = true };
 
     private static readonly CommandOption _start = new("start-offset", '\0', "The first offset of the transaction.") { IsLong = true };
-    private static readonly CommandOption _producer = new("producer-id", '\0', "The producer, for brokers before 3.0.") { IsLong = true };
-    private static readonly CommandOption _producerEpoch = new("producer-epoch", '\0', "Its epoch.") { IsInteger = true };
+    private static readonly CommandOption _producer = new("producer-id", '\0', "The producer id, for brokers before 3.0.") { IsLong = true };
+    private static readonly CommandOption _producerEpoch = new("producer-epoch", '\0', "The producer epoch.") { IsInteger = true };
     private static readonly CommandOption _coordinatorEpoch = new("coordinator-epoch", '\0', "The coordinator's epoch.") { IsInteger = true };
 
     private static readonly Command _list = new("list", "List transactional ids.", _duration, _pattern, Output);
-    private static readonly Command _describe = new("describe", "Describe what a coordinator knows of an id.", _id, Output);
+    private static readonly Command _describe = new("describe", "Show the coordinator's state for a transactional id.", _id, Output);
     private static readonly Command _producers =
-        new("describe-producers", "Describe what a partition's leader knows of producers.", _broker, _theTopic, _thePartition, Output);
+        new("describe-producers", "Show the active producers of a partition.", _broker, _theTopic, _thePartition, Output);
 
     private static readonly Command _abort =
-        new("abort", "End a transaction in one partition.", _theTopic, _thePartition, _start, _producer, _producerEpoch, _coordinatorEpoch);
+        new("abort", "Abort a transaction in one partition.", _theTopic, _thePartition, _start, _producer, _producerEpoch, _coordinatorEpoch);
 
     private static readonly Command _hanging =
-        new("find-hanging", "Find transactions that no coordinator will end.", _broker, _maxTimeout, _topic, _partition, Output);
+        new("find-hanging", "Find hanging transactions, which no coordinator will complete.", _broker, _maxTimeout, _topic, _partition, Output);
 
     private static readonly Command _fence =
-        new("forceTerminateTransaction", "Fence whoever uses an id, and abort its transaction.", _fencedId);
+        new("forceTerminateTransaction", "Fence the producer of a transactional id and abort its transaction.", _fencedId);
 
-    protected override CommandParser Parser { get; } = new("kafka-transactions.sh", "Describes transactions, finds and ends those that hang.",
+    protected override CommandParser Parser { get; } = new("kafka-transactions.sh", "Describes transactions, and finds and aborts hanging ones.",
         _list, _describe, _producers, _abort, _hanging, _fence)
     {
         Globals = [_servers, _config, _version],

@@ -44,7 +44,7 @@ public sealed class CommandParserTests : IDisposable
         Assert.Equal("tool: error: too few arguments", Assert.Throws<OptionException>(() => _parser.Parse([], _output, _error)).Message);
 
     [Theory]
-    [InlineData("--help", "show this page")]
+    [InlineData("--help", "show this help")]
     [InlineData("make -h", "--add ADD, -a ADD")]
     public void Help_goes_to_standard_output(string line, string part)
     {

@@ -158,7 +158,7 @@ public sealed class DescribeTests
     {
         string[] names = ["retention.ms", "errors.deadletterqueue.group.enable"];
         var entries = GoldenDescriptions.Start().DescribeTopic(EffectiveConfig.None, names);
-        Assert.Equal("Whether the topic may be the dead letter queue of groups.", entries[0].Documentation);
+        Assert.Equal("Whether groups may use this topic as a dead letter queue.", entries[0].Documentation);
         Assert.Contains("forever", entries[1].Documentation);
     }
 

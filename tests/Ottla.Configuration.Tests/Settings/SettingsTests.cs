@@ -189,9 +189,9 @@ public sealed class SettingsTests
         Assert.NotNull(loaded.Settings);
         Assert.Equal(
             [
-                "remote.log.reader.threads has no effect: there is no tiered storage yet: records stay in log.dirs. (f, line 7)",
-                "super.users has no effect: there are no ACLs yet, so whoever reaches the node may do everything. (f, line 8)",
-                "listener.name.plaintext.ssl.client.auth has no effect: there is no authentication yet: connections are plain. (f, line 9)",
+                "remote.log.reader.threads has no effect: tiered storage is not supported yet. (f, line 7)",
+                "super.users has no effect: ACLs are not supported yet, so every client may perform every operation. (f, line 8)",
+                "listener.name.plaintext.ssl.client.auth has no effect: authentication and TLS are not supported yet. (f, line 9)",
             ],
             loaded.WithoutEffect);
     }

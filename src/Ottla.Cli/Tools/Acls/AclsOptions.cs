@@ -7,19 +7,20 @@ namespace Ottla.Cli.Tools.Acls;
 /// <summary>The options of `acls`, and which of them go together.</summary>
 internal sealed class AclsOptions(OptionParser parser)
 {
-    public Option BootstrapServer { get; } = parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...");
+    public Option BootstrapServer { get; } = parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...");
 
-    public Option BootstrapController { get; } = parser.Value("bootstrap-controller", "String: controller to connect to", "Instead of brokers: the controllers.");
+    public Option BootstrapController { get; } = parser.Value("bootstrap-controller", "String: controller to connect to", "The controllers to bootstrap from, "
+        + "instead of brokers.");
 
-    public Option CommandConfig { get; } = parser.OptionalValue("command-config", "String: command-config", "A file with properties for the admin client.");
+    public Option CommandConfig { get; } = parser.OptionalValue("command-config", "String: command-config", "Properties file for the admin client.");
 
     public Option Add { get; } = parser.Flag("add", "Add ACLs.");
 
     public Option Remove { get; } = parser.Flag("remove", "Remove ACLs.");
 
-    public Option List { get; } = parser.Flag("list", "List ACLs: all, or those of the resources that are named.");
+    public Option List { get; } = parser.Flag("list", "List all ACLs, or only those of the given resources.");
 
-    public Option Topic { get; } = parser.Value("topic", "String: topic", "A topic, or `*`; may be given several times, as the other resources.");
+    public Option Topic { get; } = parser.Value("topic", "String: topic", "A topic, or `*`. Can be repeated, like the other resource options.");
 
     public Option Cluster { get; } = parser.Flag("cluster", "The cluster itself.");
 
@@ -27,32 +28,32 @@ internal sealed class AclsOptions(OptionParser parser)
 
     public Option TransactionalId { get; } = parser.Value("transactional-id", "String: transactional-id", "A transactional id.");
 
-    public Option Idempotent { get; } = parser.Flag("idempotent", "With --producer: it may be idempotent (brokers before 3.0 ask for it).");
+    public Option Idempotent { get; } = parser.Flag("idempotent", "With --producer: also allow idempotent writes (required by brokers before 3.0).");
 
     public Option DelegationToken { get; } = parser.Value("delegation-token", "String: delegation-token", "A delegation token.");
 
-    public Option UserPrincipal { get; } = parser.Value("user-principal", "String: user-principal", "A user, to whom others make tokens: User:NAME.");
+    public Option UserPrincipal { get; } = parser.Value("user-principal", "String: user-principal", "A user for whom others create delegation tokens, as User:NAME.");
 
     public Option PatternType { get; } = parser.Value("resource-pattern-type", "ANY|MATCH|LITERAL|PREFIXED",
-        "How names are meant: literal or prefixed; with --list and --remove also match (whatever holds for the name) and any.", "LITERAL");
+        "How resource names are matched: literal or prefixed. With --list and --remove also match (all patterns that apply to the name) and any.", "LITERAL");
 
-    public Option Operation { get; } = parser.Value("operation", "String", "What is allowed or denied; may be given several times.", "All");
+    public Option Operation { get; } = parser.Value("operation", "String", "The operation to allow or deny. Can be repeated.", "All");
 
-    public Option AllowPrincipal { get; } = parser.Value("allow-principal", "String: allow-principal", "Who may: User:NAME, or `User:*`.");
+    public Option AllowPrincipal { get; } = parser.Value("allow-principal", "String: allow-principal", "The principal to allow: User:NAME or `User:*`.");
 
-    public Option DenyPrincipal { get; } = parser.Value("deny-principal", "String: deny-principal", "Who may not, whatever else is allowed.");
+    public Option DenyPrincipal { get; } = parser.Value("deny-principal", "String: deny-principal", "The principal to deny. Deny takes precedence over allow.");
 
-    public Option Principal { get; } = parser.OptionalValue("principal", "String: principal", "With --list: only what is said of this principal.");
+    public Option Principal { get; } = parser.OptionalValue("principal", "String: principal", "With --list: only the ACLs of this principal.");
 
-    public Option AllowHost { get; } = parser.Value("allow-host", "String: allow-host", "From where those may who may; any address by default.");
+    public Option AllowHost { get; } = parser.Value("allow-host", "String: allow-host", "The host from which --allow-principal is allowed; any host by default.");
 
-    public Option DenyHost { get; } = parser.Value("deny-host", "String: deny-host", "From where those may not who may not.");
+    public Option DenyHost { get; } = parser.Value("deny-host", "String: deny-host", "The host from which --deny-principal is denied.");
 
-    public Option Producer { get; } = parser.Flag("producer", "What a producer needs: WRITE, DESCRIBE and CREATE of the topic.");
+    public Option Producer { get; } = parser.Flag("producer", "The ACLs for a producer: WRITE, DESCRIBE and CREATE on the topic.");
 
-    public Option Consumer { get; } = parser.Flag("consumer", "What a consumer needs: READ and DESCRIBE of the topic, READ of the group.");
+    public Option Consumer { get; } = parser.Flag("consumer", "The ACLs for a consumer: READ and DESCRIBE on the topic, READ on the group.");
 
-    public Option Force { get; } = parser.Flag("force", "Remove without a question.");
+    public Option Force { get; } = parser.Flag("force", "Remove without asking for confirmation.");
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
     public void Check(ParsedOptions options)

@@ -17,15 +17,15 @@ internal sealed class Doctor : OptionTool
 
     public Doctor()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: config file", "A file with properties for the client.");
-        _lag = Parser.Value("lag", "Long: records", "Groups that are further behind are told of.", "100000");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the client.");
+        _lag = Parser.Value("lag", "Long: records", "Report groups whose lag exceeds this.", "100000");
         AddOutput();
     }
 
     protected override bool IsOurs => true;
 
-    protected override string Purpose => "Finds out what is wrong with a cluster, or with the way to it. Changes nothing.";
+    protected override string Purpose => "Diagnoses problems with a cluster or the connection to it. Changes nothing.";
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {

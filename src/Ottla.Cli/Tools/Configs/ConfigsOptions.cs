@@ -9,18 +9,18 @@ internal sealed class ConfigsOptions
 
     public ConfigsOptions(OptionParser parser)
     {
-        BootstrapServer = parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...");
-        BootstrapController = parser.Value("bootstrap-controller", "String: controller to connect to", "Instead of brokers: the controllers.");
-        CommandConfig = parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
+        BootstrapServer = parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...");
+        BootstrapController = parser.Value("bootstrap-controller", "String: controller to connect to", "The controllers to bootstrap from, instead of brokers.");
+        CommandConfig = parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
         Alter = parser.Flag("alter", "Change configs.");
         Describe = parser.Flag("describe", "Show configs.");
-        All = parser.Flag("all", "With --describe: defaults and what the server's properties say, too.");
-        EntityType = parser.Value("entity-type", "String", "What is configured: topics, clients, users, brokers, broker-loggers, ips, client-metrics or groups.");
-        EntityName = parser.Value("entity-name", "String", "Its name: topic, client id, user, broker id, address, group.");
-        EntityDefault = parser.Flag("entity-default", "Instead of a name: what holds for all that have none of their own.");
-        AddConfig = parser.Value("add-config", "String", "What to set: `k1=v1,k2=[v1,v2],k3=v3`.");
-        AddConfigFile = parser.Value("add-config-file", "String", "A properties file of what to set.");
-        DeleteConfig = parser.Value("delete-config", "String", "What to take away: `k1,k2`.");
+        All = parser.Flag("all", "With --describe: include defaults and static broker configs.");
+        EntityType = parser.Value("entity-type", "String", "The entity type: topics, clients, users, brokers, broker-loggers, ips, client-metrics or groups.");
+        EntityName = parser.Value("entity-name", "String", "The entity name: a topic, client id, user, broker id, IP address or group.");
+        EntityDefault = parser.Flag("entity-default", "Instead of a name: the default for all entities that have no override.");
+        AddConfig = parser.Value("add-config", "String", "The configs to set: `k1=v1,k2=[v1,v2],k3=v3`.");
+        AddConfigFile = parser.Value("add-config-file", "String", "Properties file with the configs to set.");
+        DeleteConfig = parser.Value("delete-config", "String", "The configs to delete: `k1,k2`.");
         _short =
         [
             Pair(parser, "topic", EntityTypes.Topics, false), Pair(parser, "client", EntityTypes.Clients, true),

@@ -6,48 +6,48 @@ namespace Ottla.Cli.Tools.Groups;
 internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
 {
     public Option BootstrapServer { get; } =
-        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...");
+        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...");
 
     public Option CommandConfig { get; } =
-        parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
+        parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
 
-    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout (ms)", "How long an answer is waited for.", "30000");
+    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout (ms)", "How long to wait for a response.", "30000");
 
     public Option List { get; } = parser.Flag("list", "List the groups.");
 
-    public Option Describe { get; } = parser.Flag("describe", "Show how far groups have read, who is in them, or their states.");
+    public Option Describe { get; } = parser.Flag("describe", "Show the offsets and lag, members or state of groups.");
 
     public Option Delete { get; } = parser.Flag("delete", "Delete groups that have no members.");
 
-    public Option DeleteOffsets { get; } = parser.Flag("delete-offsets", "Forget what a group has committed of topics.");
+    public Option DeleteOffsets { get; } = parser.Flag("delete-offsets", "Delete a group's committed offsets for the given topics.");
 
-    public Option ResetOffsets { get; } = parser.Flag("reset-offsets", "Say from where a group without members is to read on.");
+    public Option ResetOffsets { get; } = parser.Flag("reset-offsets", "Reset the offsets of a group that has no members.");
 
     public Option ValidateRegex { get; } =
-        parser.Value("validate-regex", "String: regex", "Say whether a pattern for subscriptions is one.");
+        parser.Value("validate-regex", "String: regex", "Check whether a subscription pattern is valid.");
 
-    public Option Group { get; } = parser.Value("group", "String: consumer group", "The group; may be given several times.");
+    public Option Group { get; } = parser.Value("group", "String: consumer group", "The group. Can be repeated.");
 
     public Option AllGroups { get; } = parser.Flag("all-groups", "All groups.");
 
     public Option Topic { get; } = parser.Value("topic", "String: topic",
-        "The topic; `topic:0,1` for some of its partitions. May be given several times.");
+        "The topic, or `topic:0,1` for specific partitions. Can be repeated.");
 
-    public Option AllTopics { get; } = parser.Flag("all-topics", "With --reset-offsets: all topics that the group committed offsets of.");
+    public Option AllTopics { get; } = parser.Flag("all-topics", "With --reset-offsets: all topics for which the group has committed offsets.");
 
-    public Option Members { get; } = parser.Flag("members", "With --describe: the members.");
+    public Option Members { get; } = parser.Flag("members", "With --describe: show the members.");
 
-    public Option Offsets { get; } = parser.Flag("offsets", "With --describe: offsets and lag of each partition, as without it.");
+    public Option Offsets { get; } = parser.Flag("offsets", "With --describe: show offsets and lag per partition (the default).");
 
     public Option State { get; } = parser.OptionalValue("state", "String",
-        "With --describe: the state. With --list: show states, or only groups in such states (`stable,empty`).");
+        "With --describe: show the state. With --list: show states, or filter by them (`stable,empty`).");
 
     public Option Type { get; } =
-        parser.OptionalValue("type", "String", "With --list: show types, or only groups of such types (`classic,consumer`).");
+        parser.OptionalValue("type", "String", "With --list: show types, or filter by them (`classic,consumer`).");
 
-    public Option Verbose { get; } = parser.Flag("verbose", "With --describe: more columns.");
+    public Option Verbose { get; } = parser.Flag("verbose", "With --describe: show more columns.");
 
-    public Option Watch { get; } = parser.OptionalValue("watch", "Double: seconds", "Ours, with --describe: show it again and again, every so many seconds.");
+    public Option Watch { get; } = parser.OptionalValue("watch", "Double: seconds", "Ottla only, with --describe: refresh the output at this interval, in seconds.");
 
     public Option ToOffset { get; } = parser.Value("to-offset", "Long: offset", "Reset to this offset.");
 
@@ -55,24 +55,24 @@ internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
 
     public Option ToLatest { get; } = parser.Flag("to-latest", "Reset to the latest offset.");
 
-    public Option ToCurrent { get; } = parser.Flag("to-current", "Reset to what is committed now; the latest where nothing is.");
+    public Option ToCurrent { get; } = parser.Flag("to-current", "Reset to the committed offset, or to the latest offset if there is none.");
 
-    public Option ShiftBy { get; } = parser.Value("shift-by", "Long: number-of-offsets", "Reset by so many offsets, forward or (-n) back.");
+    public Option ShiftBy { get; } = parser.Value("shift-by", "Long: number-of-offsets", "Shift offsets by n; a negative n shifts backward.");
 
     public Option ToDatetime { get; } =
-        parser.Value("to-datetime", "String: datetime", "Reset to the first record from a time on: YYYY-MM-DDTHH:mm:ss.sss, with a zone or in UTC.");
+        parser.Value("to-datetime", "String: datetime", "Reset to the first record at or after this time: YYYY-MM-DDTHH:mm:ss.sss, in UTC unless a zone is given.");
 
     public Option ByDuration { get; } =
-        parser.Value("by-duration", "String: duration", "Reset to the first record from so long ago on: PnDTnHnMnS.");
+        parser.Value("by-duration", "String: duration", "Reset to the first record within this duration before now: PnDTnHnMnS.");
 
     public Option FromFile { get; } =
-        parser.Value("from-file", "String: path to CSV file", "Reset to what a file says that --export printed.");
+        parser.Value("from-file", "String: path to CSV file", "Reset to the offsets in a CSV file written by --export.");
 
     public Option Export { get; } = parser.Flag("export", "With --reset-offsets: print the offsets as CSV, for --from-file.");
 
-    public Option DryRun { get; } = parser.Flag("dry-run", "With --reset-offsets: show what would be done.");
+    public Option DryRun { get; } = parser.Flag("dry-run", "With --reset-offsets: show the new offsets without applying them.");
 
-    public Option Execute { get; } = parser.Flag("execute", "With --reset-offsets: do it.");
+    public Option Execute { get; } = parser.Flag("execute", "With --reset-offsets: apply the new offsets.");
 
     private Option[] Scenarios => [ToOffset, ToEarliest, ToLatest, ToCurrent, ShiftBy, ToDatetime, ByDuration, FromFile];
 

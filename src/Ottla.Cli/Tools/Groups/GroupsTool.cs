@@ -23,12 +23,12 @@ internal sealed class GroupsTool : OptionTool
 
     public GroupsTool()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
         _list = Parser.Flag("list", "List the groups.");
-        _type = Parser.Value("group-type", "String: type", "Only groups of a type: classic, consumer, share or streams.");
-        _protocol = Parser.Value("protocol", "String: protocol", "Only groups of a protocol.");
-        _consumer = Parser.Flag("consumer", "Only groups of consumers, of either protocol.");
+        _type = Parser.Value("group-type", "String: type", "Only groups of this type: classic, consumer, share or streams.");
+        _protocol = Parser.Value("protocol", "String: protocol", "Only groups that use this protocol.");
+        _consumer = Parser.Flag("consumer", "Only consumer groups, with either the classic or the consumer protocol.");
         _share = Parser.Flag("share", "Only share groups.");
         _streams = Parser.Flag("streams", "Only streams groups.");
         AddOutput();

@@ -6,49 +6,49 @@ namespace Ottla.Cli.Tools.Groups;
 internal sealed class ShareGroupsOptions(OptionParser parser)
 {
     public Option BootstrapServer { get; } =
-        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
+        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
 
-    public Option CommandConfig { get; } = parser.Value("command-config", "String: command config property file", "A file with properties for the admin client.");
+    public Option CommandConfig { get; } = parser.Value("command-config", "String: command config property file", "Properties file for the admin client.");
 
-    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout (ms)", "How long an answer is waited for.", "30000");
+    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout (ms)", "How long to wait for a response.", "30000");
 
     public Option List { get; } = parser.Flag("list", "List the groups.");
 
-    public Option Describe { get; } = parser.Flag("describe", "Show where groups stand, who is in them, or their states.");
+    public Option Describe { get; } = parser.Flag("describe", "Show the offsets, members or state of groups.");
 
     public Option Delete { get; } = parser.Flag("delete", "Delete groups that have no members.");
 
-    public Option DeleteOffsets { get; } = parser.Flag("delete-offsets", "Forget where a group stands in topics.");
+    public Option DeleteOffsets { get; } = parser.Flag("delete-offsets", "Delete a group's offsets for the given topics.");
 
-    public Option ResetOffsets { get; } = parser.Flag("reset-offsets", "Say from where a group without members is to read on.");
+    public Option ResetOffsets { get; } = parser.Flag("reset-offsets", "Reset the offsets of a group that has no members.");
 
-    public Option Group { get; } = parser.Value("group", "String: share group", "The group; may be given several times.");
+    public Option Group { get; } = parser.Value("group", "String: share group", "The group. Can be repeated.");
 
     public Option AllGroups { get; } = parser.Flag("all-groups", "All groups.");
 
-    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic; may be given several times.");
+    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic. Can be repeated.");
 
-    public Option AllTopics { get; } = parser.Flag("all-topics", "With --reset-offsets: all topics that the group has read.");
+    public Option AllTopics { get; } = parser.Flag("all-topics", "With --reset-offsets: all topics that the group has consumed.");
 
-    public Option Members { get; } = parser.Flag("members", "With --describe: the members.");
+    public Option Members { get; } = parser.Flag("members", "With --describe: show the members.");
 
-    public Option Offsets { get; } = parser.Flag("offsets", "With --describe: where it stands in each partition, as without it.");
+    public Option Offsets { get; } = parser.Flag("offsets", "With --describe: show offsets per partition (the default).");
 
     public Option State { get; } = parser.OptionalValue("state", "String",
-        "With --describe: the state. With --list: show states, or only groups in such states (`stable,empty`).");
+        "With --describe: show the state. With --list: show states, or filter by them (`stable,empty`).");
 
-    public Option Verbose { get; } = parser.Flag("verbose", "With --describe: more columns.");
+    public Option Verbose { get; } = parser.Flag("verbose", "With --describe: show more columns.");
 
     public Option ToEarliest { get; } = parser.Flag("to-earliest", "Reset to the earliest offset.");
 
     public Option ToLatest { get; } = parser.Flag("to-latest", "Reset to the latest offset.");
 
     public Option ToDatetime { get; } =
-        parser.Value("to-datetime", "String: datetime", "Reset to the first record from a time on: YYYY-MM-DDTHH:mm:ss.sss, with a zone or in UTC.");
+        parser.Value("to-datetime", "String: datetime", "Reset to the first record at or after this time: YYYY-MM-DDTHH:mm:ss.sss, in UTC unless a zone is given.");
 
-    public Option DryRun { get; } = parser.Flag("dry-run", "With --reset-offsets: show what would be done.");
+    public Option DryRun { get; } = parser.Flag("dry-run", "With --reset-offsets: show the new offsets without applying them.");
 
-    public Option Execute { get; } = parser.Flag("execute", "With --reset-offsets: do it.");
+    public Option Execute { get; } = parser.Flag("execute", "With --reset-offsets: apply the new offsets.");
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
     public void Check(ParsedOptions options)

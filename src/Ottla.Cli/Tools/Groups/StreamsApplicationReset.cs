@@ -23,22 +23,22 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
 
     public StreamsApplicationReset()
     {
-        _applicationId = Parser.Value("application-id", "String: id", "The application's id (application.id), which is its group.", required: true);
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _config = Parser.Value("command-config", "String: file name", "A file with properties for the admin client.");
-        _oldConfig = Parser.Value("config-file", "String: file name", "Deprecated: --command-config.");
-        _inputTopics = Parser.Value("input-topics", "String: list", "Topics that the application reads from outside, with commas between them.");
-        _intermediateTopics = Parser.Value("intermediate-topics", "String: list", "Deprecated since 3.0: topics that it both writes and reads (through()).");
-        _internalTopics = Parser.Value("internal-topics", "String: list", "Topics that it made for itself, to be deleted; found by their names where this is left out.");
+        _applicationId = Parser.Value("application-id", "String: id", "The application.id, which is also the group id.", required: true);
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: file name", "Properties file for the admin client.");
+        _oldConfig = Parser.Value("config-file", "String: file name", "Deprecated: use --command-config.");
+        _inputTopics = Parser.Value("input-topics", "String: list", "Comma-separated list of the application's input topics.");
+        _intermediateTopics = Parser.Value("intermediate-topics", "String: list", "Deprecated since 3.0: topics that the application both writes and reads (through()).");
+        _internalTopics = Parser.Value("internal-topics", "String: list", "The internal topics to delete. By default they are found by name.");
         ToOffset = Parser.Value("to-offset", "Long", "Reset input topics to this offset.");
-        ToEarliest = Parser.Flag("to-earliest", "Reset input topics to the earliest offset, as without any scenario.");
+        ToEarliest = Parser.Flag("to-earliest", "Reset input topics to the earliest offset (the default).");
         ToLatest = Parser.Flag("to-latest", "Reset input topics to the latest offset.");
-        ShiftBy = Parser.Value("shift-by", "Long: number-of-offsets", "Reset input topics by so many offsets, forward or (-n) back.");
-        ToDatetime = Parser.Value("to-datetime", "String", "Reset input topics to the first record from a time on: YYYY-MM-DDTHH:mm:ss.sss.");
-        ByDuration = Parser.Value("by-duration", "String", "Reset input topics to the first record from so long ago on: PnDTnHnMnS.");
-        FromFile = Parser.Value("from-file", "String", "Reset input topics to what a file says: TOPIC,PARTITION,OFFSET on each line.");
-        _force = Parser.Flag("force", "Remove members that are still there, static ones for instance, first.");
-        _dryRun = Parser.Flag("dry-run", "Show what would be done.");
+        ShiftBy = Parser.Value("shift-by", "Long: number-of-offsets", "Shift the offsets of input topics by n; a negative n shifts backward.");
+        ToDatetime = Parser.Value("to-datetime", "String", "Reset input topics to the first record at or after this time: YYYY-MM-DDTHH:mm:ss.sss.");
+        ByDuration = Parser.Value("by-duration", "String", "Reset input topics to the first record within this duration before now: PnDTnHnMnS.");
+        FromFile = Parser.Value("from-file", "String", "Reset input topics to the offsets in a file with one TOPIC,PARTITION,OFFSET per line.");
+        _force = Parser.Flag("force", "First remove any remaining members, such as static members.");
+        _dryRun = Parser.Flag("dry-run", "Show the changes without applying them.");
     }
 
     public Option ToOffset { get; }

@@ -6,48 +6,49 @@ namespace Ottla.Cli.Tools.Moves;
 internal sealed class ReassignPartitionsOptions(OptionParser parser)
 {
     public Option Servers { get; } =
-        parser.OptionalValue("bootstrap-server", "String: Server(s) to use for bootstrapping", "The brokers to connect to first, HOST:PORT,...");
+        parser.OptionalValue("bootstrap-server", "String: Server(s) to use for bootstrapping", "The brokers to bootstrap from, as HOST:PORT,...");
 
     public Option Controllers { get; } =
-        parser.OptionalValue("bootstrap-controller", "String: bootstrap controller to connect to", "Instead of brokers: the controllers.");
+        parser.OptionalValue("bootstrap-controller", "String: bootstrap controller to connect to", "The controllers to bootstrap from, instead of brokers.");
 
-    public Option CommandConfig { get; } = parser.Value("command-config", "String: Admin client property file", "A file with properties for the admin client.");
+    public Option CommandConfig { get; } = parser.Value("command-config", "String: Admin client property file", "Properties file for the admin client.");
 
     public Option Generate { get; } = parser.Flag("generate", "Propose a reassignment of topics to brokers. Nothing is moved.");
 
-    public Option Execute { get; } = parser.Flag("execute", "Begin the reassignment of --reassignment-json-file.");
+    public Option Execute { get; } = parser.Flag("execute", "Start the reassignment in --reassignment-json-file.");
 
-    public Option Verify { get; } = parser.Flag("verify", "Say how far it is; when all is done, take the throttles away.");
+    public Option Verify { get; } = parser.Flag("verify", "Show the progress of the reassignment, and remove the throttles if it is complete.");
 
-    public Option Cancel { get; } = parser.Flag("cancel", "Call it off.");
+    public Option Cancel { get; } = parser.Flag("cancel", "Cancel the reassignment.");
 
-    public Option List { get; } = parser.Flag("list", "List all reassignments that go on.");
+    public Option List { get; } = parser.Flag("list", "List the reassignments in progress.");
 
     public Option PlanFile { get; } = parser.Value("reassignment-json-file", "String: manual assignment json file path",
-        "What to do: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"replicas\": [1,2,3], \"log_dirs\": [\"any\",\"any\",\"any\"]}], \"version\": 1}");
+        "JSON file with the reassignment: "
+            + "{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"replicas\": [1,2,3], \"log_dirs\": [\"any\",\"any\",\"any\"]}], \"version\": 1}");
 
     public Option TopicsFile { get; } = parser.Value("topics-to-move-json-file", "String: topics to reassign json file path",
-        "With --generate, the topics: {\"topics\": [{\"topic\": \"foo\"}], \"version\": 1}");
+        "With --generate: JSON file with the topics: {\"topics\": [{\"topic\": \"foo\"}], \"version\": 1}");
 
-    public Option Brokers { get; } = parser.Value("broker-list", "String: brokerlist", "With --generate: the brokers that the topics go to, `0,1,2`.");
+    public Option Brokers { get; } = parser.Value("broker-list", "String: brokerlist", "With --generate: the target brokers, such as `0,1,2`.");
 
-    public Option NoRacks { get; } = parser.Flag("disable-rack-aware", "With --generate: pay no heed to racks.");
+    public Option NoRacks { get; } = parser.Flag("disable-rack-aware", "With --generate: ignore racks.");
 
     public Option Throttle { get; } = parser.Value("throttle", "Long: throttle",
-        "With --execute: bytes a second that the move may take between brokers.", "-1");
+        "With --execute: limit replication between brokers to this many bytes per second.", "-1");
 
     public Option DirectoryThrottle { get; } = parser.Value("replica-alter-log-dirs-throttle", "Long: replicaAlterLogDirsThrottle",
-        "With --execute: bytes a second between directories of a broker.", "-1");
+        "With --execute: limit moves between a broker's log directories to this many bytes per second.", "-1");
 
-    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout", "Milliseconds that moves between directories are waited for.", "10000");
+    public Option Timeout { get; } = parser.Value("timeout", "Long: timeout", "Timeout for moves between log directories, in ms.", "10000");
 
-    public Option Additional { get; } = parser.Flag("additional", "With --execute: although others go on.");
+    public Option Additional { get; } = parser.Flag("additional", "With --execute: start even if other reassignments are in progress.");
 
-    public Option SameFactor { get; } = parser.Flag("disallow-replication-factor-change", "With --execute: refuse to change how many replicas there are.");
+    public Option SameFactor { get; } = parser.Flag("disallow-replication-factor-change", "With --execute: reject changes to the replication factor.");
 
-    public Option PreserveThrottles { get; } = parser.Flag("preserve-throttles", "With --verify, --cancel: leave the throttles.");
+    public Option PreserveThrottles { get; } = parser.Flag("preserve-throttles", "With --verify, --cancel: keep the throttles.");
 
-    public Option Wait { get; } = parser.Flag("wait", "Ours: with --execute, --verify: wait until all is moved, then take the throttles away.");
+    public Option Wait { get; } = parser.Flag("wait", "Ottla only, with --execute or --verify: wait for the reassignment to complete, then remove the throttles.");
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
     public void Check(ParsedOptions options)

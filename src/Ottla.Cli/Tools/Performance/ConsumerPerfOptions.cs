@@ -9,41 +9,41 @@ internal sealed class ConsumerPerfOptions(OptionParser parser)
     private const int RandomGroups = 100_000;
 
     public Option BootstrapServer { get; } =
-        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
+        parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
 
-    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic to read.");
+    public Option Topic { get; } = parser.Value("topic", "String: topic", "The topic to consume from.");
 
-    public Option Include { get; } = parser.Value("include", "String: Java regex (String)", "A regular expression: read every topic that it matches.");
+    public Option Include { get; } = parser.Value("include", "String: Java regex (String)", "Consume from all topics that match this regular expression.");
 
-    public Option Group { get; } = parser.Value("group", "String: gid", "The group to read in (default: perf-consumer- and a number by chance).");
+    public Option Group { get; } = parser.Value("group", "String: gid", "The consumer group id (default: perf-consumer- and a random number).");
 
-    public Option FetchSize { get; } = parser.Value("fetch-size", "Integer: size", "Bytes to fetch of a partition at once.", "1048576");
+    public Option FetchSize { get; } = parser.Value("fetch-size", "Integer: size", "Maximum bytes per partition in one fetch.", "1048576");
 
-    public Option CommandProperty { get; } = parser.Value("command-property", "String: consumer_prop", "A setting of the consumer, NAME=VALUE.");
+    public Option CommandProperty { get; } = parser.Value("command-property", "String: consumer_prop", "A consumer property, as NAME=VALUE.");
 
-    public Option CommandConfig { get; } = parser.Value("command-config", "String: config file", "A file of settings of the consumer.");
+    public Option CommandConfig { get; } = parser.Value("command-config", "String: config file", "Properties file for the consumer.");
 
-    public Option ConsumerConfig { get; } = parser.Value("consumer.config", "String: config file", "Deprecated: --command-config.");
+    public Option ConsumerConfig { get; } = parser.Value("consumer.config", "String: config file", "Deprecated: use --command-config.");
 
-    public Option FromLatest { get; } = parser.Flag("from-latest", "Begin at the latest record where the group has committed nothing, not at the earliest.");
+    public Option FromLatest { get; } = parser.Flag("from-latest", "Start at the latest offset instead of the earliest if the group has no committed offset.");
 
     public Option SocketBufferSize { get; } = parser.Value("socket-buffer-size", "Integer: size", "Size of the TCP receive buffer.", "2097152");
 
     public Option PrintMetrics { get; } = parser.Flag("print-metrics", "Print the consumer's metrics at the end.");
 
-    public Option ShowDetailedStats { get; } = parser.Flag("show-detailed-stats", "Print figures every --reporting-interval instead of at the end.");
+    public Option ShowDetailedStats { get; } = parser.Flag("show-detailed-stats", "Print statistics every --reporting-interval instead of at the end.");
 
-    public Option NumRecords { get; } = parser.Value("num-records", "Long: count", "How many records to read.", required: true);
+    public Option NumRecords { get; } = parser.Value("num-records", "Long: count", "Number of records to consume.", required: true);
 
-    public Option Messages { get; } = parser.Value("messages", "Long: count", "Deprecated: --num-records.");
+    public Option Messages { get; } = parser.Value("messages", "Long: count", "Deprecated: use --num-records.");
 
-    public Option ReportingInterval { get; } = parser.Value("reporting-interval", "Long: interval_ms", "Ms from one line of figures to the next.", "5000");
+    public Option ReportingInterval { get; } = parser.Value("reporting-interval", "Long: interval_ms", "Interval between lines of statistics, in ms.", "5000");
 
-    public Option DateFormat { get; } = parser.Value("date-format", "String: date format", "How times are printed.", "yyyy-MM-dd HH:mm:ss:SSS");
+    public Option DateFormat { get; } = parser.Value("date-format", "String: date format", "The timestamp format.", "yyyy-MM-dd HH:mm:ss:SSS");
 
-    public Option HideHeader { get; } = parser.Flag("hide-header", "Leave out the line that names the figures.");
+    public Option HideHeader { get; } = parser.Flag("hide-header", "Omit the header line.");
 
-    public Option Timeout { get; } = parser.OptionalValue("timeout", "Long: milliseconds", "End when no record has come for so long.", "10000");
+    public Option Timeout { get; } = parser.OptionalValue("timeout", "Long: milliseconds", "Exit if no record arrives within this time.", "10000");
 
     /// <returns>How many records are wanted.</returns>
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>

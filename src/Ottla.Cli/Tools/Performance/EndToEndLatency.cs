@@ -29,16 +29,16 @@ internal sealed class EndToEndLatency : OptionTool
 
     public EndToEndLatency()
     {
-        _bootstrapServer = Parser.Value("bootstrap-server", "String: bootstrap-server", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _topic = Parser.Value("topic", "String: topic-name", "The topic; it is made where there is none.", required: true);
-        _records = Parser.Value("num-records", "Integer: count", "How many records to send.", required: true);
-        _acks = Parser.Value("producer-acks", "String: producer-acks", "1 or all: how many copies are written before a record counts as sent.", required: true);
-        _size = Parser.Value("record-size", "Integer: bytes", "Size of a value.", required: true);
-        _config = Parser.OptionalValue("command-config", "String: config-file", "A file of settings of producer and consumer.");
-        _keySize = Parser.OptionalValue("record-key-size", "Integer: bytes", "Size of a key.", "0");
-        _headers = Parser.OptionalValue("num-headers", "Integer: count", "Headers of a record.", "0");
-        _headerKeySize = Parser.OptionalValue("record-header-key-size", "Integer: bytes", "Size of a header's key.", "0");
-        _headerSize = Parser.OptionalValue("record-header-size", "Integer: bytes", "Size of a header's value.", "0");
+        _bootstrapServer = Parser.Value("bootstrap-server", "String: bootstrap-server", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _topic = Parser.Value("topic", "String: topic-name", "The topic. It is created if it does not exist.", required: true);
+        _records = Parser.Value("num-records", "Integer: count", "Number of records to produce.", required: true);
+        _acks = Parser.Value("producer-acks", "String: producer-acks", "The producer's acks setting: 1 or all.", required: true);
+        _size = Parser.Value("record-size", "Integer: bytes", "Value size in bytes.", required: true);
+        _config = Parser.OptionalValue("command-config", "String: config-file", "Properties file for the producer and the consumer.");
+        _keySize = Parser.OptionalValue("record-key-size", "Integer: bytes", "Key size in bytes.", "0");
+        _headers = Parser.OptionalValue("num-headers", "Integer: count", "Number of headers per record.", "0");
+        _headerKeySize = Parser.OptionalValue("record-header-key-size", "Integer: bytes", "Header key size in bytes.", "0");
+        _headerSize = Parser.OptionalValue("record-header-size", "Integer: bytes", "Header value size in bytes.", "0");
     }
 
     protected override string Purpose => "This tool records the average end to end latency for a single message to travel through Kafka.";

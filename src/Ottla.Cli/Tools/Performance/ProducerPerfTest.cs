@@ -12,29 +12,29 @@ internal sealed class ProducerPerfTest : CommandTool
     private const string Payload = "payload";
     private const int DefaultTransactionMs = 3_000;
 
-    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...");
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to send to.", Required: true);
-    private static readonly CommandOption _records = new("num-records", '\0', "How many records to send.", Required: true) { IsLong = true };
+    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...");
+    private static readonly CommandOption _topic = new("topic", '\0', "The topic to produce to.", Required: true);
+    private static readonly CommandOption _records = new("num-records", '\0', "Number of records to produce.", Required: true) { IsLong = true };
     private static readonly CommandOption _delimiter = new("payload-delimiter", '\0', "A regular expression that separates the payloads of --payload-file.") { Default = "\\n" };
     private static readonly CommandOption _throughput =
-        new("throughput", '\0', "Records a second at most; -1 is as many as go.", Required: true) { IsNumber = true };
-    private static readonly CommandOption _oldProperties = new("producer-props", '\0', "Deprecated: --command-property.") { TakesMany = true };
-    private static readonly CommandOption _properties = new("command-property", '\0', "Settings of the producer, NAME=VALUE ...") { TakesMany = true };
-    private static readonly CommandOption _oldConfig = new("producer.config", '\0', "Deprecated: --command-config.");
-    private static readonly CommandOption _config = new("command-config", '\0', "A file of settings of the producer.");
+        new("throughput", '\0', "Maximum records per second; -1 disables throttling.", Required: true) { IsNumber = true };
+    private static readonly CommandOption _oldProperties = new("producer-props", '\0', "Deprecated: use --command-property.") { TakesMany = true };
+    private static readonly CommandOption _properties = new("command-property", '\0', "Producer properties, as NAME=VALUE ...") { TakesMany = true };
+    private static readonly CommandOption _oldConfig = new("producer.config", '\0', "Deprecated: use --command-config.");
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the producer.");
     private static readonly CommandOption _metrics = new("print-metrics", '\0', "Print the producer's metrics at the end.", TakesValue: false);
-    private static readonly CommandOption _transactionalId = new("transactional-id", '\0', "Send in transactions, with this id.");
-    private static readonly CommandOption _transactionMs = new("transaction-duration-ms", '\0', "Send in transactions that last so long.") { IsLong = true };
+    private static readonly CommandOption _transactionalId = new("transactional-id", '\0', "Use transactions, with this transactional id.");
+    private static readonly CommandOption _transactionMs = new("transaction-duration-ms", '\0', "Use transactions of this duration, in ms.") { IsLong = true };
     private static readonly CommandOption _warmup =
-        new("warmup-records", '\0', "So many first records are left out of a second sum.") { IsLong = true, Default = "0" };
-    private static readonly CommandOption _interval = new("reporting-interval", '\0', "Ms from one line of figures to the next.") { IsInteger = true, Default = "5000" };
+        new("warmup-records", '\0', "Number of initial records to exclude from a second, steady-state summary.") { IsLong = true, Default = "0" };
+    private static readonly CommandOption _interval = new("reporting-interval", '\0', "Interval between lines of statistics, in ms.") { IsInteger = true, Default = "5000" };
     private static readonly CommandOption _size =
-        new("record-size", '\0', "Random payloads of so many bytes.") { IsInteger = true, Group = Payload, NeedsOneOfGroup = true };
+        new("record-size", '\0', "Use random payloads of this many bytes.") { IsInteger = true, Group = Payload, NeedsOneOfGroup = true };
     private static readonly CommandOption _file =
-        new("payload-file", '\0', "A file with payloads, of which each record takes one by chance.") { Group = Payload, NeedsOneOfGroup = true };
+        new("payload-file", '\0', "A file of payloads. Each record uses one at random.") { Group = Payload, NeedsOneOfGroup = true };
     private static readonly CommandOption _monotonic =
-        new("payload-monotonic", '\0', "The payload is the record's number.", TakesValue: false) { Group = Payload, NeedsOneOfGroup = true };
-    private static readonly CommandOption _strict = new("strict", '\0', "Ours: exit with 1 if a record was refused.", TakesValue: false);
+        new("payload-monotonic", '\0', "Use the record's sequence number as its payload.", TakesValue: false) { Group = Payload, NeedsOneOfGroup = true };
+    private static readonly CommandOption _strict = new("strict", '\0', "Ottla only: exit with status 1 if any record was rejected.", TakesValue: false);
 
     private static readonly Command _command = new("", "", _bootstrapServer, _topic, _records, _delimiter, _throughput, _oldProperties, _properties, _oldConfig,
         _config, _metrics, _transactionalId, _transactionMs, _warmup, _interval, _size, _file, _monotonic, _strict);

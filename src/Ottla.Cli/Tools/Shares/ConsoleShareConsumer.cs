@@ -27,20 +27,20 @@ internal sealed class ConsoleShareConsumer : OptionTool
 
     public ConsoleShareConsumer()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _topic = Parser.Value("topic", "String: topic", "The topic to read.", required: true);
-        _group = Parser.Value("group", "String: share group id", $"The share group to read in; {DefaultGroup} by default.");
-        _config = Parser.Value("command-config", "String: config file", "A file of settings of the consumer.");
-        _oldConfig = Parser.Value("consumer-config", "String: config file", "Deprecated: --command-config.");
-        _property = Parser.Value("command-property", "String: consumer_prop", "A setting of the consumer, NAME=VALUE.");
-        _oldProperty = Parser.Value("consumer-property", "String: consumer_prop", "Deprecated: --command-property.");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _topic = Parser.Value("topic", "String: topic", "The topic to consume from.", required: true);
+        _group = Parser.Value("group", "String: share group id", $"The share group id; {DefaultGroup} by default.");
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the consumer.");
+        _oldConfig = Parser.Value("consumer-config", "String: config file", "Deprecated: use --command-config.");
+        _property = Parser.Value("command-property", "String: consumer_prop", "A consumer property, as NAME=VALUE.");
+        _oldProperty = Parser.Value("consumer-property", "String: consumer_prop", "Deprecated: use --command-property.");
         _formatter = new FormatterOptions(Parser);
-        _maxMessages = Parser.Value("max-messages", "Integer: num_messages", "End after so many records.");
-        _timeoutMs = Parser.Value("timeout-ms", "Integer: timeout_ms", "End when no record has come for so long.");
-        _reject = Parser.Flag("reject", "Print records and reject them: nobody gets them any more.");
-        _release = Parser.Flag("release", "Print records and give them back: somebody else gets them.");
-        _rejectOnError = Parser.Flag("reject-message-on-error", "Reject a record that cannot be printed, and go on.");
-        _systestEvents = Parser.Flag("enable-systest-events", "Print events of the tool's own life.");
+        _maxMessages = Parser.Value("max-messages", "Integer: num_messages", "Exit after this many records.");
+        _timeoutMs = Parser.Value("timeout-ms", "Integer: timeout_ms", "Exit if no record arrives within this time.");
+        _reject = Parser.Flag("reject", "Print records and reject them, so that they are not delivered again.");
+        _release = Parser.Flag("release", "Print records and release them for redelivery.");
+        _rejectOnError = Parser.Flag("reject-message-on-error", "Reject records that cannot be printed instead of exiting.");
+        _systestEvents = Parser.Flag("enable-systest-events", "Print lifecycle events for system tests.");
     }
 
     protected override string Purpose => "This tool helps to read data from Kafka topics using share groups and outputs it to standard output.";

@@ -33,24 +33,24 @@ internal sealed class ShareConsumerPerfTest : OptionTool
 
     public ShareConsumerPerfTest()
     {
-        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to connect to first, HOST:PORT,...", required: true);
-        _topic = Parser.Value("topic", "String: topic", "The topic to read.", required: true);
-        _group = Parser.Value("group", "String: gid", "The share group to read in.", "perf-share-consumer");
-        _config = Parser.Value("command-config", "String: config file", "A file of settings of the consumer.");
-        _oldConfig = Parser.Value("consumer.config", "String: config file", "Deprecated: --command-config.");
-        _property = Parser.Value("command-property", "String: consumer_prop", "A setting of the consumer, NAME=VALUE.");
-        _fetchSize = Parser.Value("fetch-size", "Integer: size", "Bytes to fetch at once.", "1048576");
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _topic = Parser.Value("topic", "String: topic", "The topic to consume from.", required: true);
+        _group = Parser.Value("group", "String: gid", "The share group id.", "perf-share-consumer");
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the consumer.");
+        _oldConfig = Parser.Value("consumer.config", "String: config file", "Deprecated: use --command-config.");
+        _property = Parser.Value("command-property", "String: consumer_prop", "A consumer property, as NAME=VALUE.");
+        _fetchSize = Parser.Value("fetch-size", "Integer: size", "Maximum bytes in one fetch.", "1048576");
         _socketBuffer = Parser.Value("socket-buffer-size", "Integer: size", "Size of the TCP receive buffer.", "2097152");
         _metrics = Parser.Flag("print-metrics", "Print the consumers' metrics at the end.");
-        _detailed = Parser.Flag("show-detailed-stats", "Print figures every --reporting-interval.");
-        _perConsumer = Parser.Flag("show-consumer-stats", "Print the figures of each consumer.");
-        _records = Parser.Value("num-records", "Long: count", "How many records to read.", required: true);
-        _messages = Parser.Value("messages", "Long: count", "Deprecated: --num-records.");
-        _interval = Parser.Value("reporting-interval", "Long: interval_ms", "Ms from one line of figures to the next.", "5000");
-        _dateFormat = Parser.Value("date-format", "String: date format", "How times are printed.", "yyyy-MM-dd HH:mm:ss:SSS");
-        _hideHeader = Parser.Flag("hide-header", "Leave out the line that names the figures.");
-        _timeout = Parser.OptionalValue("timeout", "Long: milliseconds", "End when no record has come for so long.", "10000");
-        _threads = Parser.Value("threads", "Integer: count", "How many consumers read together.", "1");
+        _detailed = Parser.Flag("show-detailed-stats", "Print statistics every --reporting-interval.");
+        _perConsumer = Parser.Flag("show-consumer-stats", "Print statistics for each consumer.");
+        _records = Parser.Value("num-records", "Long: count", "Number of records to consume.", required: true);
+        _messages = Parser.Value("messages", "Long: count", "Deprecated: use --num-records.");
+        _interval = Parser.Value("reporting-interval", "Long: interval_ms", "Interval between lines of statistics, in ms.", "5000");
+        _dateFormat = Parser.Value("date-format", "String: date format", "The timestamp format.", "yyyy-MM-dd HH:mm:ss:SSS");
+        _hideHeader = Parser.Flag("hide-header", "Omit the header line.");
+        _timeout = Parser.OptionalValue("timeout", "Long: milliseconds", "Exit if no record arrives within this time.", "10000");
+        _threads = Parser.Value("threads", "Integer: count", "Number of concurrent consumers.", "1");
     }
 
     protected override string Purpose => "This tool is used to verify the share consumer performance.";

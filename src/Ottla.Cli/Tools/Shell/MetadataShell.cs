@@ -8,7 +8,7 @@ internal sealed class MetadataShell : CommandTool
     private static readonly CommandOption _snapshot = new("snapshot", 's', "The snapshot to read: a .checkpoint of __cluster_metadata-0, or a .log.", Required: true);
 
     protected override CommandParser Parser { get; } = new("kafka-metadata-shell", "The Apache Kafka metadata shell",
-        new Command("", "A command to run and then leave: cat, find, ls or tree, with paths. Without one the shell asks for commands.", _snapshot) { Words = "command" });
+        new Command("", "A command to run before exiting: cat, find, ls or tree, with paths. Without one, the shell is interactive.", _snapshot) { Words = "command" });
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {

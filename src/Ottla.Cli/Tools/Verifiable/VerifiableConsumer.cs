@@ -13,23 +13,23 @@ internal sealed class VerifiableConsumer : CommandTool
     private const int PollMs = 60_000;
     private const string RangeAssignor = "org.apache.kafka.clients.consumer.RangeAssignor";
 
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to read.", Required: true);
+    private static readonly CommandOption _topic = new("topic", '\0', "The topic to consume from.", Required: true);
     private static readonly CommandOption _protocol = new("group-protocol", '\0', "classic or consumer.") { Default = "classic" };
-    private static readonly CommandOption _remoteAssignor = new("group-remote-assignor", '\0', "The coordinator's assignor, for the protocol consumer.");
-    private static readonly CommandOption _group = new("group-id", '\0', "The group to read in.", Required: true);
-    private static readonly CommandOption _instance = new("group-instance-id", '\0', "Makes a static member of that name.");
-    private static readonly CommandOption _max = new("max-messages", '\0', "How many records to read; -1 is without end.") { IsInteger = true, Default = "-1" };
-    private static readonly CommandOption _session = new("session-timeout", '\0', "Ms after which a silent member is out, for the protocol classic.") { IsInteger = true };
-    private static readonly CommandOption _verbose = new("verbose", '\0', "Tell of each record.", TakesValue: false);
-    private static readonly CommandOption _autoCommit = new("enable-autocommit", '\0', "Let the consumer commit by itself.", TakesValue: false);
-    private static readonly CommandOption _reset = new("reset-policy", '\0', "Where to begin without a committed offset.") { Default = "earliest" };
-    private static readonly CommandOption _strategy = new("assignment-strategy", '\0', "The assignor, for the protocol classic.") { Default = RangeAssignor };
-    private static readonly CommandOption _oldConfig = new("consumer.config", '\0', "Deprecated: --command-config.");
-    private static readonly CommandOption _config = new("command-config", '\0', "A file of settings of the consumer.");
-    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...", Required: true);
+    private static readonly CommandOption _remoteAssignor = new("group-remote-assignor", '\0', "The server-side assignor, for the consumer protocol.");
+    private static readonly CommandOption _group = new("group-id", '\0', "The consumer group id.", Required: true);
+    private static readonly CommandOption _instance = new("group-instance-id", '\0', "Join as a static member with this instance id.");
+    private static readonly CommandOption _max = new("max-messages", '\0', "Number of records to consume; -1 means no limit.") { IsInteger = true, Default = "-1" };
+    private static readonly CommandOption _session = new("session-timeout", '\0', "Session timeout in ms, for the classic protocol.") { IsInteger = true };
+    private static readonly CommandOption _verbose = new("verbose", '\0', "Print an event for each record.", TakesValue: false);
+    private static readonly CommandOption _autoCommit = new("enable-autocommit", '\0', "Commit offsets automatically.", TakesValue: false);
+    private static readonly CommandOption _reset = new("reset-policy", '\0', "Where to start if there is no committed offset.") { Default = "earliest" };
+    private static readonly CommandOption _strategy = new("assignment-strategy", '\0', "The assignor, for the classic protocol.") { Default = RangeAssignor };
+    private static readonly CommandOption _oldConfig = new("consumer.config", '\0', "Deprecated: use --command-config.");
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the consumer.");
+    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...", Required: true);
 
     protected override CommandParser Parser { get; } = new("verifiable-consumer",
-        "Reads a topic in a group, and prints what happens as JSON: partitions that come and go, records, commits.",
+        "Consumes a topic in a group and prints JSON events for assigned and revoked partitions, records and commits.",
         new Command("", "", _topic, _protocol, _remoteAssignor, _group, _instance, _max, _session, _verbose, _autoCommit, _reset, _strategy, _oldConfig, _config,
             _bootstrapServer));
 

@@ -12,20 +12,20 @@ namespace Ottla.Cli.Tools.Verifiable;
 /// <summary>`ottla verifiable-producer`: sends numbers that rise, and says of each what became of it.</summary>
 internal sealed class VerifiableProducer : CommandTool
 {
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to send to.", Required: true);
-    private static readonly CommandOption _max = new("max-messages", '\0', "How many records to send; -1 is without end.") { IsInteger = true, Default = "-1" };
-    private static readonly CommandOption _throughput = new("throughput", '\0', "Records a second at most; -1 is as many as go.") { IsInteger = true, Default = "-1" };
-    private static readonly CommandOption _acks = new("acks", '\0', "How many copies must be written: 0, 1 or all (-1).") { Choices = ["0", "1", "-1"], Default = "-1" };
-    private static readonly CommandOption _oldConfig = new("producer.config", '\0', "Deprecated: --command-config.");
+    private static readonly CommandOption _topic = new("topic", '\0', "The topic to produce to.", Required: true);
+    private static readonly CommandOption _max = new("max-messages", '\0', "Number of records to produce; -1 means no limit.") { IsInteger = true, Default = "-1" };
+    private static readonly CommandOption _throughput = new("throughput", '\0', "Maximum records per second; -1 disables throttling.") { IsInteger = true, Default = "-1" };
+    private static readonly CommandOption _acks = new("acks", '\0', "The producer's acks setting: 0, 1 or all (-1).") { Choices = ["0", "1", "-1"], Default = "-1" };
+    private static readonly CommandOption _oldConfig = new("producer.config", '\0', "Deprecated: use --command-config.");
     private static readonly CommandOption _createTime =
-        new("message-create-time", '\0', "The timestamp of the first record, in ms since 1970; the others follow it as time goes on.") { IsLong = true, Default = "-1" };
-    private static readonly CommandOption _prefix = new("value-prefix", '\0', "Put a number and a point before each value.") { IsInteger = true };
-    private static readonly CommandOption _keys = new("repeating-keys", '\0', "Keys from 0 to one less than this, again and again.") { IsInteger = true };
-    private static readonly CommandOption _config = new("command-config", '\0', "A file of settings of the producer.");
-    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...", Required: true);
+        new("message-create-time", '\0', "The timestamp of the first record, in ms since the Unix epoch. Later records add the elapsed time.") { IsLong = true, Default = "-1" };
+    private static readonly CommandOption _prefix = new("value-prefix", '\0', "Prefix each value with this number and a dot.") { IsInteger = true };
+    private static readonly CommandOption _keys = new("repeating-keys", '\0', "Cycle through keys from 0 up to, but excluding, this number.") { IsInteger = true };
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the producer.");
+    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...", Required: true);
 
     protected override CommandParser Parser { get; } = new("verifiable-producer",
-        "Sends numbers that rise to a topic, and prints as JSON which of them were acknowledged and which were not.",
+        "Produces increasing numbers to a topic and prints a JSON event for each acknowledged or failed send.",
         new Command("", "", _topic, _max, _throughput, _acks, _oldConfig, _createTime, _prefix, _keys, _config, _bootstrapServer));
 
     protected override bool HelpsWithoutWords => true;

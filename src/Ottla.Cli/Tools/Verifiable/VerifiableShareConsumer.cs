@@ -14,18 +14,18 @@ internal sealed class VerifiableShareConsumer : CommandTool
 {
     private const int PollMs = 5_000;
 
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to read.", Required: true);
-    private static readonly CommandOption _group = new("group-id", '\0', "The share group to read in.", Required: true);
-    private static readonly CommandOption _max = new("max-messages", '\0', "How many records to read; -1 is without end.") { IsInteger = true, Default = "-1" };
-    private static readonly CommandOption _verbose = new("verbose", '\0', "Tell of each record.", TakesValue: false);
+    private static readonly CommandOption _topic = new("topic", '\0', "The topic to consume from.", Required: true);
+    private static readonly CommandOption _group = new("group-id", '\0', "The share group id.", Required: true);
+    private static readonly CommandOption _max = new("max-messages", '\0', "Number of records to consume; -1 means no limit.") { IsInteger = true, Default = "-1" };
+    private static readonly CommandOption _verbose = new("verbose", '\0', "Print an event for each record.", TakesValue: false);
     private static readonly CommandOption _mode =
-        new("acknowledgement-mode", '\0', "auto (with the next poll), sync (at once) or async.") { Choices = ["auto", "async", "sync"], Default = "auto" };
-    private static readonly CommandOption _reset = new("offset-reset-strategy", '\0', "Set where the group begins: earliest or latest.") { Choices = ["earliest", "latest"] };
-    private static readonly CommandOption _config = new("command-config", '\0', "A file of settings of the consumer.");
-    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to connect to first, HOST:PORT,...", Required: true);
+        new("acknowledgement-mode", '\0', "auto (on the next poll), sync (immediately) or async.") { Choices = ["auto", "async", "sync"], Default = "auto" };
+    private static readonly CommandOption _reset = new("offset-reset-strategy", '\0', "Set where the group starts: earliest or latest.") { Choices = ["earliest", "latest"] };
+    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the consumer.");
+    private static readonly CommandOption _bootstrapServer = new("bootstrap-server", '\0', "The brokers to bootstrap from, as HOST:PORT,...", Required: true);
 
     protected override CommandParser Parser { get; } = new("verifiable-share-consumer",
-        "Reads a topic in a share group, and prints as JSON what it gets and acknowledges.",
+        "Consumes a topic in a share group and prints JSON events for received and acknowledged records.",
         new Command("", "", _topic, _group, _max, _verbose, _mode, _reset, _config, _bootstrapServer));
 
     protected override bool HelpsWithoutWords => true;
