@@ -37,10 +37,10 @@ internal sealed class ConsoleVerb : IVerb
             else if (args[at] == "--listen" && at + 1 < args.Length && int.TryParse(args[at + 1], NumberStyles.None, CultureInfo.InvariantCulture, out port)) at++;
             else if (args[at] == "--metrics" && at + 1 < args.Length && Read(args[at + 1], metrics)) at++;
             else if (args[at] == "--read-only") isReadOnly = true;
-            else return Refuse(context, $"ottla console does not know {args[at]}, or the value behind it is none.");
+            else return Refuse(context, $"ottla console: unknown option {args[at]}, or its value is missing or invalid.");
         }
 
-        if (servers.Length == 0) return Refuse(context, "Which cluster? --bootstrap-server names one of its brokers.");
+        if (servers.Length == 0) return Refuse(context, "--bootstrap-server is required: give the address of one of the cluster's brokers.");
         try
         {
             var addresses = BootstrapServers.Parse(servers);

@@ -62,19 +62,19 @@ internal static partial class NodeWeb
     /// <summary>What others reach asks for a login. A controller has nothing that the console could ask.</summary>
     public static bool ShowsConsole(NodeSettings node, WebServer server) => node.IsBroker && (server.IsLoopback || node.Console.IsForAnybody || node.Console.Users.Count > 0);
 
-    [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "Nothing is served over HTTP: {Address} is taken. ottla.http.listener=HOST:PORT chooses another address")]
+    [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "HTTP is disabled: {Address} is in use. Set ottla.http.listener=HOST:PORT to use another address")]
     private static partial void LogWithout(ILogger logger, string address);
 
     [LoggerMessage(EventId = 14, Level = LogLevel.Warning,
-        Message = "The console at {Address} has no TLS: passwords and sessions can be read on their way. Put a proxy with TLS before it, or reach it by a tunnel")]
+        Message = "The console at {Address} has no TLS: passwords and sessions can be intercepted. Put it behind a TLS proxy, or use a tunnel")]
     private static partial void LogWithoutTls(ILogger logger, string address);
 
     [LoggerMessage(EventId = 16, Level = LogLevel.Warning,
-        Message = "The console at {Address} asks nobody for a login (ottla.console.users=*): publish the port of a container at 127.0.0.1 alone")]
+        Message = "The console at {Address} requires no login (ottla.console.users=*): publish the container's port on 127.0.0.1 only")]
     private static partial void LogForAnybody(ILogger logger, string address);
 
     [LoggerMessage(EventId = 15, Level = LogLevel.Information,
-        Message = "No console at {Address}: where others reach it, it asks for a login. `ottla console password` makes the line for the properties file, and "
-            + "OTTLA_CONSOLE_USERS=* does without where a container's port is published at 127.0.0.1 alone")]
+        Message = "No console at {Address}: remote access requires a login. Create a user for the properties file with `ottla console password`, or set "
+            + "OTTLA_CONSOLE_USERS=* if the container's port is published on 127.0.0.1 only")]
     private static partial void LogWithoutUsers(ILogger logger, string address);
 }

@@ -51,7 +51,7 @@ internal sealed partial class PushWatch(HttpMessageHandler inner, ILogger log) :
         // gRPC refuses with status 200
         if (response.Headers.TryGetValues("grpc-status", out var statuses) && statuses.First() is not "0" and var status)
         {
-            Failed(request, $"it answers with status {status} of gRPC");
+            Failed(request, $"the receiver returned gRPC status {status}");
             return response;
         }
 

@@ -27,7 +27,7 @@ internal static class ServerStart
             var file = Path.Combine(Path.GetFullPath(folder), OutputFile);
             new OsFileSystem().CreateDirectory(folder);
             var process = new OsProgram().StartDetached(["start", .. args], file);
-            System.Console.Error.WriteLine($"ottla: the node runs as process {process} and writes to {file}; ottla server-stop ends it");
+            System.Console.Error.WriteLine($"ottla: the node runs as process {process} and writes to {file}; stop it with ottla server-stop");
             return 0;
         }
         catch (IOException refused)

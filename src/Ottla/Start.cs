@@ -113,7 +113,7 @@ internal static partial class Start
         }
     }
 
-    [LoggerMessage(EventId = 17, Level = LogLevel.Warning, Message = "This log goes to standard output alone, not to ottla.log.dir={Folder}: {Why}")]
+    [LoggerMessage(EventId = 17, Level = LogLevel.Warning, Message = "Logging to standard output only, not to ottla.log.dir={Folder}: {Why}")]
     private static partial void LogWithoutFile(ILogger logger, string folder, string why);
 
     /// <summary>A bug of ours or a disk that this node can't be without: one line, and the end.</summary>

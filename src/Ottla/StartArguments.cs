@@ -48,8 +48,8 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
             else if (arg.StartsWith("--override=", StringComparison.Ordinal)) problem = builder.AddOverride(arg["--override=".Length..]);
             else if (arg is "--container") isContainer = true;
             else if (arg is "--healthy") asksForHealth = true;
-            else if (arg.StartsWith('-')) problem = $"ottla start does not know {arg}. What it knows: ottla start --help";
-            else if (file is not null) problem = $"ottla start takes one file of properties; here are {file} and {arg}.";
+            else if (arg.StartsWith('-')) problem = $"ottla start: unknown option {arg}. See ottla start --help";
+            else if (file is not null) problem = $"ottla start takes one properties file, but got {file} and {arg}.";
             else file = arg;
             if (problem is not null) return null;
         }

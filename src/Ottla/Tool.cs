@@ -67,7 +67,7 @@ internal static class Tool
         void OutputEnded(string? why)
         {
             isOutputLost = why is not null;
-            if (isOutputLost) System.Console.Error.WriteLine($"ottla: standard output takes no more: {why}. What would come next is missing there; make room and run it again.");
+            if (isOutputLost) System.Console.Error.WriteLine($"ottla: cannot write to standard output: {why}. The output is incomplete; free up space and run the command again.");
             cancelled.Cancel();
         }
 
@@ -84,7 +84,7 @@ internal static class Tool
         void End()
         {
             System.Console.Error.WriteLine(
-                $"ottla: ended {Patience.TotalSeconds:0} s after the signal, with the cluster's answers still out: what it has not acknowledged may be missing there");
+                $"ottla: exited {Patience.TotalSeconds:0} s after the signal with requests still pending: unacknowledged data may be missing from the cluster");
             ProcessEnd.Now(status);
         }
     }

@@ -6,8 +6,8 @@ public static class JavaClasses
     private const string OwnReporter = "org.apache.kafka.common.metrics.JmxReporter";
     private const string DefaultPrincipalBuilder = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
     private const string Policy =
-        "policies are classes of Java, and without them requests would pass that they refuse. Take the line out, and let only those make topics and alter "
-        + "configs who may; defaults and limits are configs of the broker";
+        "Ottla cannot run Java policy classes, so requests that the policy rejects would succeed. Remove the setting and restrict who may create topics and alter configs; "
+            + "use broker configs for defaults and limits";
 
     /// <summary>Why a node that is given this must not start; null where it may. What goes without would be less safe than what was asked
     /// for.</summary>
@@ -15,7 +15,8 @@ public static class JavaClasses
     {
         "create.topic.policy.class.name" or "alter.config.policy.class.name" => Policy,
         "client.quota.callback.class" =>
-            "it is a class of Java. Take the line out, and set quotas for users and client ids: configs --alter --entity-type users --add-config producer_byte_rate=...",
+            "Ottla cannot run this Java class. Remove the setting and set quotas for users and client ids: configs --alter --entity-type users --add-config "
+                + "producer_byte_rate=...",
         "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
             "Ottla cannot run this Java class, so every client would be User:ANONYMOUS and per-user quotas would not apply. Remove the setting",
         _ => null,
@@ -33,7 +34,7 @@ public static class JavaClasses
     public static string? Instead(string name, string value) => name switch
     {
         "metric.reporters" or "kafka.metrics.reporters" when value.Split(',').Any(item => item.Trim() is not ("" or OwnReporter)) =>
-            "reporters are classes of Java and are passed over",
+            "reporters are Java classes and are ignored",
         "group.consumer.assignors" when value.Split(',').Any(item => AssignorName(item) is null) =>
             "Ottla has only the assignors uniform and range; the others are ignored",
         "transaction.two.phase.commit.enable" when value.Trim() == "true" =>

@@ -51,20 +51,20 @@ public sealed record ContainerVariables
         if (given.Count == 0) return null;
         var other = given.Find(name => Value(variables, name) != Value(variables, given[0]));
         if (other is not null)
-            errors.Add($"{given[0]}={Value(variables, given[0])} and {other}={Value(variables, other)} name two clusters. Keep the one that is right.");
+            errors.Add($"{given[0]}={Value(variables, given[0])} and {other}={Value(variables, other)} name two clusters. Remove one of them.");
         return given[0];
     }
 
     private static readonly Kind[] Meaningless =
     [
-        new("There is no JVM here, and memory needs no limit of its own.", "KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "JAVA_TOOL_OPTIONS"),
+        new("Ottla has no JVM and needs no heap limit.", "KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "JAVA_TOOL_OPTIONS"),
         new("Metrics are served over HTTP instead of JMX: set OTTLA_HTTP_LISTENER=0.0.0.0:PORT and read /metrics there.",
             "KAFKA_JMX_PORT", "KAFKA_JMX_OPTS", "KAFKA_JMX_HOSTNAME", "JMX_PORT"),
-        new("Levels of the log are changed while the node runs: kafka-configs --entity-type broker-loggers.",
+        new("Change log levels at runtime with kafka-configs --entity-type broker-loggers.",
             "KAFKA_LOG4J_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS", "KAFKA_TOOLS_LOG4J_LOGLEVEL"),
-        new("No ZooKeeper is needed, and none is asked. Without KAFKA_CONTROLLER_QUORUM_VOTERS this node is a cluster of its own.",
+        new("Ottla does not use ZooKeeper. Without KAFKA_CONTROLLER_QUORUM_VOTERS this node is a single-node cluster.",
             "KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT"),
-        new("Nobody is asked for a name or password yet: this node is open to whoever reaches it.",
+        new("Authentication is not supported yet: any client that can reach this node can use it.",
             "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD"),
     ];
 

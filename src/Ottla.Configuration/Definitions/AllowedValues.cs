@@ -99,7 +99,7 @@ internal sealed class NonEmpty : AllowedValues
     internal override string WordsForEmptyList => "any non-empty value";
 
     internal override string Describe(ConfigDefinition config) =>
-        config.Type == ConfigType.List ? "a list of at least one item, none of them empty" : "a text that is not empty";
+        config.Type == ConfigType.List ? "a non-empty list without empty items" : "a non-empty string";
 }
 
 /// <summary>`*`, or a list of `partition:broker` (the replicas that replication quotas slow down).</summary>

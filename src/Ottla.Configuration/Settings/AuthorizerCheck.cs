@@ -20,7 +20,7 @@ public static class AuthorizerCheck
     {
         if (string.IsNullOrWhiteSpace(config[Name])) return;
         if (NeedsAclEnforcement(config) && config["allow.everyone.if.no.acl.found"]?.Trim() != "true")
-            findings.Refuse(Name, "there are no ACLs yet, so everybody could do what that authorizer forbids. Take the line out where nobody else reaches the node");
+            findings.Refuse(Name, "ACLs are not supported yet, so any client could do what this authorizer denies. Remove the setting only if the network is trusted");
         else if (config[Name]!.Trim() != Standard)
             findings.Refuse(Name, "Ottla cannot run this Java class, so any client could do what it denies. Remove the setting only if the network is trusted");
     }

@@ -39,7 +39,7 @@ public sealed record ConsoleSettings
         foreach (var item in (config[UsersName] ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (ConsoleUser.Parse(item) is not { } user)
-                findings.RefuseSecret(UsersName, $"user {users.Count + 1} of the list has no hashed password; ottla console password makes the line");
+                findings.RefuseSecret(UsersName, $"user {users.Count + 1} in the list has no hashed password; generate the entry with ottla console password");
             else if (users.Exists(known => known.Name == user.Name)) findings.RefuseSecret(UsersName, $"{user.Name} is there twice");
             else users.Add(user);
         }

@@ -20,8 +20,8 @@ public static class DynamicListeners
         foreach (var changed in node.Listeners.Except(wanted).Concat(wanted.Except(node.Listeners)))
         {
             if (!node.IsBroker || node.IsControllerListener(changed.Name) || node.AdvertisedListeners.Any(told => told.Name == changed.Name))
-                reason ??= $"others are told of {changed.Name}, so it stays as it is while the node runs; change the properties file and restart it";
-            if (changed.Protocol != SecurityProtocol.Plaintext) reason ??= $"{changed.Name} speaks {ListenerParser.NameOf(changed.Protocol)}; only PLAINTEXT is served yet";
+                reason ??= $"{changed.Name} is advertised, so it cannot change while the node runs; change the properties file and restart the node";
+            if (changed.Protocol != SecurityProtocol.Plaintext) reason ??= $"{changed.Name} uses {ListenerParser.NameOf(changed.Protocol)}; only PLAINTEXT is supported";
         }
 
         return reason is null ? wanted : null;

@@ -45,7 +45,7 @@ internal static class ListenerParser
 
             if (protocols.Find(name) is not { } protocol)
             {
-                reason = $"listener.security.protocol.map names no security protocol for listener {name}";
+                reason = $"listener.security.protocol.map has no security protocol for listener {name}";
                 return [];
             }
 
@@ -62,7 +62,7 @@ internal static class ListenerParser
     {
         foreach (var other in others)
         {
-            if (other.Name == listener.Name) return $"each listener must have a different name, and {listener.Name} is there twice";
+            if (other.Name == listener.Name) return $"each listener must have a different name, and {listener.Name} appears twice";
             var samePort = distinctPorts && other.Port == listener.Port && listener.Port != 0;
             if (samePort && !AreOfTwoFamilies(other.Host, listener.Host))
                 return $"each listener must have a different port, and {other.Name} and {listener.Name} both have {listener.Port}";
@@ -88,7 +88,7 @@ internal static class ListenerParser
             if (colon < 1 || ProtocolOf(part[(colon + 1)..].Trim()) is not { } protocol)
                 reason = $"{part} is not NAME:PROTOCOL, where PROTOCOL is one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL";
             else if (!map.TryAdd(part[..colon].Trim().ToUpperInvariant(), protocol))
-                reason = $"listener {part[..colon]} is there twice";
+                reason = $"listener {part[..colon]} appears twice";
             if (reason is not null) return null;
         }
 

@@ -28,7 +28,7 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
         foreach (var early in _reader.List("early.start.listeners"))
         {
             if (!names.Contains(early, StringComparer.OrdinalIgnoreCase))
-                findings.Refuse("early.start.listeners", $"{early} is none of the listeners and none of controller.listener.names");
+                findings.Refuse("early.start.listeners", $"{early} is not in listeners or controller.listener.names");
         }
 
         foreach (var listener in all) CheckProtocol(listener);
@@ -65,16 +65,16 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
     {
         var own = all.Count(listener => controllerNames.Contains(listener.Name));
         if (isController && own == 0)
-            findings.Refuse("controller.listener.names", "with the role controller it must name at least one of the listeners");
+            findings.Refuse("controller.listener.names", "on a controller it must name at least one of the listeners");
         if (!isController && own > 0)
-            findings.Refuse("controller.listener.names", "without the role controller none of its names may be among the listeners");
+            findings.Refuse("controller.listener.names", "on a node without the controller role, none of its names may appear in listeners");
         if (!isBroker && controllerNames.Except(all.Select(listener => listener.Name)).FirstOrDefault() is { } missing && own > 0)
             findings.Refuse(
-                "controller.listener.names", $"with the role controller alone each must be one of the listeners, and {missing} is not");
+                "controller.listener.names", $"on a controller-only node each name must appear in listeners, and {missing} does not");
         if (!isBroker && own < all.Count)
-            findings.Refuse("listeners", "with the role controller alone only names of controller.listener.names may be there");
+            findings.Refuse("listeners", "a controller-only node may only use listeners from controller.listener.names");
         if (isBroker && own == all.Count)
-            findings.Refuse("listeners", "with the role broker there must be a listener that is not in controller.listener.names");
+            findings.Refuse("listeners", "a broker needs a listener that is not in controller.listener.names");
     }
 
     private void CheckProtocol(ListenerAddress listener)
@@ -82,7 +82,7 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
         if (listener.Protocol != SecurityProtocol.Plaintext)
         {
             var protocol = ListenerParser.NameOf(listener.Protocol);
-            findings.Refuse("listeners", $"{listener.Name} speaks {protocol}; only PLAINTEXT is served yet");
+            findings.Refuse("listeners", $"{listener.Name} uses {protocol}; only PLAINTEXT is supported");
         }
     }
 
@@ -100,16 +100,16 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
         {
             if (listener.Host == AnyAddress)
             {
-                var what = $"nobody can connect to {AnyAddress}; set advertised.listeners to an address that others reach";
+                var what = $"clients cannot connect to {AnyAddress}; set advertised.listeners to a reachable address";
                 findings.Refuse(isGiven ? name : "listeners", what);
             }
 
             if (isGiven && !all.Any(own => own.Name == listener.Name))
-                findings.Refuse(name, $"{listener.Name} is none of the listeners");
+                findings.Refuse(name, $"{listener.Name} is not in listeners");
         }
 
         if (isBroker && brokers.Count == 0 && findings.Errors.Count == 0)
-            findings.Refuse(name, "with the role broker there must be a listener that is not in controller.listener.names");
+            findings.Refuse(name, "a broker needs a listener that is not in controller.listener.names");
         foreach (var listener in all)
         {
             if (controllerNames.Contains(listener.Name) && !controllers.Exists(other => other.Name == listener.Name))
@@ -137,9 +137,9 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
         if (_reader.Text(name) is { } given)
         {
             given = given.ToUpperInvariant();
-            if (config.Static[protocolName] is not null) findings.Refuse(name, $"only one of it and {protocolName} may be set");
-            if (controllerNames.Contains(given)) findings.Refuse(name, "controllers listen there; brokers need a listener of their own");
-            else if (protocols.Find(given) is null) findings.Refuse(name, "listener.security.protocol.map does not know it");
+            if (config.Static[protocolName] is not null) findings.Refuse(name, $"it cannot be set together with {protocolName}");
+            if (controllerNames.Contains(given)) findings.Refuse(name, "this is a controller listener; brokers need a separate listener");
+            else if (protocols.Find(given) is null) findings.Refuse(name, "it is not in listener.security.protocol.map");
             else if (isBroker && !advertised.Any(listener => listener.Name == given))
                 findings.Refuse(name, $"it must be one of the advertised listeners: {NamesOf(advertised)}");
             return given;

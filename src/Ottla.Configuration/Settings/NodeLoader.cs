@@ -27,9 +27,9 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         var listeners = new ListenersLoader(config, findings, isBroker, isController) { Self = self }.Load();
         var servers = LoadBootstrapServers();
         if (!isController && _reader.Bool("controller.quorum.auto.join.enable"))
-            findings.Refuse("controller.quorum.auto.join.enable", "only a node with the role controller can join the voters");
+            findings.Refuse("controller.quorum.auto.join.enable", "only a node with the controller role can join the voters");
         if (voters.Count == 0 && servers.Count == 0 && findings.Errors.Count == 0)
-            findings.Refuse("controller.quorum.voters", "a node needs its controllers, here or in controller.quorum.bootstrap.servers");
+            findings.Refuse("controller.quorum.voters", "set it or controller.quorum.bootstrap.servers so that the node can find the controllers");
         var directories = LoadDirectories();
         var http = LoadHttpListener(listeners?.All);
         var metrics = MetricsSettings.Load(config.Static, findings);
@@ -72,15 +72,15 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
                 return [];
             }
 
-            if (voters.Exists(voter => voter.Id.Value == id)) findings.Refuse(name, $"node {id} is there twice");
+            if (voters.Exists(voter => voter.Id.Value == id)) findings.Refuse(name, $"node {id} appears twice");
             voters.Add(new StaticVoter(new BrokerId(id), address.Host, address.Port));
         }
 
         var isVoter = voters.Exists(voter => voter.Id == self);
         if (voters.Count > 0 && isController && !isVoter)
-            findings.Refuse(name, $"node {self} has the role controller, so it must be one of the voters");
+            findings.Refuse(name, $"node {self} has the controller role, so it must be one of the voters");
         if (isVoter && !isController)
-            findings.Refuse(name, $"node {self} has not the role controller, so it must not be one of the voters");
+            findings.Refuse(name, $"node {self} does not have the controller role, so it must not be one of the voters");
         return voters;
     }
 
@@ -106,7 +106,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         if (config.Static[name]?.Trim() is not { Length: > 0 } text) return null;
         if (ParseAddress(text) is not { } address)
         {
-            findings.Refuse(name, "HOST:PORT, or nothing to switch it off");
+            findings.Refuse(name, "HOST:PORT, or empty to disable it");
             return null;
         }
 
@@ -115,7 +115,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         {
             if (listener.Port != address.Port || address.Port == 0) continue;
             if (!isGiven) return null;
-            findings.Refuse(name, $"listener {listener.Name} has port {address.Port} already");
+            findings.Refuse(name, $"listener {listener.Name} already uses port {address.Port}");
         }
 
         return address;

@@ -27,14 +27,12 @@ internal static class RelationChecks
         var reader = new ConfigReader(config);
         var (heartbeat, session) = (reader.Int("broker.heartbeat.interval.ms"), reader.Int("broker.session.timeout.ms"));
         if (heartbeat > session / 2)
-            yield return $"broker.heartbeat.interval.ms ({heartbeat} ms) is more than half of broker.session.timeout.ms ({session} ms): a "
-                + "broker whose one heartbeat comes late is taken for dead. Raise the session's time-out on the controllers or lower the "
-                + "interval on the brokers.";
+            yield return $"broker.heartbeat.interval.ms ({heartbeat} ms) is more than half of broker.session.timeout.ms ({session} ms): a single late heartbeat can get the "
+                + "broker fenced. Raise the session timeout on the controllers or lower the interval on the brokers.";
         if (node.Voters.Count > 0 && reader.Bool("controller.quorum.auto.join.enable"))
-            yield return "controller.quorum.auto.join.enable has no effect beside controller.quorum.voters: those voters are fixed.";
+            yield return "controller.quorum.auto.join.enable has no effect with controller.quorum.voters: the voter set is static.";
         if (reader.Text("replica.selector.class") is { Length: > 0 } selector && !ReplicationSettings.IsKnownSelector(selector))
-            yield return $"replica.selector.class={selector} has no effect: of the classes of others only "
-                + $"{ReplicationSettings.RackAwareSelector} is known here. Consumers read from leaders.";
+            yield return $"replica.selector.class={selector} has no effect: only {ReplicationSettings.RackAwareSelector} is supported. Consumers read from leaders.";
     }
 
     private static IEnumerable<Complaint> OfLogs(ConfigReader reader)
@@ -50,13 +48,13 @@ internal static class RelationChecks
         var cordoned = reader.List("cordoned.log.dirs");
         var directories = reader.List(reader.Config.ValueOf("log.dirs").IsNull ? "log.dir" : "log.dirs");
         if (cordoned.Count > 1 && cordoned.Contains("*"))
-            yield return new("cordoned.log.dirs", "* is all directories, so nothing may stand beside it");
+            yield return new("cordoned.log.dirs", "* means all directories and cannot be combined with other entries");
         else if (cordoned.FirstOrDefault(directory => directory != "*" && !directories.Contains(directory)) is { } unknown)
-            yield return new("cordoned.log.dirs", $"{unknown} is none of log.dirs or log.dir");
+            yield return new("cordoned.log.dirs", $"{unknown} is not in log.dirs or log.dir");
         if (reader.Int("log.cleaner.threads") is var threads && threads == 0)
-            yield return new("log.cleaner.threads", "it must be at least 1, or compacted topics grow without end");
+            yield return new("log.cleaner.threads", "it must be at least 1, or compacted topics grow without limit");
         else if (reader.Long("log.cleaner.dedupe.buffer.size") / threads <= DedupeBytesPerThreadMin)
-            yield return new("log.cleaner.dedupe.buffer.size", "there must be more than 1 MiB for each of log.cleaner.threads");
+            yield return new("log.cleaner.dedupe.buffer.size", "it must provide more than 1 MiB per cleaner thread (log.cleaner.threads)");
     }
 
     private static IEnumerable<Complaint> OfReplicas(ConfigReader reader)
@@ -78,13 +76,13 @@ internal static class RelationChecks
         var overrides = NetworkSettings.ReadOverrides(reader.Text("max.connections.per.ip.overrides"), out var wrong);
         if (overrides is null) yield return new("max.connections.per.ip.overrides", $"{wrong} is not HOST:COUNT");
         else if (overrides.Count == 0 && reader.Int("max.connections.per.ip") == 0)
-            yield return new("max.connections.per.ip", "0 lets nobody in unless max.connections.per.ip.overrides names somebody");
+            yield return new("max.connections.per.ip", "0 rejects all connections unless max.connections.per.ip.overrides is set");
     }
 
     private static IEnumerable<Complaint> OfGroups(ConfigReader reader)
     {
         if (!reader.List("group.coordinator.rebalance.protocols").Contains("classic"))
-            yield return new("group.coordinator.rebalance.protocols", "classic groups cannot be switched off");
+            yield return new("group.coordinator.rebalance.protocols", "classic groups cannot be disabled");
         if (reader.Int("group.max.session.timeout.ms") < reader.Int("group.min.session.timeout.ms"))
             yield return new("group.max.session.timeout.ms", "it must not be below group.min.session.timeout.ms");
         foreach (var kind in (string[])["consumer", "share", "streams"])

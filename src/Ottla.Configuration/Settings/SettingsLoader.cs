@@ -78,7 +78,7 @@ internal static class SettingsLoader
 
     private static string Unknown(string name, StaticValue value, string whose)
     {
-        var text = $"{name} is no config of {whose} and is passed over. ({value.Origin})";
+        var text = $"{name} is not a config of {whose} and is ignored. ({value.Origin})";
         return NearestName.To(name) is { } near ? $"{text} Did you mean {near}?" : text;
     }
 
@@ -92,7 +92,7 @@ internal static class SettingsLoader
         foreach (var definition in BrokerConfigs.Catalog.All)
         {
             if (definition.IsRequired && config[definition.Name] is null)
-                findings.Refuse(definition.Name, $"the node needs it; it takes {definition.Allowed.Describe(definition)}");
+                findings.Refuse(definition.Name, $"it is required and must be {definition.Allowed.Describe(definition)}");
         }
     }
 }

@@ -61,8 +61,8 @@ public sealed class ConfigProviders
             if (kind is null)
             {
                 errors.Add(
-                    $"{prefix}class={Quote.Of(type)} is not allowed: Ottla has the EnvVarConfigProvider, FileConfigProvider and "
-                    + $"DirectoryConfigProvider of {ClassPrefix[..^1]}, and takes no classes from outside.");
+                    $"{prefix}class={Quote.Of(type)} is not allowed: Ottla supports only the EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider of "
+                        + $"{ClassPrefix[..^1]}.");
                 continue;
             }
 
@@ -89,7 +89,7 @@ public sealed class ConfigProviders
             var reference = text[start..(end + 1)];
             var value = LookUp(text[(start + 2)..end], out var fault);
             if (fault is not null) errors.Add($"{name}: {Quote.Of(reference)} cannot be read: {fault}.");
-            else if (value is null) warnings.Add($"{name}: {Quote.Of(reference)} names nothing that there is, and stays as it stands.");
+            else if (value is null) warnings.Add($"{name}: {Quote.Of(reference)} cannot be resolved and is left unchanged.");
             resolved.Append(value ?? reference);
             at = end + 1;
         }
@@ -107,7 +107,7 @@ public sealed class ConfigProviders
         var key = second < 0 ? reference[(first + 1)..] : reference[(second + 1)..];
         if (provider.Kind == Kind.Environment)
         {
-            if (path.Length > 0) fault = "a variable of the environment has no path";
+            if (path.Length > 0) fault = "an environment variable reference cannot have a path";
             try
             {
                 return provider.AllowedVariables?.Matches(key) == false ? null : _environment.GetValueOrDefault(key);
@@ -172,7 +172,7 @@ public sealed class ConfigProviders
         foreach (var root in roots)
         {
             if (!Path.IsPathRooted(root))
-                return $"{prefix}allowed.paths={Quote.Of(paths)} is not allowed: {Quote.Of(root)} is no absolute path.";
+                return $"{prefix}allowed.paths={Quote.Of(paths)} is not allowed: {Quote.Of(root)} is not an absolute path.";
             if (!files.DirectoryExists(root) && !files.FileExists(root))
                 return $"{prefix}allowed.paths={Quote.Of(paths)} is not allowed: {Quote.Of(root)} does not exist.";
         }

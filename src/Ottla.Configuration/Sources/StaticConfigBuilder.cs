@@ -38,7 +38,7 @@ public sealed class StaticConfigBuilder
         {
             var name = EnvironmentNames.ToConfig(variable)!;
             if (_values.TryGetValue(name, out var other) && other.Origin.Kind == OriginKind.Environment && other.Text != value)
-                _errors.Add($"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Keep the one that is right.");
+                _errors.Add($"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them.");
             Add(name, value, ConfigOrigin.InEnvironment(variable));
         }
 
@@ -116,7 +116,7 @@ public sealed class StaticConfigBuilder
         {
             var origin = ConfigOrigin.InFile(fileName, property.Line);
             if (lines.TryGetValue(property.Name, out var earlier))
-                _warnings.Add($"{property.Name} is given twice in {fileName}: line {property.Line} holds, line {earlier} does not.");
+                _warnings.Add($"{property.Name} is set twice in {fileName}: line {property.Line} overrides line {earlier}.");
             lines[property.Name] = property.Line;
             if (property.Fault is { } fault) _errors.Add($"{property.Name}: {fault}. ({origin})");
             else if (PropertyWarnings.For(property, isUtf8) is { } warning) _warnings.Add($"{warning} ({origin})");

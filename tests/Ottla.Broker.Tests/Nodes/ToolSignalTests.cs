@@ -20,7 +20,7 @@ public sealed class ToolSignalTests
         using var kill = Process.Start("kill", ["-TERM", $"{tool.Id}"]);
         await tool.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
         Assert.Equal(143, tool.ExitCode);
-        Assert.Contains("may be missing there", await errors);
+        Assert.Contains("may be missing from the cluster", await errors);
     }
 
     /// <summary>The reading of a terminal or a pipe can't be called off: it waits for the next line.</summary>

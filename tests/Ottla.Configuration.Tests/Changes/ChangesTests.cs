@@ -148,7 +148,7 @@ public sealed class ChangesTests
         "Invalid value many for configuration log.cleaner.threads: Not a number of type INT")]
     [InlineData("log.cleaner.threads", Set, null, 42, "Null value not supported for : log.cleaner.threads")]
     [InlineData("log.cleaner.threads", Set, "0", 42,
-        "Invalid value 0 for configuration log.cleaner.threads: it must be at least 1, or compacted topics grow without end")]
+        "Invalid value 0 for configuration log.cleaner.threads: it must be at least 1, or compacted topics grow without limit")]
     [InlineData("log.cleaner.threads", Append, "1", 40, "Config value append is not allowed for config key: log.cleaner.threads")]
     [InlineData("no.list", Append, "x", 40, "Unknown config name: no.list")]
     [InlineData("num.io.threads", Set, "100", 42,
@@ -170,8 +170,8 @@ public sealed class ChangesTests
         Refused(BrokerChanges.Apply(Config, false, EffectiveConfig.None, [new(name, operation, value)], isElrEnabled: true), code, message);
 
     [Theory]
-    [InlineData("PLAINTEXT://:1,CONTROLLER://:9093", "others are told of PLAINTEXT, so it stays as it is while the node runs; change the properties file and restart it")]
-    [InlineData("PLAINTEXT://:9092,CONTROLLER://:9093,SSL://:9094", "SSL speaks SSL; only PLAINTEXT is served yet")]
+    [InlineData("PLAINTEXT://:1,CONTROLLER://:9093", "PLAINTEXT is advertised, so it cannot change while the node runs; change the properties file and restart the node")]
+    [InlineData("PLAINTEXT://:9092,CONTROLLER://:9093,SSL://:9094", "SSL uses SSL; only PLAINTEXT is supported")]
     public void Listeners_that_a_running_node_can_not_have_are_refused(string listeners, string reason)
     {
         var node = Configuration.Settings.BrokerSettings.Load(Configuration.Sources.StaticConfig.Of(

@@ -75,9 +75,9 @@ public sealed class ContainerTests
     public void Two_families_that_contradict_each_other_are_refused_by_name()
     {
         var config = new StaticConfigBuilder().AddEnvironment(Variables(("KAFKA_CFG_NODE_ID", "4"), ("KAFKA_NODE_ID", "5"))).Build();
-        Assert.Equal("KAFKA_CFG_NODE_ID=4 and KAFKA_NODE_ID=5 both set node.id. Keep the one that is right.", Assert.Single(config.Errors));
+        Assert.Equal("KAFKA_CFG_NODE_ID=4 and KAFKA_NODE_ID=5 both set node.id. Remove one of them.", Assert.Single(config.Errors));
         var ids = ContainerVariables.Read(Variables(("CLUSTER_ID", "a"), ("KAFKA_KRAFT_CLUSTER_ID", "b")));
-        Assert.Equal("CLUSTER_ID=a and KAFKA_KRAFT_CLUSTER_ID=b name two clusters. Keep the one that is right.", Assert.Single(ids.Errors));
+        Assert.Equal("CLUSTER_ID=a and KAFKA_KRAFT_CLUSTER_ID=b name two clusters. Remove one of them.", Assert.Single(ids.Errors));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class ContainerTests
         var container = ContainerVariables.Read(Variables(("KAFKA_HEAP_OPTS", "-Xmx1g"), ("KAFKA_OPTS", "-Dx=y"), ("KAFKA_JMX_PORT", "9101"), ("KAFKA_JMX_OPTS", " ")));
         Assert.Equal(
             [
-                "KAFKA_HEAP_OPTS, KAFKA_OPTS have no effect. There is no JVM here, and memory needs no limit of its own.",
+                "KAFKA_HEAP_OPTS, KAFKA_OPTS have no effect. Ottla has no JVM and needs no heap limit.",
                 "KAFKA_JMX_PORT has no effect. Metrics are served over HTTP instead of JMX: set OTTLA_HTTP_LISTENER=0.0.0.0:PORT and read /metrics there.",
             ],
             container.Notes);

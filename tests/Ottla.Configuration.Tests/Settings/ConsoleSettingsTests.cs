@@ -16,7 +16,7 @@ public sealed class ConsoleSettingsTests
     }
 
     [Theory]
-    [InlineData("ottla.console.users=alice:secret", "user 1 of the list has no hashed password; ottla console password makes the line")]
+    [InlineData("ottla.console.users=alice:secret", "user 1 in the list has no hashed password; generate the entry with ottla console password")]
     [InlineData("ottla.console.users=alice:pbkdf2-sha256:1:AAECAwQFBgcICQoLDA0ODw==:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "user 1 of the list has no hashed")]
     [InlineData("ottla.console.users=alice:pbkdf2-sha256:600000:AAECAwQFBgcICQoLDA0ODw==:AAEC", "user 1 of the list has no hashed password")]
     [InlineData($"ottla.console.users={Alice},{Alice}", "alice is there twice")]

@@ -81,12 +81,11 @@ public sealed class SettingsTests
     [InlineData("broker.id=2", "broker.id=2 is not allowed: it must be the same as node.id, which is 1. (f, line 7)")]
     [InlineData("process.roles=", "process.roles= is not allowed: a list of broker, controller. (f, line 7)")]
     [InlineData("process.roles=broker,broker",
-        "controller.quorum.voters=1@127.0.0.1:9093 is not allowed: node 1 has not the role controller, so it must not be one of the voters. (f, "
-        + "line 3)")]
+        "controller.quorum.voters=1@127.0.0.1:9093 is not allowed: node 1 does not have the controller role, so it must not be one of the voters. (f, line 3)")]
     [InlineData("listeners=PLAINTEXT://a:b:9092,CONTROLLER://:9093",
         "listeners=PLAINTEXT://a:b:9092,CONTROLLER://:9093 is not allowed: PLAINTEXT://a:b:9092 is not NAME://HOST:PORT. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://:9092,,CONTROLLER://:9093",
-        "listeners=PLAINTEXT://:9092,,CONTROLLER://:9093 is not allowed: a list of at least one item, none of them empty. (f, line 7)")]
+        "listeners=PLAINTEXT://:9092,,CONTROLLER://:9093 is not allowed: a non-empty list without empty items. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://h", "listeners=PLAINTEXT://h is not allowed: PLAINTEXT://h is not NAME://HOST:PORT. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://h:70000",
         "listeners=PLAINTEXT://h:70000 is not allowed: PLAINTEXT://h:70000 is not NAME://HOST:PORT. (f, line 7)")]
@@ -95,41 +94,30 @@ public sealed class SettingsTests
         + "CONTROLLER "
         + "both have 9092. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://:1,PLAINTEXT://:2,CONTROLLER://:3",
-        "listeners=PLAINTEXT://:1,PLAINTEXT://:2,CONTROLLER://:3 is not allowed: each listener must have a different name, and "
-        + "PLAINTEXT is there "
-        + "twice. (f, line 7)")]
+        "listeners=PLAINTEXT://:1,PLAINTEXT://:2,CONTROLLER://:3 is not allowed: each listener must have a different name, and PLAINTEXT appears twice. (f, line 7)")]
     [InlineData("listeners=CLIENT://:1,CONTROLLER://:2",
-        "listeners=CLIENT://:1,CONTROLLER://:2 is not allowed: listener.security.protocol.map names no security protocol for listener "
-        + "CLIENT. "
-        + "(f, line 7)")]
+        "listeners=CLIENT://:1,CONTROLLER://:2 is not allowed: listener.security.protocol.map has no security protocol for listener CLIENT. (f, line 7)")]
     [InlineData("listeners=SSL://:1,PLAINTEXT://:3,CONTROLLER://:2",
-        "listeners=SSL://:1,PLAINTEXT://:3,CONTROLLER://:2 is not allowed: SSL speaks SSL; only PLAINTEXT is served yet. (f, line 7)")]
+        "listeners=SSL://:1,PLAINTEXT://:3,CONTROLLER://:2 is not allowed: SSL uses SSL; only PLAINTEXT is supported. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://:9092",
-        "controller.listener.names=CONTROLLER is not allowed: with the role controller it must name at least one of the listeners. (f, "
-        + "line 4)")]
+        "controller.listener.names=CONTROLLER is not allowed: on a controller it must name at least one of the listeners. (f, line 4)")]
     [InlineData("listeners=CONTROLLER://:9092",
-        "listeners=CONTROLLER://:9092 is not allowed: with the role broker there must be a listener that is not in "
-        + "controller.listener.names. (f, line 7)")]
+        "listeners=CONTROLLER://:9092 is not allowed: a broker needs a listener that is not in controller.listener.names. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093",
-        "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093 is not allowed: nobody can connect to 0.0.0.0; set advertised.listeners "
-        + "to an address "
-        + "that others reach. (f, line 7)")]
+        "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093 is not allowed: clients cannot connect to 0.0.0.0; set advertised.listeners to a reachable address. (f, line 7)")]
     [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:9092",
-        "advertised.listeners=PLAINTEXT://0.0.0.0:9092 is not allowed: nobody can connect to 0.0.0.0; set advertised.listeners to an "
-        + "address that "
-        + "others reach. (f, line 7)")]
+        "advertised.listeners=PLAINTEXT://0.0.0.0:9092 is not allowed: clients cannot connect to 0.0.0.0; set advertised.listeners to a reachable address. (f, line 7)")]
     [InlineData("advertised.listeners=SSL://h:9092",
-        "advertised.listeners=SSL://h:9092 is not allowed: SSL is none of the listeners. (f, line 7)")]
+        "advertised.listeners=SSL://h:9092 is not allowed: SSL is not in listeners. (f, line 7)")]
     [InlineData("inter.broker.listener.name=CONTROLLER",
-        "inter.broker.listener.name=CONTROLLER is not allowed: controllers listen there; brokers need a listener of their own. (f, line "
-        + "7)")]
+        "inter.broker.listener.name=CONTROLLER is not allowed: this is a controller listener; brokers need a separate listener. (f, line 7)")]
     [InlineData("inter.broker.listener.name=SSL",
         "inter.broker.listener.name=SSL is not allowed: it must be one of the advertised listeners: PLAINTEXT. (f, line 7)")]
     [InlineData("controller.quorum.voters=2@h:1",
-        "controller.quorum.voters=2@h:1 is not allowed: node 1 has the role controller, so it must be one of the voters. (f, line 7)")]
+        "controller.quorum.voters=2@h:1 is not allowed: node 1 has the controller role, so it must be one of the voters. (f, line 7)")]
     [InlineData("controller.quorum.voters=1-h:1", "controller.quorum.voters=1-h:1 is not allowed: 1-h:1 is not ID@HOST:PORT. (f, line 7)")]
-    [InlineData("log.dirs=", "log.dirs= is not allowed: a list of at least one item, none of them empty. (f, line 7)")]
-    [InlineData("log.dirs=/a,,/b", "log.dirs=/a,,/b is not allowed: a list of at least one item, none of them empty. (f, line 7)")]
+    [InlineData("log.dirs=", "log.dirs= is not allowed: a non-empty list without empty items. (f, line 7)")]
+    [InlineData("log.dirs=/a,,/b", "log.dirs=/a,,/b is not allowed: a non-empty list without empty items. (f, line 7)")]
     [InlineData("log.retention.ms=-5",
         "log.retention.ms=-5 is not allowed: a whole number of ms from -1 (no limit) to 9223372036854775807. (f, line 7)")]
     [InlineData("log.retention.ms=0", "log.retention.ms=0 is not allowed: it must be -1 (no limit) or at least 1. (f, line 7)")]
@@ -143,9 +131,9 @@ public sealed class SettingsTests
         "group.max.session.timeout.ms=5 is not allowed: it must not be below group.min.session.timeout.ms. (f, line 7)")]
     [InlineData("group.consumer.session.timeout.ms=5",
         "group.consumer.session.timeout.ms=5 is not allowed: it must not be below group.consumer.min.session.timeout.ms. (f, line 7)")]
-    [InlineData("ottla.http.listener=9092", "ottla.http.listener=9092 is not allowed: HOST:PORT, or nothing to switch it off. (f, line 7)")]
+    [InlineData("ottla.http.listener=9092", "ottla.http.listener=9092 is not allowed: HOST:PORT, or empty to disable it. (f, line 7)")]
     [InlineData("ottla.http.listener=h:9092",
-        "ottla.http.listener=h:9092 is not allowed: listener PLAINTEXT has port 9092 already. (f, line 7)")]
+        "ottla.http.listener=h:9092 is not allowed: listener PLAINTEXT already uses port 9092. (f, line 7)")]
     public void What_does_not_fit_is_refused_with_name_value_reason_and_place(string line, string message)
     {
         var loaded = Load(OneNode + "\n" + line);
@@ -161,9 +149,9 @@ public sealed class SettingsTests
             [
                 "num.partitions=x is not allowed: a whole number from 1 to 2147483647. (f, line 1)",
                 "num.io.threads=0 is not allowed: a whole number from 1 to 2147483647. (f, line 2)",
-                "controller.listener.names is not set: the node needs it; it takes a list of at least one item, none of them empty.",
-                "node.id is not set: the node needs it; it takes a whole number from 0 to 2147483647.",
-                "process.roles is not set: the node needs it; it takes a list of broker, controller.",
+                "controller.listener.names is not set: it is required and must be a non-empty list without empty items.",
+                "node.id is not set: it is required and must be a whole number from 0 to 2147483647.",
+                "process.roles is not set: it is required and must be a list of broker, controller.",
             ],
             loaded.Errors);
     }
@@ -175,9 +163,9 @@ public sealed class SettingsTests
         Assert.NotNull(loaded.Settings);
         Assert.Equal(
             [
-                "log.retension.ms is no config of Apache Kafka and is passed over. (f, line 7) Did you mean log.retention.ms?",
-                "no.such is no config of Apache Kafka and is passed over. (f, line 8)",
-                "ottla.nothing is no config of Ottla and is passed over. (f, line 9)",
+                "log.retension.ms is not a config of Apache Kafka and is ignored. (f, line 7) Did you mean log.retention.ms?",
+                "no.such is not a config of Apache Kafka and is ignored. (f, line 8)",
+                "ottla.nothing is not a config of Ottla and is ignored. (f, line 9)",
             ],
             loaded.Warnings);
     }
@@ -197,8 +185,8 @@ public sealed class SettingsTests
     }
 
     [Theory]
-    [InlineData("create.topic.policy.class.name=com.example.Names", "let only those make topics")]
-    [InlineData("alter.config.policy.class.name=com.example.Limits", "policies are classes of Java")]
+    [InlineData("create.topic.policy.class.name=com.example.Names", "restrict who may create topics")]
+    [InlineData("alter.config.policy.class.name=com.example.Limits", "cannot run Java policy classes")]
     [InlineData("client.quota.callback.class=com.example.Quotas", "set quotas for users and client ids")]
     public void A_class_of_Java_without_which_the_node_would_be_less_safe_is_refused_with_what_to_use_instead(string line, string instead)
     {
@@ -216,7 +204,7 @@ public sealed class SettingsTests
     {
         var loaded = Load($"{OneNode}\nauthorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n{beside}");
         Assert.Equal(starts, loaded.Settings is not null);
-        if (!starts) Assert.Contains("there are no ACLs yet", Assert.Single(loaded.Errors));
+        if (!starts) Assert.Contains("ACLs are not supported yet", Assert.Single(loaded.Errors));
     }
 
     [Theory]
@@ -274,7 +262,7 @@ public sealed class SettingsTests
         Assert.Empty(Load(OneNode + "\nmetric.reporters=org.apache.kafka.common.metrics.JmxReporter").Warnings);
         var loaded = Load(OneNode + "\nmetric.reporters=com.example.Reporter");
         Assert.NotNull(loaded.Settings);
-        Assert.Contains("reporters are classes of Java", Assert.Single(loaded.Warnings));
+        Assert.Contains("reporters are Java classes", Assert.Single(loaded.Warnings));
     }
 
     [Fact]
@@ -392,14 +380,13 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("controller.quorum.auto.join.enable=true",
-        "controller.quorum.auto.join.enable=true is not allowed: only a node with the role controller can join the voters. (f, line 6)")]
+        "controller.quorum.auto.join.enable=true is not allowed: only a node with the controller role can join the voters. (f, line 6)")]
     [InlineData("listeners=PLAINTEXT://h:9092,CONTROLLER://h:9093",
-        "controller.listener.names=CONTROLLER is not allowed: without the role controller none of its names may be among the listeners. (f, line "
-        + "4)")]
+        "controller.listener.names=CONTROLLER is not allowed: on a node without the controller role, none of its names may appear in listeners. (f, line 4)")]
     [InlineData("controller.quorum.voters=1@h:9093",
-        "controller.quorum.voters=1@h:9093 is not allowed: node 1 has not the role controller, so it must not be one of the voters. (f, line 6)")]
+        "controller.quorum.voters=1@h:9093 is not allowed: node 1 does not have the controller role, so it must not be one of the voters. (f, line 6)")]
     [InlineData("controller.quorum.voters=",
-        "controller.quorum.voters= is not allowed: a node needs its controllers, here or in controller.quorum.bootstrap.servers. (f, line 6)")]
+        "controller.quorum.voters= is not allowed: set it or controller.quorum.bootstrap.servers so that the node can find the controllers. (f, line 6)")]
     [InlineData("controller.quorum.bootstrap.servers=h",
         "controller.quorum.bootstrap.servers=h is not allowed: h is not HOST:PORT. (f, line 6)")]
     public void What_a_broker_alone_may_not_say_is_refused(string line, string message) =>
@@ -413,16 +400,13 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("listeners=CONTROLLER://h:9093,PLAINTEXT://h:9092",
-        "listeners=CONTROLLER://h:9093,PLAINTEXT://h:9092 is not allowed: with the role controller alone only names of "
-        + "controller.listener.names may be there. (f, line 6)")]
+        "listeners=CONTROLLER://h:9093,PLAINTEXT://h:9092 is not allowed: a controller-only node may only use listeners from controller.listener.names. (f, line 6)")]
     [InlineData("controller.listener.names=CONTROLLER,PLAINTEXT",
-        "controller.listener.names=CONTROLLER,PLAINTEXT is not allowed: with the role controller alone each must be one of the listeners, and "
-        + "PLAINTEXT is not. (f, line 6)")]
+        "controller.listener.names=CONTROLLER,PLAINTEXT is not allowed: on a controller-only node each name must appear in listeners, and PLAINTEXT does not. (f, line 6)")]
     [InlineData("controller.quorum.voters=2@h:9093",
-        "controller.quorum.voters=2@h:9093 is not allowed: node 1 has the role controller, so it must be one of the voters. (f, line 6)")]
+        "controller.quorum.voters=2@h:9093 is not allowed: node 1 has the controller role, so it must be one of the voters. (f, line 6)")]
     [InlineData("advertised.listeners=CONTROLLER://0.0.0.0:9093",
-        "advertised.listeners=CONTROLLER://0.0.0.0:9093 is not allowed: nobody can connect to 0.0.0.0; set advertised.listeners to an address "
-        + "that others reach. (f, line 6)")]
+        "advertised.listeners=CONTROLLER://0.0.0.0:9093 is not allowed: clients cannot connect to 0.0.0.0; set advertised.listeners to a reachable address. (f, line 6)")]
     public void What_a_controller_alone_may_not_say_is_refused(string line, string message) =>
         Assert.Equal([message], Load(OneController + "\n" + line).Errors);
 
@@ -436,12 +420,12 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("early.start.listeners=FOO",
-        "early.start.listeners=FOO is not allowed: FOO is none of the listeners and none of controller.listener.names. (f, line 7)")]
-    [InlineData("cordoned.log.dirs=/q", "cordoned.log.dirs=/q is not allowed: /q is none of log.dirs or log.dir. (f, line 7)")]
+        "early.start.listeners=FOO is not allowed: FOO is not in listeners or controller.listener.names. (f, line 7)")]
+    [InlineData("cordoned.log.dirs=/q", "cordoned.log.dirs=/q is not allowed: /q is not in log.dirs or log.dir. (f, line 7)")]
     [InlineData("cordoned.log.dirs=*,/data",
-        "cordoned.log.dirs=*,/data is not allowed: * is all directories, so nothing may stand beside it. (f, line 7)")]
+        "cordoned.log.dirs=*,/data is not allowed: * means all directories and cannot be combined with other entries. (f, line 7)")]
     [InlineData("group.coordinator.rebalance.protocols=consumer",
-        "group.coordinator.rebalance.protocols=consumer is not allowed: classic groups cannot be switched off. (f, line 7)")]
+        "group.coordinator.rebalance.protocols=consumer is not allowed: classic groups cannot be disabled. (f, line 7)")]
     [InlineData("replica.lag.time.max.ms=100",
         "replica.fetch.wait.max.ms is not set: it must not be above replica.lag.time.max.ms.")]
     public void What_does_not_go_together_is_refused(string line, string message) =>
@@ -450,7 +434,7 @@ public sealed class SettingsTests
     [Theory]
     [InlineData("broker.heartbeat.interval.ms=4501", "broker.heartbeat.interval.ms (4501 ms) is more than half of")]
     [InlineData("broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms (2000 ms) is more than half of")]
-    [InlineData("controller.quorum.auto.join.enable=true", "controller.quorum.auto.join.enable has no effect beside")]
+    [InlineData("controller.quorum.auto.join.enable=true", "controller.quorum.auto.join.enable has no effect with")]
     [InlineData("replica.selector.class=my.Selector", "replica.selector.class=my.Selector has no effect")]
     public void What_will_not_work_well_is_taken_with_a_warning(string line, string warning)
     {

@@ -54,7 +54,7 @@ public sealed class ConfigProvidersTests
     {
         var config = Read($"{Providers}broker.rack={text}");
         Assert.Equal(text, config["broker.rack"]);
-        Assert.Equal([$"broker.rack: {text} names nothing that there is, and stays as it stands."], config.Warnings);
+        Assert.Equal([$"broker.rack: {text} cannot be resolved and is left unchanged."], config.Warnings);
         Assert.Empty(config.Errors);
     }
 
@@ -70,14 +70,14 @@ public sealed class ConfigProvidersTests
     }
 
     [Theory]
-    [InlineData("broker.rack=${env:path:HOME}", "broker.rack: ${env:path:HOME} cannot be read: a variable of the environment has no path.")]
+    [InlineData("broker.rack=${env:path:HOME}", "broker.rack: ${env:path:HOME} cannot be read: an environment variable reference cannot have a path.")]
     [InlineData("config.providers.file.param.allowed.paths=/etc/nowhere",
         "config.providers.file.param.allowed.paths=/etc/nowhere is not allowed: /etc/nowhere does not exist.")]
     [InlineData("config.providers.d.param.allowed.paths=secrets",
-        "config.providers.d.param.allowed.paths=secrets is not allowed: secrets is no absolute path.")]
+        "config.providers.d.param.allowed.paths=secrets is not allowed: secrets is not an absolute path.")]
     [InlineData("config.providers.env.class=no.such.Class",
-        "config.providers.env.class=no.such.Class is not allowed: Ottla has the EnvVarConfigProvider, FileConfigProvider and "
-        + "DirectoryConfigProvider of org.apache.kafka.common.config.provider, and takes no classes from outside.")]
+        "config.providers.env.class=no.such.Class is not allowed: Ottla supports only the EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider of "
+            + "org.apache.kafka.common.config.provider.")]
     public void What_cannot_be_had_is_refused(string line, string error) => Assert.Equal([error], Read(Providers + line).Errors);
 
     [Fact]

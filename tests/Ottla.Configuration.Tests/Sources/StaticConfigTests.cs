@@ -52,7 +52,7 @@ public sealed class StaticConfigTests
     {
         var config = new StaticConfigBuilder().AddFile("server.properties", "a=1\n\na=2").Build();
         Assert.Equal("2", config["a"]);
-        Assert.Equal("a is given twice in server.properties: line 3 holds, line 1 does not.", Assert.Single(config.Warnings));
+        Assert.Equal("a is set twice in server.properties: line 3 overrides line 1.", Assert.Single(config.Warnings));
     }
 
     [Theory]
