@@ -17,7 +17,7 @@ internal static partial class Documentation
         unclean.leader.election.enable Whether an out-of-sync replica may become leader when no other is available. Records that it lacks are lost.
         unclean.leader.election.interval.ms How often the controller checks for offline partitions that need an unclean leader election.
         cleanup.policy,log.cleanup.policy Cleanup policy for old segments: delete, compact, or both. An empty value keeps all data.
-        retention.ms,log.retention.ms Retention time of a segment, measured from its newest record; -1 means no limit.
+        retention.ms,log.retention.ms Retention time of a segment, measured from its newest record; -1 keeps it forever.
         log.retention.minutes Retention time in minutes. log.retention.ms takes precedence.
         log.retention.hours Retention time in hours. log.retention.ms and log.retention.minutes take precedence.
         log.retention.check.interval.ms How often the broker checks for segments that retention should delete.
