@@ -1,6 +1,7 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Client.Settings;
 
 namespace Ottla.Cli.Tools.Checkup;
@@ -34,11 +35,11 @@ internal sealed class Doctor : OptionTool
         var servers = options.Text(_server)!;
         Clients.CheckAddress(servers);
         var reachability = WayThere.Check(servers, context);
-        if (await new QuorumCheck(context, context.Cancelled).FindOutage(BootstrapServers.Parse(servers)) is { } outage)
+        if (await new QuorumCheck(Clients.Platform(context), context.Cancelled).FindOutage(BootstrapServers.Parse(servers)) is { } outage)
         {
             // Every other check would time out or report a consequence of this.
-            if (context.Format == OutputFormat.Json) Print(outage, context);
-            else context.Out.WriteLine($"{context.Paint(Colours.Bad, outage.What)}\n{outage.Advice}");
+            if (context.Format == OutputFormat.Json) Print(Finding.Bad(outage.Summary, outage.Details), context);
+            else context.Out.WriteLine($"{context.Paint(Colours.Bad, outage.Summary)}\n{outage.Details}");
             return 1;
         }
 

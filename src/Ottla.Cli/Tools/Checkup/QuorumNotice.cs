@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Network;
 
 namespace Ottla.Cli.Tools.Checkup;
@@ -23,8 +24,8 @@ internal sealed class QuorumNotice(IReadOnlyList<NodeAddress> servers, CliContex
     {
         try
         {
-            if (await new QuorumCheck(context, context.Disposed).FindOutage(servers) is not { } outage) return false;
-            context.Notify($"{outage.What}\n{outage.Advice}");
+            if (await new QuorumCheck(Clients.Platform(context), context.Disposed).FindOutage(servers) is not { } outage) return false;
+            context.Notify($"{outage.Summary}\n{outage.Details}");
             onOutage?.Invoke();
             return true;
         }

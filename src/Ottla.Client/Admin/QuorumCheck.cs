@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Network;
 using Ottla.Network.Connections;
 using Ottla.Network.Links;
@@ -6,14 +5,20 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Cli.Tools.Checkup;
+namespace Ottla.Client.Admin;
+
+/// <summary>A controller quorum that has lost its majority.</summary>
+/// <param name="Summary">How many voters are up, and which ones to start.</param>
+/// <param name="Details">Why each voter is unreachable, and what does not work without a quorum.</param>
+/// <param name="DownNodes">The IDs of the voters that are down, as far as they are known.</param>
+public sealed record QuorumOutage(string Summary, string Details, IReadOnlyList<int> DownNodes);
 
 /// <summary>Finds out within seconds whether a majority of the controller quorum is down.</summary>
 /// <remarks>
 /// Only the quorum's leader describes the quorum. Without one, the voters are taken from the configuration of a node that responds, and each
 /// is contacted directly. Every request has its own connection, because a broker holds a request for the controller, and all behind it.
 /// </remarks>
-internal sealed class QuorumCheck(CliContext context, CancellationToken cancellation)
+public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken cancellation)
 {
     private const int TimeoutMs = 2_000;
     private const sbyte BrokerEndpoints = 1;
@@ -29,14 +34,16 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
     private static readonly Api<DescribeConfigsRequest, DescribeConfigsResponse> _describeConfigs = new();
     private static readonly Api<DescribeQuorumRequest, DescribeQuorumResponse> _describeQuorum = new();
 
+    /// <param name="servers">Bootstrap servers: brokers or controllers.</param>
+    /// <param name="trustsLeader">Skips the voters while a leader responds. That is cheaper for repeated checks, but finds an outage seconds later.</param>
     /// <returns>Null if the quorum has a leader, or if its state cannot be determined from this machine.</returns>
-    public async Task<Finding?> FindOutage(IReadOnlyList<NodeAddress> servers)
+    public async Task<QuorumOutage?> FindOutage(IReadOnlyList<NodeAddress> servers, bool trustsLeader = false)
     {
-        if (await FirstResult(servers.Select(Describe)) is not { } cluster) return null;
-        var leader = await AskLeader(cluster.Address);
-        if (leader is { CurrentVoters.Count: 1 }) return null;
-        var (self, voters) = await FindVoters(cluster);
-        var errors = await Task.WhenAll(voters.Select(voter => voter.Id == self ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster)));
+        if (await FirstResult(servers.Select(Describe)).ConfigureAwait(false) is not { } cluster) return null;
+        var leader = await AskLeader(cluster.Address).ConfigureAwait(false);
+        if (leader is not null && (trustsLeader || leader.CurrentVoters.Count == 1)) return null;
+        var (self, voters) = await FindVoters(cluster).ConfigureAwait(false);
+        var errors = await Task.WhenAll(voters.Select(voter => voter.Id == self ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster))).ConfigureAwait(false);
         var down = voters.Zip(errors).Where(probed => probed.Second is not null).Select(probed => (Voter: probed.First, Error: probed.Second!)).ToList();
         var up = voters.Count - down.Count;
         // Clients often have no route to dedicated controllers. Silence from all of them proves nothing.
@@ -44,17 +51,18 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
         if (leader is not null)
         {
             if (down.Exists(d => d.Voter.Id == leader.LeaderId)) return null;
-            await Task.Delay(_resignation, context.Time, cancellation);
-            if (await AskLeader(cluster.Address) is not null) return null;
+            await Task.Delay(_resignation, platform.Time, cancellation).ConfigureAwait(false);
+            if (await AskLeader(cluster.Address).ConfigureAwait(false) is not null) return null;
         }
 
-        return Finding.Bad(Headline(voters.Count, [.. down.Select(d => d.Voter.Name)]),
+        return new QuorumOutage(Headline(voters.Count, [.. down.Select(d => d.Voter.Name)]),
             string.Concat(down.Select(d => $"Node {d.Voter.Name}: {d.Error.Text.TrimEnd('.')}. "))
-            + "Without a quorum, no partition gets a new leader and no topic or config can be changed.");
+            + "Without a quorum, no partition gets a new leader and no topic or config can be changed.",
+            [.. down.Select(d => d.Voter.Id).OfType<int>()]);
     }
 
     /// <param name="down">The voters that are down; too many for a majority.</param>
-    internal static string Headline(int voters, IReadOnlyList<string> down)
+    private static string Headline(int voters, IReadOnlyList<string> down)
     {
         var up = voters - down.Count;
         var needed = (voters / 2) + 1 - up;
@@ -65,9 +73,9 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
 
     private static async Task<Cluster?> FirstResult(IEnumerable<Task<Cluster?>> attempts)
     {
-        await foreach (var attempt in Task.WhenEach(attempts))
+        await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
         {
-            if (await attempt is { } cluster) return cluster;
+            if (await attempt.ConfigureAwait(false) is { } cluster) return cluster;
         }
 
         return null;
@@ -76,9 +84,9 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
     /// <summary>The brokers if the address is a broker's listener, the controllers if it is a controller's.</summary>
     private async Task<Cluster?> Describe(NodeAddress address)
     {
-        var response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = BrokerEndpoints });
+        var response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = BrokerEndpoints }).ConfigureAwait(false);
         if (response is { ErrorCode: ErrorCode.MismatchedEndpointType })
-            response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = ControllerEndpoints });
+            response = await Ask(address, _describeCluster, new DescribeClusterRequest { EndpointType = ControllerEndpoints }).ConfigureAwait(false);
         return response is not { ErrorCode: ErrorCode.None } ? null
             : new Cluster(address, [.. response.Brokers.OrderBy(node => node.BrokerId).Select(node => new Node(node.BrokerId, new(node.Host, node.Port)))]);
     }
@@ -87,7 +95,7 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
     private async Task<DescribeQuorumResponse.PartitionData?> AskLeader(NodeAddress address)
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }] };
-        var response = await Ask(address, _describeQuorum, request);
+        var response = await Ask(address, _describeQuorum, request).ConfigureAwait(false);
         return response?.Topics.SelectMany(topic => topic.Partitions).FirstOrDefault(p => p is { ErrorCode: ErrorCode.None, LeaderId: >= 0 });
     }
 
@@ -102,11 +110,11 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
                 ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = node.Name, ConfigurationKeys = [StaticVoters, BootstrapControllers],
             })],
         };
-        var own = (await Ask(cluster.Address, _describeConfigs, request))?.Results.Find(result => result.ErrorCode == ErrorCode.None);
+        var own = (await Ask(cluster.Address, _describeConfigs, request).ConfigureAwait(false))?.Results.Find(result => result.ErrorCode == ErrorCode.None);
         if (own is null || !int.TryParse(own.ResourceName, out var self)) return (-1, []);
         if (Parse(own.Configs.Find(config => config.Name == StaticVoters)?.Value) is { Count: > 0 } voters) return (self, voters);
         var controllers = Parse(own.Configs.Find(config => config.Name == BootstrapControllers)?.Value);
-        return (self, (await FirstResult(controllers.Select(controller => Describe(controller.Address))))?.Nodes ?? controllers);
+        return (self, (await FirstResult(controllers.Select(controller => Describe(controller.Address))).ConfigureAwait(false))?.Nodes ?? controllers);
     }
 
     /// <summary>Parses `[ID@]HOST:PORT,...`.</summary>
@@ -130,10 +138,10 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
         var addresses = cluster.Nodes.Where(node => node.Id == voter.Id).Select(node => node.Address).Prepend(voter.Address).Distinct();
         var errors = await Task.WhenAll(addresses.Select(async address =>
         {
-            var opened = await Connection.Open(address, _link, Clients.Platform(context), cancellation);
+            var opened = await Connection.Open(address, _link, platform, cancellation).ConfigureAwait(false);
             opened.Connection?.Dispose();
             return opened.Error;
-        }));
+        })).ConfigureAwait(false);
         // A TLS listener rejects the request, but its node is up.
         return Array.Exists(errors, error => error is null or { Failure: LinkFailure.OtherProtocol }) ? null : errors[0];
     }
@@ -142,9 +150,9 @@ internal sealed class QuorumCheck(CliContext context, CancellationToken cancella
         where TRequest : IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
     {
-        using var connection = (await Connection.Open(address, _link, Clients.Platform(context), cancellation)).Connection;
+        using var connection = (await Connection.Open(address, _link, platform, cancellation).ConfigureAwait(false)).Connection;
         if (connection is null) return null;
-        using var answer = await connection.Send(api, request, cancellation: cancellation);
+        using var answer = await connection.Send(api, request, cancellation: cancellation).ConfigureAwait(false);
         return answer.HasMessage ? answer.Message : null;
     }
 
