@@ -27,7 +27,9 @@ public static class ConsoleRoutes
         var api = new Api(options.IsReadOnly, cluster.Forget, log);
         var nodes = new NodeHttp(cluster, options);
         var growth = new LogGrowth(cluster);
-        var overview = new OverviewApi(cluster, new Traffic(cluster, nodes, growth));
+        var traffic = new Traffic(cluster, nodes, growth);
+        var quorum = new QuorumWatch(options);
+        var overview = new OverviewApi(cluster, traffic, quorum);
         var voters = new VotersApi(cluster);
         var broker = new BrokerApi(cluster);
         var topics = new TopicsApi(cluster, growth);
@@ -46,14 +48,17 @@ public static class ConsoleRoutes
         AddAccess(guarded, api, cluster);
         guarded
             .Get("/api/overview", Api.Answer(AnswerJson.Default.OverviewAnswer, overview.Describe))
+            .Get("/api/quorum", Api.Answer(AnswerJson.Default.QuorumAnswer, quorum.Describe))
+            .Get("/api/history", Api.Answer(AnswerJson.Default.HistoryPointArray, new ClusterHistory(cluster, traffic, groups).List))
             .Get("/api/broker", Api.Answer(AnswerJson.Default.BrokerAnswer, broker.Describe))
             .Post("/api/broker/unregister", api.Change(AnswerJson.Default.BrokerRequest, broker.Unregister))
             .Post("/api/voters/add", api.Change(AnswerJson.Default.VoterRequest, voters.Add))
             .Post("/api/voters/remove", api.Change(AnswerJson.Default.VoterRequest, voters.Remove))
-            .Get("/api/live", Api.Stream(new LiveFeed(cluster).Stream))
+            .Get("/api/live", Api.Stream(new LiveFeed(cluster, quorum).Stream))
             .Get("/api/lab", Api.Answer(AnswerJson.Default.LabNodeRowArray, lab.List))
             .Post("/api/lab", api.Change(AnswerJson.Default.LabRequest, lab.Run))
             .Get("/api/topics", Api.Answer(AnswerJson.Default.TopicRowArray, topics.List))
+            .Get("/api/topics/details", Api.Answer(AnswerJson.Default.TopicDetailsArray, new TopicDetailsApi(cluster).List))
             .Get("/api/topic", Api.Answer(AnswerJson.Default.TopicAnswer, topics.Describe))
             .Get("/api/segments", Api.Answer(AnswerJson.Default.SegmentRowArray, new SegmentsApi(cluster, nodes).List))
             .Post("/api/topics", api.Change(AnswerJson.Default.NewTopicRequest, topics.Create))

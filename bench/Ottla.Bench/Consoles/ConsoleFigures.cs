@@ -104,7 +104,7 @@ internal static class ConsoleFigures
             Say($"their list alone: {clock.ElapsedMilliseconds} ms, {list.Length / 1024.0:F0} KiB");
         }
 
-        foreach (var (page, row) in new[] { ("/", "main tbody tr td a"), ("/topic/topic-00007", "main tbody tr td"), ("/live", "table.live tbody tr td") })
+        foreach (var (page, row) in new[] { ("/", "main tbody tr td a"), ("/topic/topic-00007/partitions", "main tbody tr td"), ("/live", "table.live tbody tr td") })
             Say($"{page} then: {await Visit(browser, lab.Console + page, row):F0} ms; {lab.RssMib} MiB");
     }
 

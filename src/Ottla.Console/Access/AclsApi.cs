@@ -19,13 +19,13 @@ internal sealed class AclsApi(ConsoleCluster cluster)
     public async Task<string> Create(AclRow acl, CancellationToken cancellation)
     {
         await cluster.Admin.Acls.Create([AclOf(acl)], cancellation).ConfigureAwait(false);
-        return $"{Words(acl)}.";
+        return $"Added ACL: {Words(acl)}.";
     }
 
     public async Task<string> Delete(AclRow acl, CancellationToken cancellation)
     {
         var deleted = await cluster.Admin.Acls.Delete([AclOf(acl)], cancellation).ConfigureAwait(false);
-        return deleted.Count == 0 ? throw new RefusedException("That rule is gone already.") : $"No rule any more: {Words(acl)}.";
+        return deleted.Count == 0 ? throw new RefusedException("That ACL does not exist.") : $"Deleted ACL: {Words(acl)}.";
     }
 
     private static string Words(AclRow acl) =>
@@ -39,7 +39,7 @@ internal sealed class AclsApi(ConsoleCluster cluster)
     /// <summary>Only names count: a number would be taken for one that this program does not know.</summary>
     private static T Value<T>(string name)
         where T : struct, Enum =>
-        Enum.GetNames<T>().Contains(name) && name is not ("Any" or "Match" or "Unknown") ? Enum.Parse<T>(name) : throw new RefusedException($"A rule knows no {name}.");
+        Enum.GetNames<T>().Contains(name) && name is not ("Any" or "Match" or "Unknown") ? Enum.Parse<T>(name) : throw new RefusedException($"Invalid value in the ACL: {name}.");
 
     private async Task<IEnumerable<AclRow>> All(CancellationToken cancellation) =>
         (await cluster.Admin.Acls.List(_all, cancellation).ConfigureAwait(false)).Select(acl => new AclRow(

@@ -21,11 +21,11 @@ internal static class Listing
         }
         catch (BrokerException refused) when (refused.Code is ErrorCode.SecurityDisabled)
         {
-            return new Listing<T>([], 0, "The brokers have no authorizer, so everybody who reaches them may do everything.");
+            return new Listing<T>([], 0, "The brokers have no authorizer, so every client is allowed every operation.");
         }
         catch (BrokerException refused) when (refused.Code is ErrorCode.UnsupportedVersion)
         {
-            return new Listing<T>([], 0, "The brokers of this cluster do not know them: they are older, or serve a part of Kafka's protocol.");
+            return new Listing<T>([], 0, "This cluster's brokers do not support this API.");
         }
     }
 }

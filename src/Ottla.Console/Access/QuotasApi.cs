@@ -24,10 +24,10 @@ internal sealed class QuotasApi(ConsoleCluster cluster)
 
     public async Task<string> Alter(QuotaRequest request, CancellationToken cancellation)
     {
-        if (request.Entity.Length == 0) throw new RefusedException("Whose limits? A user, a client id or an address.");
+        if (request.Entity.Length == 0) throw new RefusedException("A quota needs a user, a client ID or an IP address.");
         await cluster.Admin.Quotas.Alter([.. request.Entity.Select(part => new QuotaEntity(part.Type, part.Name))], request.Limits, cancellation).ConfigureAwait(false);
-        var whose = string.Join(" with ", request.Entity.Select(part => part.Name is null ? $"every other {part.Type}" : $"{part.Type} {part.Name}"));
-        return request.Limits.Values.All(limit => limit is null) ? $"No limits of their own any more: {whose}." : $"New limits: {whose}.";
+        var whose = string.Join(" with ", request.Entity.Select(part => part.Name is null ? $"default {part.Type}" : $"{part.Type} {part.Name}"));
+        return request.Limits.Values.All(limit => limit is null) ? $"Deleted the quotas of {whose}." : $"Saved the quotas of {whose}.";
     }
 
     private async Task<IEnumerable<QuotaRow>> All(CancellationToken cancellation)

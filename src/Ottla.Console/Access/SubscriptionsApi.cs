@@ -24,13 +24,13 @@ internal sealed class SubscriptionsApi(ConsoleCluster cluster)
             subscription.Name,
             [Set(Interval, subscription.IntervalMs?.ToString(CultureInfo.InvariantCulture)), Set(Metrics, subscription.Metrics), Set(Match, subscription.Match)],
             cancellation).ConfigureAwait(false);
-        return $"Subscription {subscription.Name} holds: clients hear of it with their next push.";
+        return $"Saved subscription {subscription.Name}. Clients apply it with their next push.";
     }
 
     public async Task<string> Delete(NameRequest subscription, CancellationToken cancellation)
     {
         await Change(subscription.Name, [Set(Interval, null), Set(Metrics, null), Set(Match, null)], cancellation).ConfigureAwait(false);
-        return $"Subscription {subscription.Name} is deleted.";
+        return $"Deleted subscription {subscription.Name}.";
     }
 
     /// <summary>An empty value is the default.</summary>

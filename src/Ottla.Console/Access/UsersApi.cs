@@ -21,18 +21,18 @@ internal sealed class UsersApi(ConsoleCluster cluster)
 
     public async Task<string> SetPassword(PasswordRequest request, CancellationToken cancellation)
     {
-        if (!_mechanisms.TryGetValue(request.Mechanism, out var mechanism)) throw new RefusedException("The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512.");
+        if (!_mechanisms.TryGetValue(request.Mechanism, out var mechanism)) throw new RefusedException("The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.");
         if (request.Password.Length == 0) throw new RefusedException("The password is empty.");
         await cluster.Admin.Scram.Alter(request.Name, [(mechanism, Iterations, request.Password)], [], cancellation).ConfigureAwait(false);
-        return $"User {request.Name} has a new password for {request.Mechanism}.";
+        return $"Saved the {request.Mechanism} credential of user {request.Name}.";
     }
 
     public async Task<string> Delete(NameRequest user, CancellationToken cancellation)
     {
         var known = await cluster.Admin.Scram.Describe(user.Name, cancellation).ConfigureAwait(false);
-        if (known.Count == 0) throw new RefusedException($"User {user.Name} has no password.");
+        if (known.Count == 0) throw new RefusedException($"User {user.Name} has no credentials.");
         await cluster.Admin.Scram.Alter(user.Name, [], [.. known.Select(credential => credential.Mechanism)], cancellation).ConfigureAwait(false);
-        return $"User {user.Name} has no password any more.";
+        return $"Deleted the credentials of user {user.Name}.";
     }
 
     private static string NameOf(ScramMechanism mechanism) => _mechanisms.FirstOrDefault(entry => entry.Value == mechanism).Key ?? "unknown";

@@ -35,7 +35,7 @@ internal sealed class BrokerApi(ConsoleCluster cluster)
     public async Task<string> Unregister(BrokerRequest broker, CancellationToken cancellation)
     {
         await cluster.Admin.Nodes.Unregister(broker.Id, cancellation).ConfigureAwait(false);
-        return $"Broker {broker.Id} is unregistered.";
+        return $"Unregistered broker {broker.Id}.";
     }
 
     private static async Task<(T[]? Rows, string? Problem)> Try<T>(Task<T[]> asking)

@@ -34,22 +34,22 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     {
         var isGiven = options.Metrics.TryGetValue(broker.Id, out var given);
         var address = isGiven ? given : await Find(broker, cancellation).ConfigureAwait(false)
-            ?? throw new RefusedException($"Broker {broker.Id} serves no metrics that the console knows of: a node of Ottla does with ottla.http.listener, for others "
-                + $"ottla console --metrics {broker.Id}=HOST:PORT names the address.");
+            ?? throw new RefusedException($"The metrics address of broker {broker.Id} is unknown. Set ottla.http.listener on it, or for Apache Kafka run "
+                + $"ottla console --metrics {broker.Id}=HOST:PORT.");
         using var late = new CancellationTokenSource(Patience, cluster.Time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
         try
         {
             var page = await NodePage.Get(options.Platform.Transport, address, path, AnswerBytesMax, ending.Token).ConfigureAwait(false);
-            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at http://{address} answers: {page.Status}");
+            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at http://{address} responded with: {page.Status}");
             if (!isGiven && !page.HasHeader(IdentityHeader, $"{clusterId}/{broker.Id}"))
-                throw new RefusedException($"http://{address} is not broker {broker.Id}: its ottla.http.listener can't be reached from here.");
+                throw new RefusedException($"http://{address} is not broker {broker.Id}: its ottla.http.listener is not reachable from here.");
             return page.Body;
         }
         catch (Exception failed) when (failed is IOException || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            var why = failed is OperationCanceledException ? $"no answer within {Patience.TotalSeconds:0} s" : failed.Message;
-            throw new RefusedException($"Broker {broker.Id} does not tell its metrics at http://{address}: {why}");
+            var why = failed is OperationCanceledException ? $"no response within {Patience.TotalSeconds:0} s" : failed.Message;
+            throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at http://{address}: {why}");
         }
     }
 

@@ -15,9 +15,6 @@ internal sealed record BrokerRow(int Id, string Host, int Port, string? Rack, bo
 /// <param name="Lag">Records of the metadata log that it lacks.</param>
 internal sealed record VoterRow(int Id, string? Directory, bool Leads, bool Votes, long Lag);
 
-/// <summary>Something is wrong: what, and what to do.</summary>
-internal sealed record Problem(string Text, string Advice, string? Topic = null);
-
 /// <param name="User">Who asks; null where nobody has to log in.</param>
 /// <param name="Traffic">Of all brokers; null where it is not known. Then <paramref name="Growth"/> is an estimate of the bytes a second that come in, and
 /// <paramref name="TrafficProblem"/> says why.</param>
@@ -25,11 +22,11 @@ internal sealed record Problem(string Text, string Advice, string? Topic = null)
 /// <param name="UnderMinIsr">Partitions that take no writes with acks=all; null where nobody tells how many replicas they need.</param>
 /// <param name="Quorum">Null where the cluster does not tell; then <paramref name="QuorumProblem"/> says why.</param>
 internal sealed record OverviewAnswer(
-    string? ClusterId, int Controller, bool ReadOnly, string? User, BrokerRow[] Brokers, VoterRow[]? Quorum, string? QuorumProblem, int Topics, int Partitions, int Offline,
-    int UnderReplicated, int? UnderMinIsr, TrafficRow? Traffic, long? Growth, string? TrafficProblem, Problem[] Problems);
+    string? ClusterId, int Controller, bool ReadOnly, string? User, BrokerRow[] Brokers, VoterRow[]? Quorum, string? QuorumProblem, int Topics, int Partitions,
+    int InternalPartitions, int Offline, int UnderReplicated, int? UnderMinIsr, TrafficRow? Traffic, long? Growth, string? TrafficProblem, Problem[] Problems);
 
 /// <summary>The cluster at a glance: Metadata, DescribeCluster (which knows fenced brokers) and DescribeQuorum.</summary>
-internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
+internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic, QuorumWatch watch)
 {
     /// <summary>Enough to see what is wrong; the list of topics has them all.</summary>
     private const int ProblemsMax = 8;
@@ -39,26 +36,41 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
 
     public async Task<OverviewAnswer> Describe(HttpRequest request, CancellationToken cancellation)
     {
-        var asking = Quorum(cancellation);
+        // a broker holds a request for the missing controller, and every request behind it
+        var outage = watch.Outage;
+        var asking = outage is null ? Quorum(cancellation) : Task.FromResult<(VoterRow[]?, string?)>((null, outage.Summary));
         var nodes = Nodes(cancellation);
         var metadata = await cluster.Metadata(cancellation).ConfigureAwait(false);
-        var topics = metadata.Topics.Values.Where(topic => !topic.IsInternal).ToList();
-        var ailing = metadata.Topics.Values.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic.Name, Partition: partition))
-            .Where(entry => !entry.Partition.HasLeader || entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count).ToList();
+        var down = outage?.DownNodes ?? [];
+        var partitions = metadata.Topics.Values.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic.Name, Partition: Without(down, partition))).ToList();
+        var unhealthy = partitions.Where(entry => !entry.Partition.HasLeader || entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count)
+            .Select(entry => new UnhealthyPartition(entry.Topic, entry.Partition)).ToList();
         var flows = traffic.Now(metadata);
-        var brokers = Brokers(metadata, await nodes.ConfigureAwait(false));
-        var offline = ailing.FindAll(entry => !entry.Partition.HasLeader);
-        var behind = ailing.FindAll(entry => entry.Partition.HasLeader);
-        var needed = await NeededReplicas(behind.Select(entry => entry.Topic), cancellation).ConfigureAwait(false);
-        var lacking = needed is null ? null : behind.FindAll(entry => entry.Partition.InSyncReplicas.Count < needed.GetValueOrDefault(entry.Topic));
+        var brokers = Brokers(metadata, await nodes.ConfigureAwait(false), partitions.Select(entry => entry.Partition))
+            .Select(broker => broker with { IsFenced = broker.IsFenced || down.Contains(broker.Id), Traffic = flows.Brokers.GetValueOrDefault(broker.Id) }).ToArray();
+        var needed = await NeededReplicas(unhealthy.Where(entry => entry.Partition.HasLeader).Select(entry => entry.Topic), cancellation).ConfigureAwait(false);
+        unhealthy = unhealthy.ConvertAll(entry => entry with
+        {
+            IsUnderMinIsr = entry.Partition.HasLeader && entry.Partition.InSyncReplicas.Count < needed?.GetValueOrDefault(entry.Topic),
+        });
         var (quorum, why) = await asking.ConfigureAwait(false);
-        var controller = quorum is null ? await cluster.Controller(metadata, cancellation).ConfigureAwait(false) : Array.Find(quorum, voter => voter.Leads)?.Id ?? -1;
+        var controller = outage is not null ? -1
+            : quorum is null ? await cluster.Controller(metadata, cancellation).ConfigureAwait(false) : Array.Find(quorum, voter => voter.Leads)?.Id ?? -1;
+        var topics = metadata.Topics.Values.Where(topic => !topic.IsInternal).ToList();
+        var (visible, offline) = (topics.Sum(topic => topic.Partitions.Count), unhealthy.Count(entry => !entry.Partition.HasLeader));
+        Problem[] problems = outage is not null ? [new(outage.Summary, outage.Details)]
+            : [.. ClusterProblems.Of([.. brokers.Where(broker => broker.IsFenced).Select(broker => broker.Id)], unhealthy).Take(ProblemsMax)];
         return new OverviewAnswer(
-            metadata.ClusterId, controller, cluster.IsReadOnly, request.HttpContext.User.Identity?.Name,
-            [.. brokers.Select(broker => broker with { Traffic = flows.Brokers.GetValueOrDefault(broker.Id) })], quorum, why,
-            topics.Count, topics.Sum(topic => topic.Partitions.Count), offline.Count, behind.Count, lacking?.Count, flows.All, flows.Growth, flows.Missing,
-            [.. Problems(brokers, offline, lacking ?? [], behind).Take(ProblemsMax)]);
+            metadata.ClusterId, controller, cluster.IsReadOnly, request.HttpContext.User.Identity?.Name, brokers, quorum, why,
+            topics.Count, visible, partitions.Count - visible, offline, unhealthy.Count - offline, needed is null ? null : unhealthy.Count(entry => entry.IsUnderMinIsr),
+            flows.All, flows.Growth, flows.Missing, problems);
     }
+
+    /// <summary>Without a controller, the metadata still lists nodes that are down as leaders and in-sync replicas.</summary>
+    private static PartitionMetadata Without(IReadOnlyList<int> down, PartitionMetadata partition) => down.Count == 0 ? partition : partition with
+    {
+        Leader = down.Contains(partition.Leader) ? -1 : partition.Leader, InSyncReplicas = [.. partition.InSyncReplicas.Except(down)],
+    };
 
     /// <summary>`min.insync.replicas` of topics; null where it is not told soon, or there are too many of them to ask.</summary>
     private async Task<Dictionary<string, int>?> NeededReplicas(IEnumerable<string> topics, CancellationToken cancellation)
@@ -71,13 +83,13 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
             .ToDictionary(topic => topic.Resource.Name, topic => int.TryParse(topic.Entries[0].Value, out var needed) ? needed : 0);
     }
 
-    private static BrokerRow[] Brokers(ClusterMetadata metadata, IReadOnlyDictionary<int, BrokerRow> nodes)
+    private static BrokerRow[] Brokers(ClusterMetadata metadata, IReadOnlyDictionary<int, BrokerRow> nodes, IEnumerable<PartitionMetadata> partitions)
     {
         var rows = new SortedDictionary<int, BrokerRow>();
         foreach (var (id, row) in nodes) rows[id] = row;
         foreach (var node in metadata.Brokers.Values) rows[node.Id] = new BrokerRow(node.Id, node.Host, node.Port, node.Rack, false, 0, 0, 0);
         var counts = new Dictionary<int, (int Leads, int Replicas, int OutOfSync)>();
-        foreach (var partition in metadata.Topics.Values.SelectMany(topic => topic.Partitions))
+        foreach (var partition in partitions)
         {
             foreach (var id in partition.Replicas)
             {
@@ -95,41 +107,6 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
 
         return [.. rows.Values];
     }
-
-    private static IEnumerable<Problem> Problems(
-        BrokerRow[] brokers, List<(string Topic, PartitionMetadata Partition)> offline, List<(string Topic, PartitionMetadata Partition)> lacking,
-        List<(string Topic, PartitionMetadata Partition)> behind)
-    {
-        foreach (var broker in brokers.Where(broker => broker.IsFenced))
-        {
-            yield return new Problem(
-                $"Broker {broker.Id} is gone.", "Others serve its partitions as far as they have replicas. Start it again, or move its replicas and unregister it.");
-        }
-
-        foreach (var group in offline.GroupBy(entry => entry.Topic))
-        {
-            var first = group.First().Partition;
-            yield return new Problem(
-                $"{group.Key}: {Count(group.Count())} without a leader: nobody can read or write there.",
-                $"Start one of the brokers {string.Join(", ", first.InSyncReplicas.Count > 0 ? first.InSyncReplicas : first.Replicas)}.", group.Key);
-        }
-
-        foreach (var group in lacking.GroupBy(entry => entry.Topic))
-        {
-            yield return new Problem(
-                $"{group.Key}: {Count(group.Count())} with fewer replicas in sync than min.insync.replicas: producers with acks=all are refused there.",
-                "Bring the missing brokers back.", group.Key);
-        }
-
-        foreach (var group in behind.Except(lacking).GroupBy(entry => entry.Topic))
-        {
-            var missing = group.SelectMany(entry => entry.Partition.Replicas.Except(entry.Partition.InSyncReplicas)).Distinct().Order();
-            yield return new Problem(
-                $"{group.Key}: {Count(group.Count())} with a replica that is not in sync.", $"Look at broker {string.Join(", ", missing)}: it is down, or slow.", group.Key);
-        }
-    }
-
-    private static string Count(int partitions) => partitions == 1 ? "1 partition" : $"{partitions} partitions";
 
     /// <summary>Also the fenced ones, where the cluster knows how to tell (KIP-1073).</summary>
     private async Task<IReadOnlyDictionary<int, BrokerRow>> Nodes(CancellationToken cancellation)
@@ -160,7 +137,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic)
         }
         catch (BrokerException refused)
         {
-            return (null, $"The cluster does not tell of its quorum: {refused.Message}");
+            return (null, $"Cannot describe the quorum: {refused.Message}");
         }
     }
 }

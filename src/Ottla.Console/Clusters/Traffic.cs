@@ -29,7 +29,7 @@ internal sealed class Traffic(ConsoleCluster cluster, NodeHttp nodes, LogGrowth 
 
     private readonly Lock _asking = new();
     private Dictionary<int, Reading> _before = [];
-    private TrafficAnswer _last = new(new Dictionary<int, TrafficRow>(), null, null, "What goes in and out is known after a second look.");
+    private TrafficAnswer _last = new(new Dictionary<int, TrafficRow>(), null, null, "Measuring throughput…");
     private Task _current = Task.CompletedTask;
     private long? _asked;
 
@@ -45,6 +45,14 @@ internal sealed class Traffic(ConsoleCluster cluster, NodeHttp nodes, LogGrowth 
             }
         }
 
+        return Volatile.Read(ref _last);
+    }
+
+    /// <summary>Like <see cref="Now"/>, but waits for the new reading.</summary>
+    public async Task<TrafficAnswer> Measure(ClusterMetadata metadata)
+    {
+        Now(metadata);
+        await Volatile.Read(ref _current).ConfigureAwait(false);
         return Volatile.Read(ref _last);
     }
 
@@ -77,7 +85,7 @@ internal sealed class Traffic(ConsoleCluster cluster, NodeHttp nodes, LogGrowth 
             ? new TrafficRow(rows.Values.Sum(row => row.In), rows.Values.Sum(row => row.Out), rows.Values.Sum(row => row.Requests)) : null;
         var grown = missing is null ? null : await growth.Now(metadata).ConfigureAwait(false);
         _before = readings;
-        Volatile.Write(ref _last, new TrafficAnswer(rows, all, grown?.Values.Sum(), missing ?? (all is null ? "What goes in and out is known after a second look." : null)));
+        Volatile.Write(ref _last, new TrafficAnswer(rows, all, grown?.Values.Sum(), missing ?? (all is null ? "Measuring throughput…" : null)));
     }
 
     private async Task<(Reading? Reading, string? Problem)> Read(int broker, string host, string? clusterId)

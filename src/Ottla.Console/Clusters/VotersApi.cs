@@ -14,17 +14,17 @@ internal sealed class VotersApi(ConsoleCluster cluster)
     public async Task<string> Add(VoterRequest voter, CancellationToken cancellation)
     {
         if (ListenerParser.ParseEndpoint(voter.Endpoint ?? "") is not { Host.Length: > 0, Port: > 0 } listener)
-            throw new RefusedException("Where do others reach it? CONTROLLER://HOST:PORT, as its listeners have it.");
+            throw new RefusedException("Enter the node's controller listener as CONTROLLER://HOST:PORT.");
         await cluster.Admin.Quorum.AddVoter(voter.Id, DirectoryOf(voter), [new(listener.Name, listener.Host, listener.Port)], cancellation).ConfigureAwait(false);
-        return $"Node {voter.Id} votes.";
+        return $"Added node {voter.Id} as a voter.";
     }
 
     public async Task<string> Remove(VoterRequest voter, CancellationToken cancellation)
     {
         await cluster.Admin.Quorum.RemoveVoter(voter.Id, DirectoryOf(voter), cancellation).ConfigureAwait(false);
-        return $"Node {voter.Id} votes no more.";
+        return $"Removed node {voter.Id} from the voters.";
     }
 
     private static Uuid DirectoryOf(VoterRequest voter) =>
-        Uuid.TryParse(voter.Directory, out var directory) ? directory : throw new RefusedException($"{voter.Directory} is no id of a directory.");
+        Uuid.TryParse(voter.Directory, out var directory) ? directory : throw new RefusedException($"{voter.Directory} is not a valid directory ID.");
 }

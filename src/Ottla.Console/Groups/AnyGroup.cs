@@ -55,6 +55,23 @@ internal sealed class AnyGroup(ConsoleCluster cluster)
         }
     }
 
+    /// <summary>Null if the coordinator is unavailable.</summary>
+    public async Task<int?> MemberCount(GroupListing group, CancellationToken cancellation)
+    {
+        if (group.State is "Empty" or "Dead") return 0;
+        try
+        {
+            if (IsShare(group.Type)) return (await cluster.Admin.ShareGroups.Describe(group.Id, cancellation).ConfigureAwait(false)).Members.Count;
+            if (group.Type.Equals("streams", StringComparison.OrdinalIgnoreCase))
+                return (await cluster.Admin.StreamsGroups.Describe(group.Id, cancellation).ConfigureAwait(false)).Members.Count;
+            return (await cluster.Admin.Groups.Describe(group.Id, cancellation).ConfigureAwait(false)).Members.Count;
+        }
+        catch (BrokerException)
+        {
+            return null;
+        }
+    }
+
     public Task Move(string id, KnownGroup group, IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation) =>
         IsShare(group.Kind) ? cluster.Admin.ShareGroups.AlterOffsets(id, offsets, cancellation) : cluster.Admin.Groups.AlterOffsets(id, offsets, cancellation);
 

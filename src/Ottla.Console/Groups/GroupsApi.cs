@@ -7,8 +7,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Groups;
 
-/// <param name="Lag">Records that it has not read yet, of all partitions or of the topic that was asked for; null where nobody knows.</param>
-internal sealed record GroupRow(string Id, string State, string Type, long? Lag, string[] Topics);
+/// <param name="Lag">Records that it has not read yet, of all partitions or of the topic that was asked for; null if it is unknown or nothing is committed.</param>
+internal sealed record GroupRow(string Id, string State, string Type, long? Lag, string[] Topics, int? Members = null);
 
 internal sealed record MemberRow(string Id, string? Instance, string Client, string Host, string[] Partitions);
 
@@ -37,36 +37,31 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
     /// <summary>All groups, or with `topic=` those that read it.</summary>
     public async Task<GroupRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
-        var topic = request.Query["topic"].ToString();
-        var groups = await cluster.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
-        if (groups.Count > WithLagMax && topic.Length == 0) return [.. groups.Select(group => new GroupRow(group.Id, group.State, group.Type, null, []))];
-        var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, GroupPosition>?>();
-        foreach (var some in groups.Chunk(AtOnce))
+        var rows = await List(request.Query["topic"].ToString(), cancellation).ConfigureAwait(false);
+        if (rows.Length > WithLagMax) return [.. rows.Select(row => row.Row)];
+        var counted = new List<GroupRow>(rows.Length);
+        foreach (var some in rows.Chunk(AtOnce))
         {
-            var answers = await Task.WhenAll(some.Select(group => _any.Positions(group, cancellation))).ConfigureAwait(false);
-            foreach (var (group, answer) in some.Zip(answers)) committed[group.Id] = answer;
+            counted.AddRange(await Task.WhenAll(some.Select(async row =>
+                row.Row with { Members = await _any.MemberCount(row.Listing, cancellation).ConfigureAwait(false) })).ConfigureAwait(false));
         }
 
-        var ends = await cluster.Offsets(committed.Values.SelectMany(offsets => offsets?.Keys ?? []).Where(IsAsked).Distinct(), Ends.Latest, cancellation).ConfigureAwait(false);
-        return
-        [
-            .. groups.Select(group => (group, Offsets: committed[group.Id]?.Where(entry => IsAsked(entry.Key)).ToList()))
-                .Where(entry => topic.Length == 0 || entry.Offsets is { Count: > 0 })
-                .Select(entry => new GroupRow(
-                    entry.group.Id, entry.group.State, entry.group.Type,
-                    entry.Offsets?.All(offset => ends.ContainsKey(offset.Key)) != true ? null
-                        : entry.Offsets.Sum(offset => offset.Value.LagTo(ends[offset.Key].Value)),
-                    [.. (entry.Offsets ?? []).Select(offset => offset.Key.Topic).Distinct().Order(StringComparer.Ordinal)])),
-        ];
+        return [.. counted];
+    }
 
-        bool IsAsked(TopicPartition partition) => topic.Length == 0 || partition.Topic == topic;
+    /// <summary>The lag of all groups together; null if that of any group is unknown.</summary>
+    public async Task<long?> TotalLag()
+    {
+        var rows = await List("", CancellationToken.None).ConfigureAwait(false);
+        return Array.TrueForAll(rows, row => row.IsLagKnown) ? rows.Sum(row => row.Row.Lag) : null;
     }
 
     public async Task<GroupAnswer> Describe(HttpRequest request, CancellationToken cancellation)
     {
         var id = request.Text("id");
         var group = await _any.Find(id, cancellation).ConfigureAwait(false);
-        var partitions = group.Positions.Keys.Union(group.Owners.Keys)
+        // a partition without a committed offset has an unknown lag, which the page must show
+        var partitions = group.Positions.Keys.Union(group.Owners.Keys).Union(await AllPartitions(group.Positions.Keys, cancellation).ConfigureAwait(false))
             .OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition).ToList();
         var ends = await cluster.Offsets(partitions, Ends.Latest, cancellation).ConfigureAwait(false);
         LagRow[] rows =
@@ -80,7 +75,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
         ];
         return new GroupAnswer(
             id, group.Kind, group.State, group.Assignor, group.Coordinator, group.Members, rows,
-            _history.Add(id, Array.Exists(rows, row => row is { Committed: not null, End: null }) ? null : rows.Sum(row => row.Lag ?? 0)));
+            _history.Add(id, group.Positions.Count == 0 || Array.Exists(rows, row => row is { Committed: not null, End: null }) ? null : rows.Sum(row => row.Lag ?? 0)));
     }
 
     public Task<ResetRow[]> Preview(ResetRequest request, CancellationToken cancellation) => _reset.Preview(request, cancellation);
@@ -88,7 +83,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
     public async Task<string> Reset(ResetRequest request, CancellationToken cancellation)
     {
         var moved = await _reset.Apply(request, cancellation).ConfigureAwait(false);
-        return $"Group {request.Id} goes on from new offsets in {(moved == 1 ? "1 partition" : $"{moved} partitions")}.";
+        return $"Reset the offsets of group {request.Id} for {(moved == 1 ? "1 partition" : $"{moved} partitions")}.";
     }
 
     /// <summary>Forgets what was committed for one partition.</summary>
@@ -97,14 +92,47 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
         var partition = new TopicPartition(request.Topic, request.Partition);
         var (error, partitions) = await cluster.Admin.Groups.DeleteOffsets(request.Id, [partition], cancellation).ConfigureAwait(false);
         if (error == ErrorCode.None) error = partitions.GetValueOrDefault(partition);
-        if (error == ErrorCode.GroupSubscribedToTopic) throw new RefusedException($"Members of {request.Id} read {request.Topic} now. Stop them first.");
+        if (error == ErrorCode.GroupSubscribedToTopic) throw new RefusedException($"Group {request.Id} is consuming {request.Topic}. Stop its members first.");
         BrokerException.ThrowIf(error);
-        return $"Group {request.Id} has no offset in {partition} any more.";
+        return $"Deleted the offset of group {request.Id} for {partition}.";
     }
 
     public async Task<string> Delete(NameRequest group, CancellationToken cancellation)
     {
         (await cluster.Admin.Groups.Delete(group.Name, cancellation).ConfigureAwait(false)).ThrowIfFailed();
-        return $"Group {group.Name} is deleted, with its offsets.";
+        return $"Deleted group {group.Name} and its offsets.";
+    }
+
+    private async Task<IEnumerable<TopicPartition>> AllPartitions(IEnumerable<TopicPartition> some, CancellationToken cancellation)
+    {
+        var metadata = await cluster.Soon(cluster.Metadata(cancellation)).ConfigureAwait(false);
+        return some.Select(partition => partition.Topic).Distinct().SelectMany(
+            topic => metadata?.Topics.GetValueOrDefault(topic)?.Partitions ?? [], (topic, partition) => new TopicPartition(topic, partition.Index));
+    }
+
+    private async Task<(GroupListing Listing, GroupRow Row, bool IsLagKnown)[]> List(string topic, CancellationToken cancellation)
+    {
+        var groups = await cluster.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
+        if (groups.Count > WithLagMax && topic.Length == 0) return [.. groups.Select(group => (group, new GroupRow(group.Id, group.State, group.Type, null, []), false))];
+        var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, GroupPosition>?>();
+        foreach (var some in groups.Chunk(AtOnce))
+        {
+            var answers = await Task.WhenAll(some.Select(group => _any.Positions(group, cancellation))).ConfigureAwait(false);
+            foreach (var (group, answer) in some.Zip(answers)) committed[group.Id] = answer;
+        }
+
+        var ends = await cluster.Offsets(committed.Values.SelectMany(offsets => offsets?.Keys ?? []).Where(IsAsked).Distinct(), Ends.Latest, cancellation).ConfigureAwait(false);
+        return [.. groups.Select(Row).Where(entry => topic.Length == 0 || entry.Row.Topics.Length > 0)];
+
+        bool IsAsked(TopicPartition partition) => topic.Length == 0 || partition.Topic == topic;
+
+        (GroupListing Listing, GroupRow Row, bool IsLagKnown) Row(GroupListing group)
+        {
+            var offsets = committed[group.Id]?.Where(entry => IsAsked(entry.Key)).ToList() ?? [];
+            var isKnown = committed[group.Id] is not null && offsets.TrueForAll(offset => ends.ContainsKey(offset.Key));
+            long? lag = isKnown && offsets.Count > 0 ? offsets.Sum(offset => offset.Value.LagTo(ends[offset.Key].Value)) : null;
+            string[] topics = [.. offsets.Select(offset => offset.Key.Topic).Distinct().Order(StringComparer.Ordinal)];
+            return (group, new GroupRow(group.Id, group.State, group.Type, lag, topics), isKnown);
+        }
     }
 }

@@ -39,7 +39,7 @@ internal sealed class OffsetReset(ConsoleCluster cluster)
             "latest" => ends,
             "time" => await cluster.Offsets(partitions, Math.Max(0, Value(request)), cancellation).ConfigureAwait(false),
             "offset" => partitions.ToDictionary(partition => partition, _ => new Offset(Value(request))),
-            _ => throw new RefusedException("Offsets go to earliest, latest, a time or an offset."),
+            _ => throw new RefusedException("The reset target must be earliest, latest, time or offset."),
         };
         return
         [
@@ -62,15 +62,15 @@ internal sealed class OffsetReset(ConsoleCluster cluster)
         if (group.Members.Length > 0)
         {
             var readers = string.Join(", ", group.Members.Take(5).Select(member => $"{member.Client} ({member.Host})"));
-            throw new RefusedException($"Group {request.Id} is being read by {readers}. Stop its members first: they would overwrite the offsets.");
+            throw new RefusedException($"Group {request.Id} has active members: {readers}. Stop them before resetting offsets.");
         }
 
         var rows = await Preview(request, group.Positions, cancellation).ConfigureAwait(false);
-        if (rows.Length == 0) throw new RefusedException($"Group {request.Id} has no offsets to move there.");
+        if (rows.Length == 0) throw new RefusedException($"Group {request.Id} has no matching offsets to reset.");
         var offsets = rows.ToDictionary(row => new TopicPartition(row.Topic, row.Partition), row => new Offset(row.To));
         await _any.Move(request.Id, group, offsets, cancellation).ConfigureAwait(false);
         return rows.Length;
     }
 
-    private static long Value(ResetRequest request) => request.Value ?? throw new RefusedException($"To which {request.To}?");
+    private static long Value(ResetRequest request) => request.Value ?? throw new RefusedException($"A reset to {request.To} needs a value.");
 }

@@ -32,7 +32,7 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     public RequestDelegate Change<T>(JsonTypeInfo<T> type, Func<T, CancellationToken, Task<string>> change) =>
         Stream(async context =>
         {
-            if (isReadOnly) throw new RefusedException("This console only shows: ottla.console.readonly is set.");
+            if (isReadOnly) throw new RefusedException("This console is read-only.");
             var done = await change(await Read(context, type).ConfigureAwait(false), context.RequestAborted).ConfigureAwait(false);
             changed();
             var host = context.Connection.RemoteIpAddress?.ToString() ?? "?";
@@ -67,15 +67,15 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     public static (int Status, string Message)? Tell(Exception fault) => fault switch
     {
         RefusedException refused => (refused.Status, refused.Message),
-        JsonException unreadable => (StatusCodes.Status400BadRequest, $"The request is no JSON of that kind: {unreadable.Message}"),
+        JsonException unreadable => (StatusCodes.Status400BadRequest, $"The request body is invalid: {unreadable.Message}"),
         BrokerException failed => (StatusCodes.Status502BadGateway, WithCode(failed)),
-        TimeoutException late => (StatusCodes.Status504GatewayTimeout, $"The cluster does not answer: {late.Message}"),
+        TimeoutException late => (StatusCodes.Status504GatewayTimeout, $"The cluster is not responding: {late.Message}"),
         _ => null,
     };
 
     public static async Task<T> Read<T>(HttpContext context, JsonTypeInfo<T> type)
     {
-        if (context.Request.ContentType?.StartsWith("application/json", StringComparison.Ordinal) != true) throw new RefusedException("The request has to be application/json.");
+        if (context.Request.ContentType?.StartsWith("application/json", StringComparison.Ordinal) != true) throw new RefusedException("The request must be application/json.");
         var request = await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted).ConfigureAwait(false)
             ?? throw new RefusedException("The request is empty.");
         Require(request, type, "");
@@ -85,7 +85,7 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     /// <summary>The serializer lets a field be left out that can't be null, and takes null in any list.</summary>
     private static void Require(object? value, JsonTypeInfo type, string name)
     {
-        if (value is null) throw new RefusedException($"The request lacks {name}.");
+        if (value is null) throw new RefusedException($"The request is missing {name}.");
         foreach (var item in value as object?[] ?? []) Require(item, type.Options.GetTypeInfo(type.ElementType!), $"an item of {name}");
         foreach (var field in type.Properties)
         {
@@ -103,7 +103,7 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     {
         var name = failed.Code.ProtocolName();
         var text = failed.Message.Contains(name, StringComparison.Ordinal) ? failed.Message : $"{failed.Message} ({name})";
-        return LastQuestion.Text is { } asked ? $"{text.TrimEnd('.')}. Asked last: {asked}." : text;
+        return LastQuestion.Text is { } asked ? $"{text.TrimEnd('.')}. Last request: {asked}." : text;
     }
 
     [LoggerMessage(EventId = 1950, Level = LogLevel.Information, Message = "{Who}: {Change}")]

@@ -7,13 +7,13 @@ namespace Ottla.Console.Http;
 internal static class Parameters
 {
     public static string Text(this HttpRequest request, string name) =>
-        request.Query[name].ToString() is { Length: > 0 } text ? text : throw new RefusedException($"The address lacks {name}=.");
+        request.Query[name].ToString() is { Length: > 0 } text ? text : throw new RefusedException($"The URL parameter {name} is missing.");
 
     public static long Number(this HttpRequest request, string name, long otherwise)
     {
         var text = request.Query[name].ToString();
         if (text.Length == 0) return otherwise;
         return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            ? number : throw new RefusedException($"{name} has to be a whole number.");
+            ? number : throw new RefusedException($"{name} must be an integer.");
     }
 }

@@ -17,10 +17,10 @@ internal sealed class LabApi(LabControls? lab)
 
     public Task<string> Run(LabRequest request, CancellationToken cancellation)
     {
-        if (lab is null) throw new RefusedException("This cluster is no lab: its nodes are not this console's to stop.");
+        if (lab is null) throw new RefusedException("Nodes can be controlled only in a cluster started by ottla lab.");
         if (!CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(request.Token), Encoding.UTF8.GetBytes(lab.Token)))
-            throw new RefusedException("Open the address that ottla lab printed: it has the token that this needs.");
+            throw new RefusedException("Open the address that ottla lab printed: it contains the required token.");
         return request.Action is "kill" or "stop" or "freeze" or "start"
-            ? lab.Run(request.Action, request.Node) : throw new RefusedException("A node can be killed, stopped, frozen and started.");
+            ? lab.Run(request.Action, request.Node) : throw new RefusedException("The action must be kill, stop, freeze or start.");
     }
 }

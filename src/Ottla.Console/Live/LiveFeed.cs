@@ -12,19 +12,20 @@ namespace Ottla.Console.Live;
 
 internal sealed record LivePartition(string Topic, int Index, int Leader, IReadOnlyList<int> Replicas, IReadOnlyList<int> Isr, long? End);
 
-/// <param name="Lag">Records of the partitions shown that it has not read yet.</param>
-internal sealed record LiveGroup(string Id, string State, long Lag);
+/// <param name="Lag">Records of the partitions shown that it has not read yet; null while one of their leaders does not respond.</param>
+internal sealed record LiveGroup(string Id, string State, long? Lag);
 
 /// <param name="At">In ms since 1970.</param>
 /// <param name="Groups">Those that read what is shown.</param>
 /// <param name="Left">Partitions that are not shown, for there are too many.</param>
 /// <param name="Problem">The cluster did not answer: all else is as it was before.</param>
-internal sealed record LiveAnswer(long At, int Controller, int[] Brokers, LivePartition[] Partitions, LiveGroup[] Groups, int Left, string? Problem);
+/// <param name="AreGroupsMissing">A coordinator did not respond, so there may be more groups.</param>
+internal sealed record LiveAnswer(long At, int Controller, int[] Brokers, LivePartition[] Partitions, LiveGroup[] Groups, int Left, string? Problem, bool AreGroupsMissing);
 
 /// <summary>The cluster as it changes, as server-sent events.</summary>
 /// <remarks>One sampler for all who look: it asks the cluster once a second, for Metadata, the ends of what is shown and who reads it, and stops with the last
 /// visitor. Any thread; the lock orders who comes and goes.</remarks>
-internal sealed class LiveFeed(ConsoleCluster cluster)
+internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch watch)
 {
     private const int PartitionsMax = 200;
     private const int GroupsMax = 20;
@@ -34,14 +35,14 @@ internal sealed class LiveFeed(ConsoleCluster cluster)
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A browser shares one among its pages.</summary>
-    private readonly Places _places = new(256, "256 others look at the live picture of this console, as many as it serves at a time. Try again in a moment.");
+    private readonly Places _places = new(256, "The Live page has reached its limit of 256 viewers. Try again later.");
 
     private readonly Lock _coming = new();
     private TaskCompletionSource<byte[]> _next = NewSignal();
-    private LiveAnswer _last = new(0, -1, [], [], [], 0, null);
+    private LiveAnswer _last = new(0, -1, [], [], [], 0, null, true);
     private readonly AnyGroup _any = new(cluster);
     private Task<int> _controller = Task.FromResult(-1);
-    private Task<Reader[]> _groups = Task.FromResult<Reader[]>([]);
+    private Task<Reader[]>? _groups;
 
     /// <summary>What each one who looks searches for; empty for all topics.</summary>
     private readonly List<string> _wanted = [];
@@ -151,12 +152,8 @@ internal sealed class LiveFeed(ConsoleCluster cluster)
                         entry.Name, entry.partition.Index, entry.partition.Leader, entry.partition.Replicas, entry.partition.InSyncReplicas,
                         ends.TryGetValue(new TopicPartition(entry.Name, entry.partition.Index), out var end) ? end.Value : null)),
                 ],
-                [
-                    .. readers.Select(reader => (reader.Group, Read: reader.Positions?.Where(offset => ends.ContainsKey(offset.Key)).ToList()))
-                        .Where(reader => reader.Read is { Count: > 0 })
-                        .Select(reader => new LiveGroup(reader.Group.Id, reader.Group.State, reader.Read!.Sum(offset => offset.Value.LagTo(ends[offset.Key].Value)))),
-                ],
-                all.Count - shown.Count, null);
+                [.. GroupsOf(readers ?? [], [.. shown.Select(entry => new TopicPartition(entry.Name, entry.partition.Index))], ends)],
+                all.Count - shown.Count, null, readers is null || Array.Exists(readers, reader => reader.Positions is null));
         }
         catch (Exception failed) when (failed is BrokerException or IOException or TimeoutException or OperationCanceledException or RefusedException)
         {
@@ -164,11 +161,21 @@ internal sealed class LiveFeed(ConsoleCluster cluster)
         }
     }
 
-    /// <summary>The first groups and where they read on; those of the last picture while a coordinator is silent.</summary>
-    private async Task<Reader[]> Readers()
+    private static IEnumerable<LiveGroup> GroupsOf(Reader[] readers, HashSet<TopicPartition> shown, Dictionary<TopicPartition, Offset> ends)
     {
-        var last = _groups.IsCompletedSuccessfully ? await _groups.ConfigureAwait(false) : [];
-        if (_groups.IsCompleted) _groups = List();
+        foreach (var (group, positions) in readers)
+        {
+            if (positions?.Where(offset => shown.Contains(offset.Key)).ToList() is not { Count: > 0 } read) continue;
+            var isKnown = read.TrueForAll(offset => ends.ContainsKey(offset.Key));
+            yield return new LiveGroup(group.Id, group.State, isKnown ? read.Sum(offset => offset.Value.LagTo(ends[offset.Key].Value)) : null);
+        }
+    }
+
+    /// <summary>The first groups and their offsets, from this sample or the previous one; null if neither got a response.</summary>
+    private async Task<Reader[]?> Readers()
+    {
+        var last = _groups is { IsCompletedSuccessfully: true } ? await _groups.ConfigureAwait(false) : null;
+        if (_groups is null or { IsCompleted: true }) _groups = List();
         await Task.WhenAny(_groups, Task.Delay(Patience, cluster.Time)).ConfigureAwait(false);
         return _groups.IsCompletedSuccessfully ? await _groups.ConfigureAwait(false) : last;
 
@@ -183,6 +190,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster)
     /// <summary>-1 while nobody knows.</summary>
     private async Task<int> Controller(ClusterMetadata metadata)
     {
+        if (watch.Outage is not null) return -1;
         if (_controller.IsCompleted) _controller = cluster.Controller(metadata, CancellationToken.None);
         await Task.WhenAny(_controller, Task.Delay(Patience, cluster.Time)).ConfigureAwait(false);
         return _controller.IsCompleted ? await _controller.ConfigureAwait(false) : -1;

@@ -29,14 +29,14 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
     {
         var token = context.Request.Cookies[CookieOf(context.Request)];
         if (token is null) throw new RefusedException("Log in first.", StatusCodes.Status401Unauthorized);
-        var user = _sessions.UserOf(token) ?? throw new RefusedException("Your session has ended. Log in again.", StatusCodes.Status401Unauthorized);
+        var user = _sessions.UserOf(token) ?? throw new RefusedException("Your session has expired. Log in again.", StatusCodes.Status401Unauthorized);
         context.User = new ClaimsPrincipal(new GenericIdentity(user));
         return next(context);
     });
 
     public async Task Enter(HttpContext context)
     {
-        if (users.Count == 0) throw new RefusedException("This console asks for no login.");
+        if (users.Count == 0) throw new RefusedException("This console does not require a login.");
         var login = await Api.Read(context, AnswerJson.Default.LoginRequest).ConfigureAwait(false);
         var address = context.Connection.RemoteIpAddress;
         await _hashing.WaitAsync(context.RequestAborted).ConfigureAwait(false);
@@ -75,7 +75,7 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
         {
             var seconds = (int)Math.Ceiling(wait.TotalSeconds);
             response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
-            throw new RefusedException($"Too many wrong passwords. Try again in {seconds} s.", StatusCodes.Status429TooManyRequests);
+            throw new RefusedException($"Too many failed logins. Try again in {seconds} s.", StatusCodes.Status429TooManyRequests);
         }
 
         // a name that nobody has takes as long as a wrong password
@@ -89,12 +89,12 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
         _guesses.Wrong(address);
         var from = address?.ToString() ?? "?";
         LogRefused(log, from);
-        throw new RefusedException("No user has that name and password.", StatusCodes.Status403Forbidden);
+        throw new RefusedException("Invalid user name or password.", StatusCodes.Status403Forbidden);
     }
 
     [LoggerMessage(EventId = 1951, Level = LogLevel.Information, Message = "{User} logged in from {Host}")]
     private static partial void LogEntered(ILogger logger, string user, string host);
 
-    [LoggerMessage(EventId = 1952, Level = LogLevel.Warning, Message = "A login from {Host} was refused: no user has that name and password")]
+    [LoggerMessage(EventId = 1952, Level = LogLevel.Warning, Message = "Login from {Host} failed: invalid user name or password")]
     private static partial void LogRefused(ILogger logger, string host);
 }

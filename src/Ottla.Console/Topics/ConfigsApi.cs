@@ -31,14 +31,14 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
         var change = new ConfigChange(request.Name, request.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, request.Value);
         var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [Resource(request.Kind, request.Of)] = [change] };
         foreach (var result in await cluster.Admin.AlterConfigs(changes, cancellation: cancellation).ConfigureAwait(false)) result.ThrowIfFailed();
-        return request.Value is null ? $"{request.Of}: {request.Name} is back at its default." : $"{request.Of}: {request.Name} is {request.Value}.";
+        return request.Value is null ? $"{request.Of}: reset {request.Name} to its default." : $"{request.Of}: set {request.Name} to {request.Value}.";
     }
 
     private static ConfigResource Resource(string kind, string of) => kind switch
     {
         "topic" => new ConfigResource(ConfigResourceType.Topic, of),
         "broker" => new ConfigResource(ConfigResourceType.Broker, of),
-        _ => throw new RefusedException("There are configs of a topic and of a broker."),
+        _ => throw new RefusedException("The kind must be topic or broker."),
     };
 
     private static bool IsOwn(ConfigSource source, ConfigResourceType type) =>

@@ -31,11 +31,11 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
     {
         var others = (await Partitions(topic.Name, cancellation).ConfigureAwait(false)).Where(partition => partition.Leader != partition.Replicas[0])
             .Select(partition => new TopicPartition(topic.Name, partition.Index)).ToList();
-        if (others.Count == 0) throw new RefusedException($"The preferred leaders of {topic.Name} lead already.");
+        if (others.Count == 0) throw new RefusedException($"All partitions of {topic.Name} already have their preferred leader.");
         var results = await cluster.Admin.Replicas.ElectLeaders(ElectionType.Preferred, others, cancellation).ConfigureAwait(false);
         var failed = results.Values.Where(result => result.Error is not (ErrorCode.None or ErrorCode.ElectionNotNeeded)).ToList();
         if (failed is [var first, ..] && failed.Count == others.Count) first.ThrowIfFailed();
-        return failed.Count == 0 ? $"The preferred leaders of {topic.Name} lead."
+        return failed.Count == 0 ? $"Elected the preferred leaders of {topic.Name}."
             : $"{others.Count - failed.Count} of {others.Count} partitions of {topic.Name} have their preferred leader; "
                 + $"{failed[0].Name} does not: {failed[0].Error.ProtocolName()}.";
     }
@@ -45,9 +45,9 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
     {
         var metadata = await cluster.Admin.DescribeCluster(cancellation).ConfigureAwait(false);
         PlacementBroker[] places = [.. request.Brokers.Distinct().Select(id => metadata.Brokers.TryGetValue(id, out var node)
-            ? new PlacementBroker(id, node.Rack) : throw new RefusedException($"Broker {id} does not answer: nothing can be moved there."))];
+            ? new PlacementBroker(id, node.Rack) : throw new RefusedException($"Broker {id} is offline and cannot take replicas."))];
         if (request.Replicas < 1 || request.Replicas > places.Length)
-            throw new RefusedException($"{request.Replicas} replicas need as many brokers; {(places.Length == 1 ? "one is" : $"{places.Length} are")} chosen.");
+            throw new RefusedException($"Replication factor {request.Replicas} needs that many brokers, but only {(places.Length == 1 ? "one is" : $"{places.Length} are")} selected.");
         var partitions = await Partitions(request.Name, cancellation).ConfigureAwait(false);
         var planned = ReplicaAssignor.Rebalance(partitions.Select(partition => partition.Replicas), places, request.Replicas);
         return
@@ -59,19 +59,19 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
 
     public async Task<string> Move(MoveRequest request, CancellationToken cancellation)
     {
-        if (request.Targets.Length == 0) throw new RefusedException("No partition is to move.");
+        if (request.Targets.Length == 0) throw new RefusedException("The reassignment has no partitions.");
         var targets = request.Targets.DistinctBy(target => target.Partition)
             .ToDictionary(target => new TopicPartition(request.Name, target.Partition), IReadOnlyList<int>? (target) => target.Replicas);
         await Reassign(targets, cancellation).ConfigureAwait(false);
-        return $"{Count(targets.Count)} of {request.Name} {(targets.Count == 1 ? "is" : "are")} on the way to new brokers.";
+        return $"Started reassigning {Count(targets.Count)} of {request.Name}.";
     }
 
     public async Task<string> Cancel(NameRequest topic, CancellationToken cancellation)
     {
         var moving = (await cluster.Admin.ListReassignments(cancellation).ConfigureAwait(false)).Keys.Where(partition => partition.Topic == topic.Name).ToList();
-        if (moving.Count == 0) throw new RefusedException($"Nothing of {topic.Name} is on the move any more.");
+        if (moving.Count == 0) throw new RefusedException($"No reassignment of {topic.Name} is in progress.");
         await Reassign(moving.ToDictionary(partition => partition, IReadOnlyList<int>? (_) => null), cancellation).ConfigureAwait(false);
-        return $"The move is called off for {Count(moving.Count)} of {topic.Name}.";
+        return $"Cancelled the reassignment of {Count(moving.Count)} of {topic.Name}.";
     }
 
     /// <summary>The partitions of a topic whose replicas are on the move; none where the cluster does not tell.</summary>
@@ -103,7 +103,7 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
     private async Task<IReadOnlyList<PartitionDescription>> Partitions(string topic, CancellationToken cancellation)
     {
         var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
-        if (described is not [{ Error: ErrorCode.None } found, ..]) throw new RefusedException($"There is no topic {topic}.");
+        if (described is not [{ Error: ErrorCode.None } found, ..]) throw new RefusedException($"Topic {topic} does not exist.");
         return [.. found.Partitions.OrderBy(partition => partition.Index)];
     }
 

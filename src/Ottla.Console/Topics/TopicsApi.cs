@@ -45,7 +45,7 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logs)
         var name = request.Text("name");
         var found = await cluster.Admin.DescribeTopics([name], cancellation: cancellation).ConfigureAwait(false);
         if (found is not [var described, ..] || described.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
-            throw new RefusedException($"There is no topic {name}.");
+            throw new RefusedException($"Topic {name} does not exist.");
         BrokerException.ThrowIf(described.Error);
         var led = described.Partitions.Where(partition => partition.Leader >= 0).ToLookup(partition => partition.Leader, partition => new TopicPartition(name, partition.Index));
         var starts = cluster.Offsets(led, Ends.Earliest, cancellation);
@@ -66,19 +66,19 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logs)
     {
         var made = new NewTopic(topic.Name) { Partitions = topic.Partitions, ReplicationFactor = topic.Replicas, Configs = topic.Configs ?? [] };
         foreach (var result in await cluster.Admin.CreateTopics([made], cancellation: cancellation).ConfigureAwait(false)) result.ThrowIfFailed();
-        return $"Topic {topic.Name} is created.";
+        return $"Created topic {topic.Name}.";
     }
 
     public async Task<string> Grow(GrowTopicRequest topic, CancellationToken cancellation)
     {
         (await cluster.Admin.CreatePartitions(topic.Name, topic.Partitions, null, cancellation).ConfigureAwait(false)).ThrowIfFailed();
-        return $"Topic {topic.Name} has {topic.Partitions} partitions. Records with a key may go to other partitions than before.";
+        return $"Topic {topic.Name} now has {topic.Partitions} partitions. Keys may map to different partitions than before.";
     }
 
     public async Task<string> Delete(NameRequest topic, CancellationToken cancellation)
     {
         foreach (var result in await cluster.Admin.DeleteTopics([topic.Name], cancellation).ConfigureAwait(false)) result.ThrowIfFailed();
-        return $"Topic {topic.Name} is deleted.";
+        return $"Deleted topic {topic.Name}.";
     }
 
     /// <summary>Deletes all records; offsets go on from where they are.</summary>
@@ -86,10 +86,10 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logs)
     {
         var described = await cluster.Admin.DescribeTopics([topic.Name], cancellation: cancellation).ConfigureAwait(false);
         var all = described.SelectMany(found => found.Partitions).ToDictionary(partition => new TopicPartition(topic.Name, partition.Index), _ => Offset.None);
-        if (all.Count == 0) throw new RefusedException($"There is no topic {topic.Name}.");
+        if (all.Count == 0) throw new RefusedException($"Topic {topic.Name} does not exist.");
         foreach (var (partition, result) in await cluster.Admin.DeleteRecords(all, cancellation).ConfigureAwait(false))
             BrokerException.ThrowIf(result.Error, result.Error == ErrorCode.None ? null : $"Purging {partition}: {result.Error.ProtocolName()}");
-        return $"Topic {topic.Name} is empty.";
+        return $"Deleted all messages of {topic.Name}.";
     }
 
     private static long? At(Dictionary<TopicPartition, Offset> offsets, TopicPartition partition) => offsets.TryGetValue(partition, out var offset) ? offset.Value : null;

@@ -44,13 +44,13 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
         var partition = new TopicPartition(request.Topic, request.Partition);
         var producers = await cluster.Admin.Transactions.Producers(partition, cancellation: cancellation).ConfigureAwait(false);
         var found = producers.FirstOrDefault(producer => producer.Id == request.Producer && producer.TransactionStart == request.Start)
-            ?? throw new RefusedException($"The transaction of producer {request.Producer} in {partition} has ended meanwhile.");
+            ?? throw new RefusedException($"The transaction of producer {request.Producer} in {partition} has already ended.");
         if ((await Known([found.Id], cancellation).ConfigureAwait(false)).Contains((found.Id, partition)))
-            throw new RefusedException($"The transaction of producer {request.Producer} in {partition} does not hang: its coordinator will end it.");
+            throw new RefusedException($"The transaction of producer {request.Producer} in {partition} is not hanging: its coordinator will complete it.");
 
         // a leader that was not there before its coordinator wrote anything knows no epoch
         await cluster.Admin.Transactions.Abort(partition, found.Id, (short)found.Epoch, Math.Max(0, found.CoordinatorEpoch), cancellation).ConfigureAwait(false);
-        return $"The transaction of producer {request.Producer} in {partition} is aborted.";
+        return $"Aborted the transaction of producer {request.Producer} in {partition}.";
     }
 
     private bool IsOld((TopicPartition Partition, ProducerDescription Producer) entry) =>

@@ -50,7 +50,7 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
         // fencing would make an id that is not there
         await cluster.Admin.Transactions.Describe(transaction.Name, cancellation).ConfigureAwait(false);
         await cluster.Admin.Transactions.Fence(transaction.Name, cancellation).ConfigureAwait(false);
-        return $"The transaction of {transaction.Name} is aborted. Its producer is fenced: it has to begin anew.";
+        return $"Aborted the transaction of {transaction.Name}. Its producer is fenced and must be recreated.";
     }
 
     public Task<HangingAnswer> Hanging(HttpRequest request, CancellationToken cancellation) => _hanging.Find(cancellation);

@@ -10,15 +10,15 @@ public sealed class AccessPageTests(ConsoleInBrowser console) : IClassFixture<Co
     public async Task Limits_are_set_and_taken_away()
     {
         var (page, complaints) = await console.Visit("/access");
-        var section = page.GetByRole(AriaRole.Region, new() { Name = "Limits", Exact = true }).First;
-        await section.GetByRole(AriaRole.Button, new() { Name = "Add a limit" }).ClickAsync();
+        var section = page.GetByRole(AriaRole.Region, new() { Name = "Quotas", Exact = true }).First;
+        await section.GetByRole(AriaRole.Button, new() { Name = "Add quota" }).ClickAsync();
         await Input(page, "User").FillAsync("<i>alice</i>");
-        await Input(page, "Writes, in bytes a second").FillAsync("1048576");
+        await Input(page, "Produce rate (bytes/s)").FillAsync("1048576");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add", Exact = true }).ClickAsync();
-        await Expect(section.GetByRole(AriaRole.Row).Nth(1)).ToContainTextAsync("user <i>alice</i>writes 1.0 MiB/s");
+        await Expect(section.GetByRole(AriaRole.Row).Nth(1)).ToContainTextAsync("user <i>alice</i>produce 1.0 MiB/s");
         await section.GetByRole(AriaRole.Button, new() { Name = "Delete user" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
-        await Expect(section).ToContainTextAsync("Nobody has limits.");
+        await Expect(section).ToContainTextAsync("There are no quotas.");
         Assert.Empty(complaints);
     }
 
@@ -26,18 +26,18 @@ public sealed class AccessPageTests(ConsoleInBrowser console) : IClassFixture<Co
     public async Task Users_get_passwords_and_clients_subscriptions()
     {
         var (page, complaints) = await console.Visit("/access");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Add a user" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Add user" }).ClickAsync();
         await Input(page, "User").FillAsync("bob");
         await Input(page, "Password").FillAsync("bob's secret");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add", Exact = true }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Users" }).First).ToContainTextAsync("bobSCRAM-SHA-512");
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "Add a subscription" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Add subscription" }).ClickAsync();
         await Input(page, "Name").FillAsync("slow-producers");
         await Input(page, "Metrics").FillAsync("org.apache.kafka.producer.");
-        await Input(page, "Seconds from one push to the next").FillAsync("60");
+        await Input(page, "Push interval (seconds)").FillAsync("60");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add", Exact = true }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Metrics of clients" }).First).ToContainTextAsync("slow-producersorg.apache.kafka.producer.all60 s");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Client metrics" }).First).ToContainTextAsync("slow-producersorg.apache.kafka.producer.all60 s");
         Assert.Empty(complaints);
     }
 
@@ -45,7 +45,7 @@ public sealed class AccessPageTests(ConsoleInBrowser console) : IClassFixture<Co
     public async Task A_cluster_without_an_authorizer_has_no_rules_and_no_error()
     {
         var (page, complaints) = await console.Visit("/access");
-        var rules = page.GetByRole(AriaRole.Region, new() { Name = "Access rules" }).First;
+        var rules = page.GetByRole(AriaRole.Region, new() { Name = "ACLs", Exact = true }).First;
         await Expect(rules).ToContainTextAsync("The brokers have no authorizer");
         await Expect(rules.GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
         await Expect(page.GetByRole(AriaRole.Alert)).ToHaveCountAsync(0);

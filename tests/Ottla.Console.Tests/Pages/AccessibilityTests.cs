@@ -12,18 +12,18 @@ public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture
 {
     [Theory]
     [InlineData("/")]
-    [InlineData("/topics", "Create a topic")]
-    [InlineData("/topic/read", "Add partitions", "Clone", "Purge", "Delete", "Move replicas")]
+    [InlineData("/topics", "Create topic")]
+    [InlineData("/topic/read/partitions", "Add partitions", "Clone", "Purge", "Delete", "Reassign partitions")]
     [InlineData("/topic/read/records", "Write records", "Avro or Protobuf")]
     [InlineData("/topic/read/groups")]
     [InlineData("/topic/read/segments")]
-    [InlineData("/topic/read/configs", "Change cleanup.policy")]
+    [InlineData("/topic/read/configs", "Edit cleanup.policy")]
     [InlineData("/groups")]
-    [InlineData("/group/readers", "Move offsets", "Move the offset of read-0", "Delete")]
+    [InlineData("/group/readers", "Reset offsets", "Reset the offset of read-0", "Delete")]
     [InlineData("/transactions")]
     [InlineData("/brokers")]
-    [InlineData("/broker/1", "Change log.retention.ms")]
-    [InlineData("/access", "Add a limit", "Add a user", "Add a subscription")]
+    [InlineData("/broker/1", "Edit log.retention.ms")]
+    [InlineData("/access", "Add quota", "Add user", "Add subscription")]
     [InlineData("/live")]
     [InlineData("/nowhere")]
     public async Task A_page_and_its_dialogs_have_no_barriers(string path, params string[] buttons)
@@ -31,7 +31,7 @@ public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture
         Barriers.SkipWithoutAxe();
         await console.HasReaders();
         var (page, _) = await console.Visit(path);
-        await Expect(page.GetByText("Asking the cluster…")).ToHaveCountAsync(0);
+        await Expect(page.GetByText("Loading…")).ToHaveCountAsync(0);
         await Barriers.Judge(page);
         foreach (var name in buttons)
         {
@@ -89,12 +89,12 @@ public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture
     public async Task Who_has_no_mouse_makes_a_topic_and_looks_at_it()
     {
         var (page, _) = await console.Visit("/");
-        await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("All is well");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("Cluster healthy");
         await page.Keyboard.PressAsync("Tab");
-        await Expect(page.GetByText("To the content")).ToBeFocusedAsync();
+        await Expect(page.GetByText("Skip to content")).ToBeFocusedAsync();
         await Reach(page, page.GetByRole(AriaRole.Link, new() { Name = "Topics", Exact = true }));
         await page.Keyboard.PressAsync("Enter");
-        await Reach(page, page.GetByRole(AriaRole.Button, new() { Name = "Create a topic" }));
+        await Reach(page, page.GetByRole(AriaRole.Button, new() { Name = "Create topic" }));
         await page.Keyboard.PressAsync("Enter");
         await Expect(page.GetByLabel("Name")).ToBeFocusedAsync();
         await page.Keyboard.TypeAsync("typed");

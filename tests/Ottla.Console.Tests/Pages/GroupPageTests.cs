@@ -1,5 +1,6 @@
 using Microsoft.Playwright;
 using Ottla.Client.Admin;
+using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
 using static Microsoft.Playwright.Assertions;
 
@@ -10,7 +11,7 @@ namespace Ottla.Console.Tests.Pages;
 public sealed class GroupPageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Fact]
-    public async Task An_offset_is_moved_and_forgotten_and_the_live_picture_shows_who_reads()
+    public async Task An_offset_is_reset_and_deleted_after_a_confirmation()
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
         using var admin = new AdminClient(console.Node.Options(), console.Node.Platform);
@@ -22,16 +23,51 @@ public sealed class GroupPageTests(ConsoleInBrowser console) : IClassFixture<Con
 
         await admin.Groups.AlterOffsets("post", new Dictionary<TopicPartition, Offset> { [new("letters", 0)] = new(5), [new("letters", 1)] = new(0) });
         var (page, complaints) = await console.Visit("/group/post");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Move the offset of letters-0" }).ClickAsync();
-        await page.GetByLabel("Next record to read").FillAsync("2");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Move it" }).ClickAsync();
-        await Expect(page.Locator(".figure", new() { HasText = "Behind" })).ToContainTextAsync("3 records");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Forget the offset of letters-1" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Partitions" }).Locator("tbody tr")).ToHaveCountAsync(1);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Reset the offset of letters-0" }).ClickAsync();
+        await page.GetByLabel("New offset").FillAsync("2");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Reset", Exact = true }).ClickAsync();
+        var lag = page.Locator(".figure", new() { HasText = "Lag" }).Locator("dd");
+        await Expect(lag).ToHaveTextAsync("3");
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Live" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Groups" }).GetByRole(AriaRole.Row, new() { Name = "post" })).ToContainTextAsync("3 records");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Groups" }).GetByRole(AriaRole.Row, new() { Name = "post" })).ToContainTextAsync("post3");
+
+        await page.GoBackAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Delete the offset of letters-0" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The committed offset is 2.");
+        Assert.Equal(2, (await admin.Groups.Offsets("post")).Count);
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
+        await Expect(lag).ToHaveTextAsync("0excludes 1 partition without a committed offset");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Partitions" }).Locator("tbody tr").First).ToContainTextAsync("letters0––5");
         Assert.Empty(complaints);
+    }
+
+    [Theory]
+    [InlineData(".")]
+    [InlineData("..")]
+    public async Task A_group_named_like_a_path_segment_opens(string name)
+    {
+        await console.HasReaders(name);
+        var (page, _) = await console.Visit("/groups");
+        await page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).ClickAsync();
+        await page.ReloadAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync(name);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Partitions" })).ToContainTextAsync("read");
+    }
+
+    [Fact]
+    public async Task The_list_counts_members_and_keeps_the_lag_visible_on_a_phone()
+    {
+        var name = "busy-" + new string('x', 100);
+        await console.HasReaders(name);
+        var (page, _) = await console.Visit("/groups", width: 390);
+        await using var consumer = new Consumer(console.Node.Options(), new ConsumerOptions { GroupId = name }, console.Node.Platform);
+        consumer.Subscribe(["read"]);
+        await consumer.Poll(100);
+        var cells = page.GetByRole(AriaRole.Row, new() { Name = name }).GetByRole(AriaRole.Cell);
+        await Expect(cells.Nth(3)).ToHaveTextAsync("1", new() { Timeout = 30_000 });
+        await Expect(cells.Nth(1)).ToHaveTextAsync("0");
+        await Expect(cells.Nth(1)).ToBeInViewportAsync(new() { Ratio = 0.99f });
     }
 
     [Fact]
@@ -45,8 +81,10 @@ public sealed class GroupPageTests(ConsoleInBrowser console) : IClassFixture<Con
         await page.GetByLabel("Name").FillAsync("copy");
         await page.GetByRole(AriaRole.Button, new() { Name = "Create" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("copy");
+        await page.GetByRole(AriaRole.Link, new() { Name = "Partitions" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Partitions" }).Locator("tbody tr")).ToHaveCountAsync(3);
+        await Expect(page.GetByRole(AriaRole.Columnheader, new() { Name = "ISR" })).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Configs" }).ClickAsync();
-        await Expect(page.Locator(".configs li").First).ToContainTextAsync("7654321");
+        await Expect(page.Locator(".configs li").First).ToContainTextAsync("76543212.1 hours");
     }
 }

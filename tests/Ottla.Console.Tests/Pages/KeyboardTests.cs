@@ -25,7 +25,7 @@ public sealed class KeyboardTests(ConsoleInBrowser console) : IClassFixture<Cons
         await Expect(page.GetByText("cleanup.policy").First).ToBeVisibleAsync();
         await Expect(tab).ToBeFocusedAsync();
 
-        var button = page.GetByRole(AriaRole.Button, new() { Name = "Change cleanup.policy" });
+        var button = page.GetByRole(AriaRole.Button, new() { Name = "Edit cleanup.policy" });
         await button.PressAsync("Enter");
         await Expect(page.GetByLabel("Value")).ToBeFocusedAsync();
         await page.Keyboard.PressAsync("Enter");

@@ -20,7 +20,7 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
     private Process? _lab;
 
     [Fact]
-    public async Task A_broker_is_killed_its_leaders_move_lag_grows_and_it_comes_back_into_the_ISR()
+    public async Task Killing_one_broker_moves_its_leaders_and_killing_two_reports_the_lost_quorum()
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
         var window = await StartLab();
@@ -37,10 +37,27 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
         await Expect(rows.Locator(".leader")).ToHaveCountAsync(5, Patiently);
         await using var producer = new Producer(client, new ProducerOptions(), console.Node.Platform);
         await Task.WhenAll(Enumerable.Range(0, 10).Select(number => producer.Send(new ProducerRecord("mytopic") { Partition = number % 5 })));
-        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Groups" }).GetByText("10 records")).ToHaveCountAsync(1, Patiently);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Groups" }).GetByText("10", new() { Exact = true })).ToHaveCountAsync(1, Patiently);
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Overview" }).ClickAsync();
+        await Expect(page.Locator(".problem", new() { HasText = "Broker 2 is offline.55 partitions are under-replicated." })).ToHaveCountAsync(1, Patiently);
+        await Expect(page.Locator(".problem")).ToHaveCountAsync(1);
+        await Expect(page.Locator(".figures").First).ToContainTextAsync("Brokers2 of 3Topics1Partitions5550 internalOffline partitions0Under-replicated55");
+        await Expect(page.GetByText("Now: 10")).ToHaveCountAsync(1, Patiently);
+
+        await page.GoBackAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "kill node 3" }).ClickAsync();
+        var banner = page.GetByRole(AriaRole.Alert).Filter(new() { HasText = "No controller quorum: 1 of 3 voters is up. Start node 2 or 3." });
+        await Expect(banner).ToHaveCountAsync(1, Patiently);
+        await Expect(banner).ToContainTextAsync("The data shown is");
+        await Expect(rows.Locator("td:nth-child(4)", new() { HasText = "offline" })).ToHaveCountAsync(5);
+        await Expect(rows.Locator(".leader, .in-sync")).ToHaveCountAsync(0);
+        await Expect(page.GetByText("No consumer group")).ToHaveCountAsync(0);
 
         await page.GetByRole(AriaRole.Button, new() { Name = "start node 2" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "start node 3" }).ClickAsync();
         await Expect(rows.Locator(".in-sync")).ToHaveCountAsync(10, Patiently);
+        await Expect(banner).ToHaveCountAsync(0);
     }
 
     public async ValueTask DisposeAsync()

@@ -20,11 +20,11 @@ public sealed class LoginTests(ConsoleInBrowser console) : IClassFixture<Console
         var (page, _) = await console.Visit("/topics", of: web);
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("Log in to Ottla");
         await Enter(page, "wrong password");
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("No user has that name and password");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Invalid user name or password");
         await Enter(page, Password);
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("Topics");
         await Expect(page.GetByRole(AriaRole.Searchbox)).ToBeVisibleAsync();
-        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Create a topic" })).ToBeHiddenAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Create topic" })).ToBeHiddenAsync();
         var cookie = Assert.Single(await page.Context.CookiesAsync());
         Assert.Equal((true, SameSiteAttribute.Strict), (cookie.HttpOnly, cookie.SameSite));
 

@@ -33,18 +33,18 @@ public sealed class MovePageTests(ConsoleInBrowser console) : IClassFixture<Cons
         using var admin = new AdminClient(new() { BootstrapServers = BootstrapServers.Parse(cluster.Address) }, console.Node.Platform);
         (await admin.CreateTopics([new NewTopic("lopsided") { Assignment = [[1], [1], [1], [1]] }]))[0].ThrowIfFailed();
 
-        var (page, complaints) = await console.Visit("/topic/lopsided", of: web);
-        await page.GetByRole(AriaRole.Button, new() { Name = "Move replicas" }).ClickAsync();
-        await page.GetByLabel("Replicas of each partition").FillAsync("2");
+        var (page, complaints) = await console.Visit("/topic/lopsided/partitions", of: web);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Reassign partitions" }).ClickAsync();
+        await page.GetByLabel("Replication factor").FillAsync("2");
         await page.GetByRole(AriaRole.Button, new() { Name = "Preview" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Plan" }).GetByRole(AriaRole.Row)).ToHaveCountAsync(5);
-        await page.GetByRole(AriaRole.Button, new() { Name = "Move them" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Reassign", Exact = true }).ClickAsync();
         var rows = page.GetByRole(AriaRole.Region, new() { Name = "Partitions", Exact = true }).GetByRole(AriaRole.Row);
         await Expect(rows.Locator(".in")).ToHaveCountAsync(8, new() { Timeout = 30_000 });
 
         // two partitions have their preferred leader on broker 2 now, and are led by 1 until somebody asks for an election
         await page.GetByRole(AriaRole.Button, new() { Name = "Elect preferred leaders (2)" }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("The preferred leaders of lopsided lead.");
+        await Expect(page.Locator(".toast")).ToContainTextAsync("Elected the preferred leaders of lopsided.");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Elect preferred leaders" })).ToBeHiddenAsync();
         Assert.Empty(complaints);
     }

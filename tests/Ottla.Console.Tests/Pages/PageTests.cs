@@ -10,15 +10,15 @@ namespace Ottla.Console.Tests.Pages;
 public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
     [Theory]
-    [InlineData("/", "All is well")]
+    [InlineData("/", "Cluster healthy")]
     [InlineData("/topics", "Topics")]
     [InlineData("/groups", "Groups")]
     [InlineData("/brokers", "Brokers")]
     [InlineData("/broker/1", "Broker 1")]
     [InlineData("/live", "Live")]
     [InlineData("/transactions", "Transactions")]
-    [InlineData("/access", "Limits and users")]
-    [InlineData("/nowhere", "There is no such page")]
+    [InlineData("/access", "Quotas and ACLs")]
+    [InlineData("/nowhere", "Page not found")]
     public async Task Each_page_has_its_address_and_complains_of_nothing(string path, string heading)
     {
         var (page, complaints) = await console.Visit(path, width: 360);
@@ -32,13 +32,13 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
     public async Task A_topic_is_made_written_to_read_and_deleted()
     {
         var (page, complaints) = await console.Visit("/topics");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Create a topic" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Create topic" }).ClickAsync();
         await page.GetByLabel("Name").FillAsync("mytopic");
         await page.GetByLabel("Partitions").FillAsync("5");
         await page.GetByRole(AriaRole.Button, new() { Name = "Create", Exact = true }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("mytopic");
 
-        await page.GetByRole(AriaRole.Link, new() { Name = "Records" }).ClickAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = "Messages" }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
         await page.GetByLabel("What").SelectOptionAsync("lines");
         await page.GetByLabel("Between key and value").FillAsync(":");
@@ -54,7 +54,7 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
         await Expect(page).ToHaveURLAsync(Filtered());
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
-        await page.GetByLabel("Type mytopic to go on").FillAsync("mytopic");
+        await page.GetByLabel("Type mytopic to confirm").FillAsync("mytopic");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("Topics");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "mytopic" })).ToHaveCountAsync(0);
@@ -114,14 +114,14 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
     {
         var (page, _) = await console.Visit("/nowhere/100%25");
         await page.EvaluateAsync("history.pushState(null, '', '/topic/100%'); dispatchEvent(new PopStateEvent('popstate'))");
-        await Expect(page.GetByText("There is no topic 100%")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Topic 100% does not exist")).ToBeVisibleAsync();
     }
 
     [Fact]
     public async Task A_config_is_changed_and_taken_back()
     {
         var (page, _) = await console.Visit("/broker/1");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Change log.retention.ms" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Edit log.retention.ms" }).ClickAsync();
         await page.GetByLabel("Value").FillAsync("nonsense");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("log.retention.ms");

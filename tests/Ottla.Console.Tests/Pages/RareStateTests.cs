@@ -18,10 +18,10 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
     public Task A_streams_group() => Judge("/group/sums", "/api/group?*", """
         {"id":"sums","kind":"streams","state":"NotReady","assignor":"sticky","history":[[1,5]],"members":[],
          "partitions":[{"topic":"read","partition":0,"committed":1,"end":4,"lag":3}]}
-        """, "Move offsets");
+        """, "Reset offsets");
 
     [Fact]
-    public Task Replicas_on_the_move() => Judge("/topic/read", "/api/topic?*", """
+    public Task Replicas_on_the_move() => Judge("/topic/read/partitions", "/api/topic?*", """
         {"name":"read","id":"x","internal":false,"partitions":[
          {"index":0,"leader":2,"replicas":[1,2,3],"isr":[1,2],"elr":[3],"start":0,"end":9,"bytes":900,"move":{"adding":[3],"removing":[1],"copied":300}},
          {"index":1,"leader":-1,"replicas":[1,2],"isr":[2]}]}
@@ -37,12 +37,12 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
     [Fact]
     public Task Hanging_transactions() => Judge("/transactions", "/api/transactions/hanging", """
         {"partitions":5,"hanging":[{"topic":"read","partition":0,"producer":7,"epoch":0,"start":1,"last":2}]}
-        """, "Look for them");
+        """, "Find hanging transactions");
 
     [Fact]
     public Task Access_rules() => Judge("/access", "/api/acls", """
         {"left":1,"rows":[{"type":"Topic","name":"read","pattern":"Prefixed","principal":"User:a","host":"*","operation":"Read","permission":"Deny"}]}
-        """, "Add a rule", "Delete User:a Deny Read Topic read Prefixed *");
+        """, "Add ACL", "Delete User:a Deny Read Topic read Prefixed *");
 
     [Fact]
     public Task Voters_that_can_be_changed_and_a_broker_that_is_gone() => Judge("/brokers", "/api/overview", """
@@ -52,7 +52,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
           {"id":2,"host":"","port":0,"isFenced":true,"leads":0,"replicas":1,"outOfSync":1}],
          "quorum":[{"id":1,"directory":"d","leads":true,"votes":true,"lag":0},{"id":3,"directory":"f","leads":false,"votes":true,"lag":2},
           {"id":2,"directory":"e","leads":false,"votes":false,"lag":9}]}
-        """, "Take its vote: node 3", "Let it vote: node 2");
+        """, "Remove voter: node 3", "Add voter: node 2");
 
     [Fact]
     public Task A_broker_that_can_be_forgotten() => Judge("/broker/2", "/api/overview", """
@@ -66,7 +66,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
         var (page, _) = await console.Visit("/nowhere");
         await page.RouteAsync("**/api/groups", _ => Task.CompletedTask);
         await page.GotoAsync("/groups");
-        await Expect(page.GetByText("No answer for")).ToBeVisibleAsync(new() { Timeout = 20_000 });
+        await Expect(page.GetByText("No response for")).ToBeVisibleAsync(new() { Timeout = 20_000 });
     }
 
     [Fact]
@@ -78,15 +78,15 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
         await Expect(group).ToBeVisibleAsync(new() { Timeout = 20_000 });
         await page.RouteAsync("**/api/groups", _ => Task.CompletedTask);
         await page.ReloadAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("What you see is", new() { Timeout = 20_000 });
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("The data shown is", new() { Timeout = 20_000 });
         await Expect(group).ToBeVisibleAsync();
     }
 
     [Theory]
-    [InlineData("topics", "{}", "lacks name")]
-    [InlineData("records", """{"topic":"t","records":[null]}""", "lacks an item of records")]
+    [InlineData("topics", "{}", "missing name")]
+    [InlineData("records", """{"topic":"t","records":[null]}""", "missing an item of records")]
     [InlineData("transaction/abort", """{"name":"nobody"}""", "TRANSACTIONAL_ID_NOT_FOUND")]
-    [InlineData("topics", """{"name":"wide","partitions":1,"replicas":99}""", "(INVALID_REPLICATION_FACTOR). Asked last: CreateTopics at 127.0.0.1:")]
+    [InlineData("topics", """{"name":"wide","partitions":1,"replicas":99}""", "(INVALID_REPLICATION_FACTOR). Last request: CreateTopics at 127.0.0.1:")]
     public async Task A_change_that_can_not_be_is_refused_with_its_reason(string path, string request, string reason)
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
@@ -104,7 +104,7 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
         var (page, _) = await console.Visit("/nowhere");
         await page.RouteAsync($"**{question}", route => route.FulfillAsync(new() { ContentType = "application/json", Body = answer }));
         await page.GotoAsync(path);
-        await Expect(page.GetByText("Asking the cluster…")).ToHaveCountAsync(0);
+        await Expect(page.GetByText("Loading…")).ToHaveCountAsync(0);
         await Barriers.Judge(page);
         foreach (var name in buttons)
         {

@@ -31,7 +31,7 @@ public sealed class SegmentsPageTests(ConsoleInBrowser console) : IClassFixture<
     {
         await Make("kept", new() { ["cleanup.policy"] = "compact" });
         var (page, _) = await console.Visit("/topic/kept/segments");
-        await Expect(page.GetByText("kept, whatever its age")).ToBeVisibleAsync();
+        await Expect(page.GetByText("no time limit")).ToBeVisibleAsync();
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class SegmentsPageTests(ConsoleInBrowser console) : IClassFixture<
         var (page, complaints) = await console.Visit("/topic/told/segments", of: web);
         var rows = page.GetByRole(AriaRole.Region, new() { Name = "Segments" }).GetByRole(AriaRole.Row);
         await Expect(rows.Nth(1)).ToContainTextAsync("0 to 99");
-        await Expect(rows.Nth(1)).ToContainTextAsync("with the next check");
+        await Expect(rows.Nth(1)).ToContainTextAsync("at the next retention check");
         await Expect(rows.Nth(2)).ToContainTextAsync("in 5 h");
         await Expect(rows.Nth(2)).Not.ToContainTextAsync("at the earliest");
         Assert.Empty(complaints);

@@ -13,7 +13,7 @@ public sealed class TransactionPageTests(ConsoleInBrowser console) : IClassFixtu
     public async Task An_open_transaction_is_seen_and_aborted()
     {
         var (page, complaints) = await console.Visit("/transactions");
-        await Expect(page.GetByText("No transaction is open")).ToBeVisibleAsync();
+        await Expect(page.GetByText("There are no open transactions")).ToBeVisibleAsync();
         const string id = "<b>payer</b>\u0007";
         await using var producer = new Producer(console.Node.Options(), new ProducerOptions { TransactionalId = id, LingerMs = 0 }, console.Node.Platform);
         await producer.InitTransactions();
@@ -25,12 +25,12 @@ public sealed class TransactionPageTests(ConsoleInBrowser console) : IClassFixtu
         await Expect(row).ToContainTextAsync("payments-0");
         await row.GetByRole(AriaRole.Button, new() { Name = "Abort" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Abort" }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("is aborted");
-        await Expect(page.GetByText("No transaction is open")).ToBeVisibleAsync();
+        await Expect(page.Locator(".toast")).ToContainTextAsync("Aborted the transaction");
+        await Expect(page.GetByText("There are no open transactions")).ToBeVisibleAsync();
         await Assert.ThrowsAsync<BrokerException>(() => producer.CommitTransaction());
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "Look for them" }).ClickAsync();
-        await Expect(page.GetByText("None hangs in")).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Find hanging transactions" }).ClickAsync();
+        await Expect(page.GetByText("No hanging transactions in")).ToBeVisibleAsync();
         Assert.Empty(complaints);
     }
 
@@ -39,10 +39,10 @@ public sealed class TransactionPageTests(ConsoleInBrowser console) : IClassFixtu
     {
         var (page, complaints) = await console.Visit("/transactions");
         await ForgottenTransaction.Leave(console, "stuck", DateTimeOffset.UnixEpoch.AddYears(50));
-        await page.GetByRole(AriaRole.Button, new() { Name = "Look for them" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Abort it in stuck-0" }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("The transaction of producer 4242 in stuck-0 is aborted.");
-        await Expect(page.GetByText("None hangs in")).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Find hanging transactions" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Abort the transaction in stuck-0" }).ClickAsync();
+        await Expect(page.Locator(".toast")).ToContainTextAsync("Aborted the transaction of producer 4242 in stuck-0.");
+        await Expect(page.GetByText("No hanging transactions in")).ToBeVisibleAsync();
         Assert.Empty(complaints);
     }
 }

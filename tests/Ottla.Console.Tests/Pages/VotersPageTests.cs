@@ -19,14 +19,14 @@ public sealed class VotersPageTests(ConsoleInBrowser console) : IClassFixture<Co
         var (page, complaints) = await console.Visit("/brokers", of: web);
         var quorum = page.GetByRole(AriaRole.Region, new() { Name = "Metadata quorum" });
         await Expect(quorum.GetByText("observer")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Let it vote: node 2" }).ClickAsync();
-        await page.GetByLabel("Its listener for controllers").FillAsync(controller);
-        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Let it vote" }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("Node 2 votes.");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Add voter: node 2" }).ClickAsync();
+        await page.GetByLabel("Controller listener").FillAsync(controller);
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Add voter" }).ClickAsync();
+        await Expect(page.Locator(".toast")).ToContainTextAsync("Added node 2 as a voter.");
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "Take its vote: node 2" }).ClickAsync();
-        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Take it" }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("Node 2 votes no more.");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Remove voter: node 2" }).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Remove voter" }).ClickAsync();
+        await Expect(page.Locator(".toast")).ToContainTextAsync("Removed node 2 from the voters.");
         await Expect(quorum.GetByText("observer")).ToBeVisibleAsync();
         Assert.Empty(complaints);
     }

@@ -8,9 +8,13 @@ export interface Voter { id: number; directory?: string; leads: boolean; votes: 
 export interface Problem { text: string; advice: string; topic?: string }
 export interface Overview {
   clusterId?: string; controller: number; readOnly: boolean; user?: string; brokers: Broker[]; quorum?: Voter[]; quorumProblem?: string;
-  topics: number; partitions: number; offline: number; underReplicated: number; problems: Problem[];
+  topics: number; partitions: number; internalPartitions?: number; offline: number; underReplicated: number; problems: Problem[];
   underMinIsr?: number; traffic?: Traffic; growth?: number; trafficProblem?: string;
 }
+export interface QuorumOutage { summary: string; details: string; downNodes: number[] }
+export interface QuorumStatus { outage?: QuorumOutage; ageMs?: number }
+export interface HistoryPoint { at: number; in?: number; out?: number; lag?: number }
+export interface TopicDetails { name: string; messages?: number; retentionMs?: number; retentionBytes?: number; cleanupPolicy?: string }
 export interface TopicRow { name: string; internal: boolean; partitions: number; replicas: number; outOfSync: number; offline: number; bytes?: number; growth?: number }
 export interface Move { adding: number[]; removing: number[]; copied?: number }
 export interface PlanRow { partition: number; from: number[]; to: number[] }
@@ -19,7 +23,7 @@ export interface Topic { name: string; id: string; internal: boolean; partitions
 /** `bytes` is missing where it is all of a log: nobody tells of its segments. */
 export interface Segment { partition: number; first: number; next: number; bytes?: number; newest?: number; due?: number }
 export interface Config { name: string; value?: string; source: string; own: boolean; readOnly: boolean; sensitive: boolean; documentation?: string }
-export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[] }
+export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }
 export interface Group { id: string; kind: 'consumer' | 'share' | 'streams'; state: string; assignor: string; coordinator?: number; members: Member[]; partitions: Lag[]; history: [number, number][] }
@@ -44,8 +48,8 @@ export interface User { name: string; mechanisms: string[] }
 export interface Acl { type: string; name: string; pattern: string; principal: string; host: string; operation: string; permission: string }
 export interface Subscription { name: string; intervalMs?: number; metrics: string; match: string }
 export interface LivePartition { topic: string; index: number; leader: number; replicas: number[]; isr: number[]; end?: number }
-export interface LiveGroup { id: string; state: string; lag: number }
-export interface Live { at: number; controller: number; brokers: number[]; partitions: LivePartition[]; groups: LiveGroup[]; left: number; problem?: string }
+export interface LiveGroup { id: string; state: string; lag?: number }
+export interface Live { at: number; controller: number; brokers: number[]; partitions: LivePartition[]; groups: LiveGroup[]; left: number; problem?: string; areGroupsMissing?: boolean }
 
 export interface LabNode { id: number; state: 'running' | 'frozen' | 'stopped' | 'killed' | 'ended' }
 
@@ -57,7 +61,7 @@ addEventListener(loggedOut, forgetAll);
 export async function answer<T>(response: Response): Promise<T> {
   if (response.ok) return response.json() as Promise<T>;
   const text = await response.text();
-  let message = text.trim() || `The console answers ${response.status}.`;
+  let message = text.trim() || `The console responded with status ${response.status}.`;
   try { message = (JSON.parse(text) as { error: string }).error; } catch { /* it was a plain sentence */ }
   if (response.status === 401) dispatchEvent(new CustomEvent(loggedOut, { detail: message }));
   throw new Error(message);
@@ -71,7 +75,7 @@ export const url = (path: string, parameters: Record<string, string | number | u
 };
 
 /** Why something failed, for people: no answer at all is told by the browser in words of its own. */
-export const sentence = (fault: unknown) => fault instanceof TypeError ? 'The console does not answer. Is the node still running?' : (fault as Error).message;
+export const sentence = (fault: unknown) => fault instanceof TypeError ? 'The console is not responding. Check that the node is running.' : (fault as Error).message;
 
 /** The lines of an answer, some at a time, as they come. */
 export async function* lines(address: string, init: RequestInit) {
@@ -100,7 +104,7 @@ export const change = async (path: string, body: unknown) => (await post<{ done:
 export interface Loaded<T> { data?: T; at?: number; error?: string; reload: () => void }
 
 /** Asks, and again every few seconds while the page can be seen. What is known stays when the cluster does not answer. */
-export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
+export function useData<T>(address: string, everyMs = 5000, backsOff = true): Loaded<T> {
   const [state, setState] = useState<{ address: string; data?: T; at?: number; error?: string }>({ address });
   const [reloads, setReloads] = useState(0);
   const timer = useRef(0);
@@ -115,7 +119,7 @@ export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
         const data = await get<T>(address, ending.signal);
         // what takes long, as 10,000 topics do, is asked for less often; but one slow answer, as during a failover, must not freeze the page
         const took = performance.now() - asked;
-        pause = Math.max(everyMs, Math.min(20 * Math.min(took, tookBefore), 30_000));
+        if (backsOff) pause = Math.max(everyMs, Math.min(20 * Math.min(took, tookBefore), 30_000));
         tookBefore = took;
         setState({ address, data, at: Date.now() });
         keep(address, data);
@@ -129,7 +133,7 @@ export function useData<T>(address: string, everyMs = 5000): Loaded<T> {
     void ask();
     const impatience = setTimeout(() => setState(known => {
       const old = known.address === address && (known.at || known.error) ? null : kept<T>(address);
-      return old ? { address, ...old, error: 'The cluster has not answered yet.' } : known;
+      return old ? { address, ...old, error: 'The cluster has not responded yet.' } : known;
     }), 1500);
     return () => { ending.abort(); clearTimeout(impatience); clearTimeout(timer.current); };
   }, [address, everyMs, reloads]);

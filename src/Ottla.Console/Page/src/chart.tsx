@@ -1,32 +1,62 @@
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { number, when } from './format';
+import { when } from './format';
 
-/** All points, and a minute at least. */
-const minute = ({ data: [times] }: uPlot): [number, number] => {
-  const last = times.at(-1) ?? 0;
-  return [Math.min(times[0] ?? 0, last - 60), last];
-};
+export interface ChartProps {
+  /** Milliseconds since 1970. */
+  times: number[];
+  /** One or two lines, with a value for each time. An undefined value leaves a gap. */
+  lines: (number | undefined)[][];
+  format: (value: number) => string;
+}
 
-/** Points over time, as a line from 0 on. */
-export function Lines({ points }: { points: [number, number][] }) {
+const Height = 160;
+
+/** All points, and at least a minute. */
+function timeRange({ data: [times] }: uPlot): [number, number] {
+  const last = times.at(-1) ?? Date.now() / 1000;
+  return [Math.min(times[0] ?? last, last - 60), last];
+}
+
+export function Lines({ times, lines, format }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
-  const data: uPlot.AlignedData = [points.map(point => point[0] / 1000), points.map(point => point[1])];
+  const data: uPlot.AlignedData = [times.map(time => time / 1000), ...lines.map(line => line.map(value => value ?? null))];
   useEffect(() => {
-    const style = getComputedStyle(document.documentElement);
-    const [line, text, grid] = ['--accent', '--soft', '--line'].map(name => style.getPropertyValue(name)) as [string, string, string];
+    // a canvas does not resolve light-dark(), so the colors are read from an element
+    const color = (name: string) => {
+      place.current!.style.color = `var(${name})`;
+      return getComputedStyle(place.current!).color;
+    };
     const width = () => place.current?.clientWidth ?? 600;
-    const axis: uPlot.Axis = { stroke: text, font: '12px system-ui', grid: { stroke: grid, width: 1 }, ticks: { show: false } };
+    const axis: uPlot.Axis = {
+      stroke: color('--soft'), font: '12px system-ui', grid: { stroke: color('--line'), width: 1 }, ticks: { show: false },
+    };
     const chart = plot.current = new uPlot({
-      width: width(), height: 160, legend: { show: false }, cursor: { show: false }, scales: { x: { range: minute }, y: { range: (_, __, most) => [0, Math.max(10, most * 1.1)] } },
-      axes: [{ ...axis, space: 80, values: (_, values) => values.map(value => when(value * 1000).slice(11)) }, { ...axis, size: 64, values: (_, values) => values.map(value => number(value)) }], series: [{}, { points: { show: (plot: uPlot) => plot.data[0].length === 1 }, stroke: line, width: 2, fill: `color-mix(in srgb, ${line} 12%, transparent)` }],
+      width: width(),
+      height: Height,
+      legend: { show: false },
+      cursor: { show: false },
+      scales: { x: { range: timeRange }, y: { range: (_, __, most) => [0, Math.max(10, (most ?? 0) * 1.1)] } },
+      axes: [
+        { ...axis, size: 28, space: 90, values: (_, values) => values.map(value => when(value * 1000).slice(11)) },
+        { ...axis, size: 80, values: (_, values) => values.map(value => format(value)) },
+      ],
+      series: [{}, ...lines.map((_, at): uPlot.Series => ({
+        points: { show: (self: uPlot) => self.data[0].length === 1 },
+        stroke: color(at === 0 ? '--accent' : '--warn'),
+        dash: at === 0 ? undefined : [6, 4],
+        width: 2,
+      }))],
     }, data, place.current!);
-    const resize = () => chart.setSize({ width: width(), height: 160 });
+    const resize = () => chart.setSize({ width: width(), height: Height });
     addEventListener('resize', resize);
-    return () => { removeEventListener('resize', resize); chart.destroy(); };
+    return () => {
+      removeEventListener('resize', resize);
+      chart.destroy();
+    };
   }, []);
-  useEffect(() => plot.current?.setData(data), [points]);
+  useEffect(() => plot.current?.setData(data), [times, lines]);
   return <div ref={place} class="plot" aria-hidden="true" />;
 }

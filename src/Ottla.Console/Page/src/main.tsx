@@ -1,7 +1,7 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import './app.css';
-import { change, loggedOut, type Overview, url, useData } from './api';
+import { change, loggedOut, type Overview, type QuorumStatus, url, useData } from './api';
 import { toMain, Toast } from './parts';
 import { AccessPage } from './pages/access';
 import { BrokersPage, BrokerPage } from './pages/brokers';
@@ -13,10 +13,11 @@ import { OverviewPage } from './pages/overview';
 import { TopicPage } from './pages/topic';
 import { TopicsPage } from './pages/topics';
 import { TransactionsPage } from './pages/transactions';
+import { QuorumBanner } from './quorum-banner';
 import { Link, useAddress } from './router';
 import { type Desk, DeskContext } from './desk';
 
-const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Limits and users', '/access'], ['Live', '/live']] as const;
+const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
 
 /** An address may have been typed, or cut by somebody's mail. */
 function decoded(part: string) {
@@ -30,13 +31,16 @@ function page(path: string) {
     case 'topics': return { at: '/topics', title: 'Topics', body: <TopicsPage /> };
     case 'topic': return { at: '/topics', title: name, body: <TopicPage key={name} name={name} tab={tab} /> };
     case 'groups': return { at: '/groups', title: 'Groups', body: <GroupsPage /> };
-    case 'group': return { at: '/groups', title: name, body: <GroupPage key={name} id={name} /> };
+    case 'group': {
+      const id = name || (new URLSearchParams(location.search).get('id') ?? '');
+      return { at: '/groups', title: id, body: <GroupPage key={id} id={id} /> };
+    }
     case 'transactions': return { at: '/transactions', title: 'Transactions', body: <TransactionsPage /> };
     case 'brokers': return { at: '/brokers', title: 'Brokers', body: <BrokersPage /> };
     case 'broker': return { at: '/brokers', title: `Broker ${name}`, body: <BrokerPage key={name} id={name} /> };
-    case 'access': return { at: '/access', title: 'Limits and users', body: <AccessPage /> };
+    case 'access': return { at: '/access', title: 'Quotas and ACLs', body: <AccessPage /> };
     case 'live': return { at: '/live', title: 'Live', body: <LivePage /> };
-    default: return { at: '', title: 'Not found', body: <div class="empty"><h1>There is no such page</h1><p><Link to="/">To the overview</Link></p></div> };
+    default: return { at: '', title: 'Not found', body: <div class="empty"><h1>Page not found</h1><p><Link to="/">Go to the overview</Link></p></div> };
   }
 }
 
@@ -57,25 +61,28 @@ function App() {
   const path = useAddress().split('?')[0] ?? '/';
   const [said, say] = useState('');
   const overview = useData<Overview>(url('overview'));
+  const quorum = useData<QuorumStatus>(url('quorum'), 2000, false);
+  const outage = quorum.data?.outage;
+  useEffect(() => { if (quorum.data && overview.data) overview.reload(); }, [outage?.summary]);
   const shown = page(path);
   useEffect(() => { document.title = `${shown.title} · Ottla`; }, [shown.title]);
   // the tabs of a topic are one page
   const place = path.split('/').slice(0, 3).join('/');
   const last = useRef(place);
   useEffect(() => { if (last.current !== place) toMain(); last.current = place; }, [place]);
-  const desk: Desk = { say, overview, readOnly: overview.data?.readOnly ?? true };
+  const desk: Desk = { say, overview, readOnly: overview.data?.readOnly ?? true, outage };
   return (
     <DeskContext.Provider value={desk}>
-      <a class="skip" href="#main">To the content</a>
+      <a class="skip" href="#main">Skip to content</a>
       <header>
         <Link to="/" class="brand"><img src="/icon.svg" alt="" width="28" height="28" />Ottla</Link>
         <nav aria-label="Pages">
           {pages.map(([title, to]) => <Link key={to} to={to} aria-current={shown.at === to ? 'page' : undefined}>{title}</Link>)}
         </nav>
-        <p class="cluster" title="Id of the cluster">{overview.data?.clusterId}</p>
+        <p class="cluster" title="Cluster ID">{overview.data?.clusterId}</p>
         {overview.data?.user && <button class="leave" title={`Logged in as ${overview.data.user}`} onClick={leave}>Log out</button>}
       </header>
-      <main id="main" tabIndex={-1} aria-label={shown.title}>{shown.body}</main>
+      <main id="main" tabIndex={-1} aria-label={shown.title}><QuorumBanner status={quorum} />{shown.body}</main>
       <Toast text={said} onGone={() => say('')} />
     </DeskContext.Provider>
   );

@@ -7,22 +7,22 @@ export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
 
 export const Badge = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => <span class={`badge ${tone}`}>{children}</span>;
 
-export const Figure = ({ name, value, tone }: { name: string; value: ComponentChildren; tone?: Tone }) => (
-  <div class={`figure ${tone ?? ''}`}><dt>{name}</dt><dd>{value}</dd></div>
+export const Figure = ({ name, value, tone, note }: { name: string; value: ComponentChildren; tone?: Tone; note?: string }) => (
+  <div class={`figure ${tone ?? ''}`}><dt>{name}</dt><dd>{value}{note && <small>{note}</small>}</dd></div>
 );
 
 /** Says how old the page is, while nothing newer comes. */
 export function Age({ of = Date.now() }: { of?: number }) {
   const [now, setNow] = useState(Date.now);
   useEffect(() => { const timer = setInterval(() => setNow(Date.now()), 1000); return () => clearInterval(timer); }, []);
-  return <span aria-live="off"> What you see is {duration(now - of)} old.</span>;
+  return <span aria-live="off"> The data shown is {duration(now - of)} old.</span>;
 }
 
 /** Says that the cluster is asked, and after two seconds for how long nobody has answered. */
 export function Asking() {
   const [seconds, setSeconds] = useState(0);
   useEffect(() => { const timer = setInterval(() => setSeconds(known => known + 1), 1000); return () => clearInterval(timer); }, []);
-  return <p class="loading"><span role="status">Asking the cluster…</span>{seconds >= 2 && ` No answer for ${seconds} s: its brokers may be busy, or gone.`}</p>;
+  return <p class="loading"><span role="status">Loading…</span>{seconds >= 2 && ` No response for ${seconds} s. The brokers may be busy or offline.`}</p>;
 }
 
 /** Where somebody without a mouse goes on after a page, or what had the focus, is gone. */

@@ -32,4 +32,5 @@ export function Link({ to, children, ...rest }: { to: string; children: Componen
 }
 
 export const topicPath = (name: string, tab = '') => `/topic/${encodeURIComponent(name)}${tab && `/${tab}`}`;
-export const groupPath = (id: string) => `/group/${encodeURIComponent(id)}`;
+// a browser removes the path segments . and .. even when they are percent-encoded
+export const groupPath = (id: string) => id === '.' || id === '..' ? `/group?id=${id}` : `/group/${encodeURIComponent(id)}`;

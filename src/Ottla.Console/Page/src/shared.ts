@@ -41,5 +41,5 @@ export async function alone(run: () => Promise<void>) {
   for (let place = 1; place <= LongMax; place++) {
     if (await navigator.locks.request(`long ${place}`, { ifAvailable: true }, async lock => { if (lock) await run(); return lock !== null; })) return;
   }
-  throw new Error(`${LongMax} pages of this browser follow records already, and it has no more connections for this console. Stop one of them, then read here.`);
+  throw new Error(`Live tail is already running in ${LongMax} tabs, which is the limit for one browser. Stop one of them and try again.`);
 }

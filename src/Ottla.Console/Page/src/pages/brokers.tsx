@@ -9,16 +9,16 @@ import { Configs } from './configs';
 import { Quorum } from './quorum';
 
 export const BrokerTable = ({ brokers, controller }: { brokers: Broker[]; controller: number }) => (
-  <Table<Broker> label="Brokers" rows={brokers} keyOf={broker => broker.id} sortedBy="Broker" empty="No broker answers." columns={[
+  <Table<Broker> label="Brokers" rows={brokers} keyOf={broker => broker.id} sortedBy="Broker" empty="No broker responds." columns={[
     { title: 'Broker', by: broker => broker.id, cell: broker => <><Link to={`/broker/${broker.id}`}>{broker.id}</Link>{broker.id === controller && <Badge tone="quiet">controller</Badge>}</> },
-    { title: 'State', by: broker => Number(broker.isFenced), cell: broker => broker.isFenced ? <Badge tone="bad">gone</Badge> : broker.outOfSync > 0 ? <Badge tone="warn">catching up</Badge> : <Badge tone="good">in sync</Badge> },
+    { title: 'State', by: broker => Number(broker.isFenced), cell: broker => broker.isFenced ? <Badge tone="bad">offline</Badge> : broker.outOfSync > 0 ? <Badge tone="warn">out of sync</Badge> : <Badge tone="good">online</Badge> },
     { title: 'Address', wide: true, cell: broker => broker.host ? `${broker.host}:${broker.port}` : '–' },
     { title: 'Rack', wide: true, cell: broker => broker.rack ?? '–' },
-    { title: 'Leads', right: true, by: broker => broker.leads, cell: broker => number(broker.leads) },
+    { title: 'Leaders', right: true, by: broker => broker.leads, cell: broker => number(broker.leads) },
     { title: 'Replicas', right: true, by: broker => broker.replicas, cell: broker => number(broker.replicas) },
     ...brokers.some(broker => broker.traffic) ? [
-      { title: 'In', right: true, wide: true, by: (broker: Broker) => broker.traffic?.in, cell: (broker: Broker) => perSecond(broker.traffic?.in) },
-      { title: 'Out', right: true, wide: true, by: (broker: Broker) => broker.traffic?.out, cell: (broker: Broker) => perSecond(broker.traffic?.out) },
+      { title: 'Bytes in', right: true, wide: true, by: (broker: Broker) => broker.traffic?.in, cell: (broker: Broker) => perSecond(broker.traffic?.in) },
+      { title: 'Bytes out', right: true, wide: true, by: (broker: Broker) => broker.traffic?.out, cell: (broker: Broker) => perSecond(broker.traffic?.out) },
       { title: 'Requests/s', right: true, wide: true, by: (broker: Broker) => broker.traffic?.requests, cell: (broker: Broker) => number(broker.traffic?.requests) },
     ] : [],
     { title: 'Out of sync', right: true, by: broker => broker.outOfSync, cell: broker => number(broker.outOfSync) },
@@ -45,26 +45,26 @@ export function BrokerPage({ id }: { id: string }) {
       <Figure name="Bytes in" value={perSecond(known.traffic.in)} /><Figure name="Bytes out" value={perSecond(known.traffic.out)} /><Figure name="Requests" value={`${number(known.traffic.requests)}/s`} />
     </dl>}
     {isLeaving && <Dialog danger title={`Unregister broker ${id}?`} action="Unregister" onClose={done => { setLeaving(false); if (done) { say(done); overview.reload(); } }} onSubmit={() => change('broker/unregister', { id: Number(id) })}>
-      <p>The cluster forgets that it ever was there. Move its replicas to other brokers first: nobody does that by itself. Should it start again, it joins again.</p>
+      <p>This removes the broker from the cluster's metadata but does not move its replicas, so reassign them first. The broker registers again if it restarts.</p>
     </Dialog>}
     <Shown from={broker}>{data => <>
       {data.problem && <p class="notice bad" role="alert">{data.problem}</p>}
       {data.directories && <>
         <h2>Log directories</h2>
-        <Table<Directory> label="Log directories" rows={data.directories} keyOf={directory => directory.path} empty="None of its directories can be read." columns={[
+        <Table<Directory> label="Log directories" rows={data.directories} keyOf={directory => directory.path} empty="No log directory is readable." columns={[
           { title: 'Directory', by: directory => directory.path, cell: directory => <code>{directory.path}</code> },
-          { title: 'State', cell: directory => directory.problem ? <Badge tone="bad">offline: {directory.problem}</Badge> : directory.cordoned ? <Badge tone="warn">takes no new partitions</Badge> : <Badge tone="good">online</Badge> },
+          { title: 'State', cell: directory => directory.problem ? <Badge tone="bad">offline: {directory.problem}</Badge> : directory.cordoned ? <Badge tone="warn">cordoned</Badge> : <Badge tone="good">online</Badge> },
           { title: 'Replicas', right: true, by: directory => directory.replicas, cell: directory => number(directory.replicas) },
-          { title: 'Their size', right: true, by: directory => directory.bytes, cell: directory => bytes(directory.bytes) },
+          { title: 'Size', right: true, by: directory => directory.bytes, cell: directory => bytes(directory.bytes) },
           { title: 'Free', right: true, by: directory => directory.usableBytes, cell: directory => directory.usableBytes === undefined ? '–' : `${bytes(directory.usableBytes)} of ${bytes(directory.totalBytes)}` },
         ]} />
       </>}
       {data.features && <>
         <h2>Features</h2>
-        <Table<Feature> label="Features" rows={data.features} keyOf={feature => feature.name} empty="The broker tells of none." columns={[
+        <Table<Feature> label="Features" rows={data.features} keyOf={feature => feature.name} empty="The broker reports no features." columns={[
           { title: 'Feature', by: feature => feature.name, cell: feature => feature.name },
-          { title: 'Level of the cluster', right: true, by: feature => feature.level, cell: feature => feature.level || 'not in use' },
-          { title: 'This broker can', right: true, by: feature => feature.most, cell: feature => feature.most === undefined ? '–' : `up to ${feature.most}` },
+          { title: 'Finalized level', right: true, by: feature => feature.level, cell: feature => feature.level || 'disabled' },
+          { title: 'Supported by this broker', right: true, by: feature => feature.most, cell: feature => feature.most === undefined ? '–' : `up to ${feature.most}` },
         ]} />
       </>}
     </>}</Shown>

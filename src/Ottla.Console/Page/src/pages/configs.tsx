@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { change, type Config, url, useData } from '../api';
 import { useDesk } from '../desk';
 import { Badge, Dialog, Field, Shown } from '../parts';
+import { readableValue } from '../units';
 
 /** Apache Kafka describes its configs in HTML, of which only the words are shown. */
 const plain = (text = '') => !/<\/?[a-z]+[^>]*>/i.test(text) ? text
@@ -22,18 +23,18 @@ export function Configs({ kind, of }: { kind: 'topic' | 'broker'; of: string }) 
         <li key={config.name}>
           <div>
             <code class="name">{config.name}</code>
-            {config.own ? <Badge tone="good">set here</Badge> : config.source !== 'default' && <Badge tone="quiet">{config.source}</Badge>}
+            {config.own ? <Badge tone="good">overridden</Badge> : config.source !== 'default' && <Badge tone="quiet">{config.source}</Badge>}
             {config.documentation && <p>{plain(config.documentation)}</p>}
           </div>
-          <code class="value">{config.sensitive ? 'hidden' : config.value || '–'}</code>
-          {!readOnly && !config.readOnly && <button aria-label={`Change ${config.name}`} onClick={() => setEdited(config)}>Change</button>}
+          <code class="value">{config.sensitive ? 'hidden' : config.value || '–'}<small>{readableValue(config.name, config.value)}</small></code>
+          {!readOnly && !config.readOnly && <button aria-label={`Edit ${config.name}`} onClick={() => setEdited(config)}>Edit</button>}
         </li>
       ))}</ul>
     )}</Shown>
     {edited && <Dialog title={edited.name} action="Save" onClose={close} onSubmit={form => change('configs', { kind, of, name: edited.name, value: form.get('reset') ? null : form.get('value') })}>
       {edited.documentation && <p class="about">{plain(edited.documentation)}</p>}
       <Field label="Value"><input name="value" value={edited.value ?? ''} autofocus autocomplete="off" spellcheck={false} /></Field>
-      {edited.own && <label class="check"><input type="checkbox" name="reset" value="1" /> Take the value back: the default holds again</label>}
+      {edited.own && <label class="check"><input type="checkbox" name="reset" value="1" /> Remove the override and use the default</label>}
     </Dialog>}
   </>;
 }

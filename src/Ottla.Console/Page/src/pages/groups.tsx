@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { type GroupRow, url, useData } from '../api';
-import { count } from '../format';
+import { number } from '../format';
 import { Badge, Shown } from '../parts';
 import { groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
@@ -16,12 +16,13 @@ export function GroupsPage() {
     <div class="tools"><input type="search" aria-label="Search groups" placeholder="Search groups" value={search} onInput={event => setSearch(event.currentTarget.value)} /></div>
     <Shown from={groups}>{data => (
       <Table<GroupRow> label="Groups" rows={data.filter(group => group.id.toLowerCase().includes(wanted))} keyOf={group => group.id} sortedBy="Group"
-        empty={search ? `No group has "${search}" in its name.` : 'No group yet. Consumers that share a group.id make one: each record goes to one of them.'} columns={[
+        empty={search ? `No group matches "${search}".` : 'There are no consumer groups yet. Start a consumer with a group.id to create one.'} columns={[
           { title: 'Group', by: group => group.id, cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
+          { title: 'Lag', right: true, by: group => group.lag, cell: group => number(group.lag) },
           { title: 'State', by: group => group.state, cell: group => <State of={group.state} /> },
-          { title: 'Kind', wide: true, by: group => group.type, cell: group => group.type.toLowerCase() || '–' },
-          { title: 'Reads', wide: true, cell: group => group.topics.length === 0 ? '–' : <>{group.topics.slice(0, 3).map(topic => <Link key={topic} class="several" to={topicPath(topic)}>{topic}</Link>)}{group.topics.length > 3 && ` and ${group.topics.length - 3} more`}</> },
-          { title: 'Behind', right: true, by: group => group.lag, cell: group => group.lag === undefined ? '–' : group.lag === 0 ? 'caught up' : count(group.lag, 'record') },
+          { title: 'Members', right: true, by: group => group.members, cell: group => number(group.members) },
+          { title: 'Type', wide: true, by: group => group.type, cell: group => group.type.toLowerCase() || '–' },
+          { title: 'Topics', wide: true, cell: group => group.topics.length === 0 ? '–' : <>{group.topics.slice(0, 3).map(topic => <Link key={topic} class="several" to={topicPath(topic)}>{topic}</Link>)}{group.topics.length > 3 && ` and ${group.topics.length - 3} more`}</> },
         ]} />
     )}</Shown>
   </>;

@@ -1,12 +1,13 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { change, type LabNode, type Live, type LiveGroup, url, useData } from '../api';
 import { useDesk } from '../desk';
-import { count, number } from '../format';
+import { number } from '../format';
 import { Age, Asking, Badge } from '../parts';
 import { go, groupPath, Link, topicPath } from '../router';
 import { hear } from '../shared';
 import { Table } from '../table';
 import { State } from './groups';
+import { ReplicaCell } from './replica-cell';
 
 /** What `ottla lab` printed behind the address; kept for this tab. */
 function labToken() {
@@ -24,7 +25,7 @@ function Lab() {
     nodes.reload();
   };
   if (!nodes.data?.length) return null;
-  return <ul class="lab" aria-label="Nodes of the lab">{nodes.data.map(node => (
+  return <ul class="lab" aria-label="Lab nodes">{nodes.data.map(node => (
     <li key={node.id}>
       <strong>Node {node.id}</strong><Badge tone={node.state === 'running' ? 'good' : node.state === 'frozen' ? 'warn' : 'bad'}>{node.state}</Badge>
       <div class="buttons">{(node.state === 'running' ? ['kill', 'stop', 'freeze'] : ['start']).map(action => (
@@ -55,43 +56,44 @@ export function LivePage() {
   const partitions = live?.partitions.filter(partition => partition.topic.toLowerCase().includes(wanted)) ?? [];
   const seen = new Set(live?.partitions.flatMap(partition => partition.replicas));
   const brokers = [...new Set([...seen, ...live?.brokers ?? []])].toSorted((a, b) => a - b);
+  const { outage } = useDesk();
+  const isOffline = (id: number) => !live?.brokers.includes(id) || !!outage?.downNodes.includes(id);
+  const isStale = !!(outage || problem || live?.problem);
   const seconds = live && before.current ? Math.max(0.5, (live.at - before.current.at) / 1000) : 1;
   const ends = new Map(before.current?.partitions.map(partition => [`${partition.topic}-${partition.index}`, partition.end]));
   const rate = (id: string, end?: number) => { const known = ends.get(id); return end === undefined || known === undefined ? 0 : Math.max(0, Math.round((end - known) / seconds)); };
   return <>
     <h1>Live</h1>
-    <p class="lead">Each row is a partition, each column a broker. Stop a broker and watch its leaders move.</p>
+    <p class="lead">Each row is a partition and each column a broker. Stop a broker to watch new leaders being elected.</p>
     {(problem || live?.problem) && <p class="notice bad" role="alert">{problem || live?.problem}{known.current > 0 && <Age of={known.current} />}</p>}
     <Lab />
     <div class="tools"><input type="search" aria-label="Search topics" placeholder="Search topics" value={search} onInput={event => {
       setSearch(event.currentTarget.value);
       go(event.currentTarget.value ? `/live?${new URLSearchParams({ topic: event.currentTarget.value })}` : '/live', true);
     }} /></div>
-    {!live ? !problem && <Asking /> : live.partitions.length === 0 ? <div class="empty">There is nothing to watch yet. <Link to="/topics">Create a topic</Link> first.</div>
-      : partitions.length === 0 ? <div class="empty">{asked === wanted ? `No topic has "${search}" in its name.` : 'Looking for it…'}</div> : <>
+    {!live ? !problem && <Asking /> : live.partitions.length === 0 ? <div class="empty">There are no topics yet. <Link to="/topics">Create a topic</Link> first.</div>
+      : partitions.length === 0 ? <div class="empty">{asked === wanted ? `No topic matches "${search}".` : 'Searching…'}</div> : <>
       <div class="scroll" tabIndex={0} role="region" aria-label="Replicas by broker">
         <table class="live">
-          <thead><tr><th>Partition</th>{brokers.map(id => <th key={id} class={live.brokers.includes(id) ? 'up' : 'down'}>Broker {id}{id === live.controller && <Badge tone="quiet">controller</Badge>}{!live.brokers.includes(id) && <Badge tone="bad">gone</Badge>}</th>)}<th class="right">Records/s</th></tr></thead>
+          <thead><tr><th>Partition</th>{brokers.map(id => <th key={id} class={isOffline(id) ? 'down' : 'up'}>Broker {id}{id === live.controller && <Badge tone="quiet">controller</Badge>}{isOffline(id) && <Badge tone="bad">offline</Badge>}</th>)}<th class="right">Messages/s</th></tr></thead>
           <tbody>{partitions.map(partition => {
             const id = `${partition.topic}-${partition.index}`;
             const perSecond = rate(id, partition.end);
             return <tr key={id}>
-              <td><Link to={topicPath(partition.topic)}>{id}</Link></td>
-              {brokers.map(broker => {
-                const what = !partition.replicas.includes(broker) ? '' : partition.leader === broker ? 'leader' : partition.isr.includes(broker) ? 'in sync' : 'behind';
-                return <td key={broker}>{what && <span class={`cell ${what.replace(' ', '-')}`}>{what}</span>}</td>;
-              })}
-              <td class={`right ${perSecond > 0 ? 'flows' : ''}`}>{number(perSecond)}</td>
+              <td><Link to={topicPath(partition.topic, 'partitions')}>{id}</Link></td>
+              {brokers.map(broker => <ReplicaCell key={broker} partition={partition} broker={broker} isOffline={isOffline(broker)} isStale={isStale} />)}
+              <td class={`right ${perSecond > 0 ? 'flows' : ''}`}>{partition.end === undefined ? '–' : number(perSecond)}</td>
             </tr>;
           })}</tbody>
         </table>
       </div>
       <h2>Groups</h2>
-      <Table<LiveGroup> label="Groups" rows={live.groups} keyOf={group => group.id} empty="No group reads these partitions yet. A consumer with a group.id makes one." columns={[
+      <Table<LiveGroup> label="Groups" rows={live.groups} keyOf={group => group.id} empty={isStale || live.areGroupsMissing ? 'Groups are unknown: waiting for their coordinators to respond.' : 'No consumer group has committed offsets for these partitions.'} columns={[
         { title: 'Group', cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
+        { title: 'Lag', right: true, cell: group => number(group.lag) },
         { title: 'State', cell: group => <State of={group.state} /> },
-        { title: 'Behind', right: true, cell: group => group.lag === 0 ? 'caught up' : count(group.lag, 'record') },
       ]} />
+      {live.areGroupsMissing && live.groups.length > 0 && <p class="lead">Some groups may be missing: a coordinator has not responded.</p>}
       {live.left > 0 && partitions.length === live.partitions.length && <p class="notice">{number(live.left)} more partitions are not shown. Search for the topics that you want to see.</p>}
     </>}
   </>;

@@ -1,26 +1,28 @@
 import { useDesk } from '../desk';
-import { number, perSecond } from '../format';
+import { count, number, perSecond } from '../format';
 import { Figure, Shown } from '../parts';
 import { Link, topicPath } from '../router';
 import { BrokerTable } from './brokers';
+import { History } from './history';
 import { Quorum } from './quorum';
 
 export function OverviewPage() {
-  const { overview } = useDesk();
+  const { overview, outage } = useDesk();
   return <>{!overview.data && <h1>Overview</h1>}<Shown from={overview}>{data => <>
-    <h1>{data.problems.length === 0 ? 'All is well' : data.problems.length === 1 ? 'One thing needs you' : `${data.problems.length} things need you`}</h1>
-    {data.problems.map(problem => (
+    <h1>{outage ? 'No controller quorum' : data.problems.length > 0 ? count(data.problems.length, 'problem') : overview.error ? 'Cluster state unknown' : 'Cluster healthy'}</h1>
+    {!outage && data.problems.map(problem => (
       <section class="problem" key={problem.text}>
         <strong>{problem.text}</strong>
         <p>{problem.advice}</p>
-        {problem.topic && <Link to={topicPath(problem.topic)}>Show {problem.topic}</Link>}
+        {problem.topic && <Link to={topicPath(problem.topic, 'partitions')}>Show {problem.topic}</Link>}
       </section>
     ))}
     <dl class="figures">
-      <Figure name="Brokers" value={number(data.brokers.filter(broker => !broker.isFenced).length)} />
+      <Figure name="Brokers" value={`${number(data.brokers.filter(broker => !broker.isFenced).length)} of ${number(data.brokers.length)}`}
+        tone={data.brokers.some(broker => broker.isFenced) ? 'warn' : undefined} />
       <Figure name="Topics" value={number(data.topics)} />
-      <Figure name="Partitions" value={number(data.partitions)} />
-      <Figure name="Without a leader" value={number(data.offline)} tone={data.offline > 0 ? 'bad' : undefined} />
+      <Figure name="Partitions" value={number(data.partitions + (data.internalPartitions ?? 0))} note={data.internalPartitions ? `${number(data.internalPartitions)} internal` : undefined} />
+      <Figure name="Offline partitions" value={number(data.offline)} tone={data.offline > 0 ? 'bad' : undefined} />
       <Figure name="Under-replicated" value={number(data.underReplicated)} tone={data.underReplicated > 0 ? 'warn' : undefined} />
       <Figure name="Under min ISR" value={number(data.underMinIsr)} tone={data.underMinIsr ? 'bad' : undefined} />
     </dl>
@@ -30,9 +32,10 @@ export function OverviewPage() {
       <Figure name="Requests" value={data.traffic ? `${number(data.traffic.requests)}/s` : '–'} />
     </dl>
     {data.trafficProblem && <p class="lead">{data.growth !== undefined && 'Bytes in are estimated from the growth of the logs. '}{data.trafficProblem}</p>}
+    <History />
     {data.topics === 0 && <section class="card">
-      <h2>Begin with a topic</h2>
-      <p>A topic is a log that programs write to and read from. <Link to="/topics">Create the first one</Link>, or in a terminal:</p>
+      <h2>Create your first topic</h2>
+      <p>A topic is a log that programs write to and read from. <Link to="/topics">Create one here</Link>, or in a terminal:</p>
       <pre>ottla topics --bootstrap-server {data.brokers[0] ? `${data.brokers[0].host}:${data.brokers[0].port}` : 'HOST:PORT'} --create --topic first --partitions 3</pre>
     </section>}
     <h2>Brokers</h2>

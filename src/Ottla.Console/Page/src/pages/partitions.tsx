@@ -7,13 +7,14 @@ import { Link } from '../router';
 import { Table } from '../table';
 
 const Replicas = ({ of: { replicas, isr, move } }: { of: Partition }) => <span class="replicas">{replicas.map(id => {
-  const [look, what] = move?.adding.includes(id) ? ['new', 'is being copied'] : isr.includes(id) ? ['in', 'is in sync'] : ['out', 'is not in sync'];
+  const [look, what] = move?.adding.includes(id) ? ['new', 'is being added'] : isr.includes(id) ? ['in', 'is in the ISR'] : ['out', 'is out of sync'];
   return <span key={id} class={look} title={`Broker ${id} ${what}`}>{id}{look !== 'in' && <span class="hidden"> ({what})</span>}</span>;
 })}</span>;
 
 /** A topic's partitions: who leads, who has copies, and how to change that. */
 export function Partitions({ topic, partitions, reload }: { topic: string; partitions: Partition[]; reload: () => void }) {
-  const { say, readOnly } = useDesk();
+  const { say, readOnly, outage } = useDesk();
+  const isUp = (id: number) => id >= 0 && !outage?.downNodes.includes(id);
   const [isPlanning, setPlanning] = useState(false);
   const act = async (path: string) => {
     try { say(await change(path, { name: topic })); } catch (fault) { say((fault as Error).message); }
@@ -24,17 +25,18 @@ export function Partitions({ topic, partitions, reload }: { topic: string; parti
   return <>
     {moving.length > 0 && <Progress of={moving} onCancel={readOnly ? undefined : () => act('topic/stay')} />}
     <div class="tools">
-      {!readOnly && <button onClick={() => setPlanning(true)}>Move replicas</button>}
+      {!readOnly && <button onClick={() => setPlanning(true)}>Reassign partitions</button>}
       {!readOnly && astray.length > 0 && <button onClick={() => act('topic/elect')} title="The first replica of a partition is its preferred leader">Elect preferred leaders ({astray.length})</button>}
-      <Link to={`/live?${new URLSearchParams({ topic })}`}>Watch it live</Link>
+      <Link to={`/live?${new URLSearchParams({ topic })}`}>Show on the Live page</Link>
     </div>
     <Table<Partition> label="Partitions" rows={partitions} keyOf={partition => partition.index} empty="" columns={[
       { title: 'Partition', by: partition => partition.index, cell: partition => partition.index },
-      { title: 'Leader', by: partition => partition.leader, cell: partition => partition.leader < 0 ? <Badge tone="bad">none</Badge> : partition.leader },
-      { title: 'Replicas', cell: partition => <Replicas of={partition} /> },
+      { title: 'Leader', by: partition => partition.leader, cell: partition => isUp(partition.leader) ? partition.leader : <Badge tone="bad">offline</Badge> },
+      { title: 'Replicas', cell: partition => <Replicas of={{ ...partition, isr: partition.isr.filter(isUp) }} /> },
+      { title: 'ISR', cell: partition => partition.isr.filter(isUp).join(', ') || '–' },
       ...partitions.some(partition => partition.elr?.length) ? [{ title: 'Eligible leaders', wide: true, cell: (partition: Partition) => partition.elr?.join(', ') || '–' }] : [],
-      { title: 'First offset', right: true, wide: true, by: partition => partition.start, cell: partition => number(partition.start) },
-      { title: 'Next offset', right: true, by: partition => partition.end, cell: partition => number(partition.end) },
+      { title: 'Start offset', right: true, wide: true, by: partition => partition.start, cell: partition => number(partition.start) },
+      { title: 'End offset', right: true, by: partition => partition.end, cell: partition => number(partition.end) },
       { title: 'Size', right: true, by: partition => partition.bytes, cell: partition => bytes(partition.bytes) },
     ]} />
     {isPlanning && <Moving topic={topic} partitions={partitions} onClose={done => { setPlanning(false); if (done) { say(done); reload(); } }} />}
@@ -46,9 +48,9 @@ function Progress({ of, onCancel }: { of: Partition[]; onCancel?: () => void }) 
   const copied = of.reduce((sum, partition) => sum + (partition.move!.copied ?? 0), 0);
   const total = of.reduce((sum, partition) => sum + (partition.bytes ?? 0) * partition.move!.adding.length, 0);
   return <div class="notice moving" role="status">
-    <span>{count(of.length, 'partition')} on the move{isKnown && `: ${bytes(Math.min(copied, total))} of ${bytes(total)} copied`}</span>
+    <span>Reassigning {count(of.length, 'partition')}{isKnown && `: ${bytes(Math.min(copied, total))} of ${bytes(total)} copied`}</span>
     {isKnown && <progress aria-label="Copied" max={Math.max(total, 1)} value={total === 0 ? 1 : copied} />}
-    {onCancel && <button class="small" onClick={onCancel}>Call it off</button>}
+    {onCancel && <button class="small" onClick={onCancel}>Cancel reassignment</button>}
   </div>;
 }
 
@@ -58,21 +60,21 @@ function Moving({ topic, partitions, onClose }: { topic: string; partitions: Par
   const brokers = overview.data?.brokers.filter(broker => !broker.isFenced) ?? [];
   const size = new Map(partitions.map(partition => [partition.index, partition.bytes ?? 0]));
   const copies = plan?.map(row => ({ partition: row.partition, count: row.to.filter(id => !row.from.includes(id)).length })) ?? [];
-  return <Dialog title={`Move replicas of ${topic}`} action={plan?.length ? 'Move them' : 'Preview'} onClose={onClose} onSubmit={async form => {
+  return <Dialog title={`Reassign the partitions of ${topic}`} action={plan?.length ? 'Reassign' : 'Preview'} onClose={onClose} onSubmit={async form => {
     if (plan?.length) return change('topic/move', { name: topic, targets: plan.map(row => ({ partition: row.partition, replicas: row.to })) });
     setPlan(await post<PlanRow[]>('topic/plan', { name: topic, brokers: form.getAll('broker').map(Number), replicas: Number(form.get('replicas')) }));
     return undefined;
   }}>
     <fieldset onChange={() => setPlan(undefined)}>
-      <legend>Brokers that are to have it</legend>
+      <legend>Target brokers</legend>
       {brokers.map(broker => <label key={broker.id} class="check"><input type="checkbox" name="broker" value={broker.id} defaultChecked /> {broker.id}{broker.rack && ` (${broker.rack})`}</label>)}
     </fieldset>
-    <Field label="Replicas of each partition"><input name="replicas" type="number" min="1" max={brokers.length} defaultValue={partitions[0]?.replicas.length ?? 1} required onInput={() => setPlan(undefined)} /></Field>
+    <Field label="Replication factor"><input name="replicas" type="number" min="1" max={brokers.length} defaultValue={partitions[0]?.replicas.length ?? 1} required onInput={() => setPlan(undefined)} /></Field>
     <div role="status">
-      {plan?.length === 0 && <p>Nothing has to move: replicas and leaders are even there.</p>}
+      {plan?.length === 0 && <p>No change is needed: replicas and leaders are already balanced.</p>}
       {plan && plan.length > 0 && <>
-        <p>{count(plan.length, 'partition')} changed, {count(copies.reduce((sum, copy) => sum + copy.count, 0), 'replica')} and {bytes(copies.reduce((sum, copy) => sum + copy.count * (size.get(copy.partition) ?? 0), 0))} to copy. Nothing is moved yet.</p>
-        <div class="preview-rows" tabIndex={0} role="region" aria-label="Plan"><table class="preview"><thead><tr><th>Partition</th><th>Now</th><th>Then</th></tr></thead>
+        <p>{count(plan.length, 'partition')} to change, {count(copies.reduce((sum, copy) => sum + copy.count, 0), 'replica')} and {bytes(copies.reduce((sum, copy) => sum + copy.count * (size.get(copy.partition) ?? 0), 0))} to copy. This is a preview.</p>
+        <div class="preview-rows" tabIndex={0} role="region" aria-label="Plan"><table class="preview"><thead><tr><th>Partition</th><th>Current replicas</th><th>New replicas</th></tr></thead>
           <tbody>{plan.map(row => <tr key={row.partition}><td>{row.partition}</td><td>{row.from.join(', ')}</td><td>{row.to.join(', ')}</td></tr>)}</tbody></table></div>
       </>}
     </div>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { change, type Config, get, type GroupRow, type Partition, type Topic, url, useData } from '../api';
 import { useDesk } from '../desk';
-import { bytes, count, number } from '../format';
+import { bytes, number } from '../format';
 import { Dialog, Field, Figure, Shown } from '../parts';
 import { go, groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
@@ -10,9 +10,10 @@ import { Partitions } from './partitions';
 import { Records } from './records';
 import { Segments } from './segments';
 
-const tabs = [['', 'Partitions'], ['records', 'Records'], ['groups', 'Groups'], ['segments', 'Segments'], ['configs', 'Configs']] as const;
+const tabs = [['records', 'Messages'], ['partitions', 'Partitions'], ['groups', 'Groups'], ['segments', 'Segments'], ['configs', 'Configs']] as const;
 
-export function TopicPage({ name, tab }: { name: string; tab: string }) {
+export function TopicPage({ name, tab: requested }: { name: string; tab: string }) {
+  const tab = requested || 'records';
   const topic = useData<Topic>(url('topic', { name }), 2000);
   const { readOnly } = useDesk();
   const partitions = topic.data?.partitions ?? [];
@@ -22,11 +23,12 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
     <Shown from={topic}>{() => <>
       <dl class="figures">
         <Figure name="Partitions" value={number(partitions.length)} />
-        <Figure name="Records at most" value={number(partitions.reduce((sum, partition) => sum + (partition.end ?? 0) - (partition.start ?? 0), 0))} />
+        <Figure name="Replication factor" value={number(partitions[0]?.replicas.length)} />
+        <Figure name="Messages" value={number(partitions.some(({ start, end }) => start === undefined || end === undefined) ? undefined : partitions.reduce((sum, { start, end }) => sum + end! - start!, 0))} />
         <Figure name="Size" value={bytes(partitions.every(partition => partition.bytes === undefined) ? undefined : partitions.reduce((sum, partition) => sum + (partition.bytes ?? 0), 0))} />
-        {partitions.length > 1 && <Figure name="Fullest partition" value={skew(partitions)} />}
+        {partitions.length > 1 && <Figure name="Largest partition" value={skew(partitions)} />}
       </dl>
-      <nav class="tabs" aria-label="Of this topic">{tabs.map(([id, title]) => <Link key={id} to={topicPath(name, id)} aria-current={tab === id ? 'page' : undefined}>{title}</Link>)}</nav>
+      <nav class="tabs" aria-label="Topic tabs">{tabs.map(([id, title]) => <Link key={id} to={topicPath(name, id)} aria-current={tab === id ? 'page' : undefined}>{title}</Link>)}</nav>
       {tab === 'records' ? <Records topic={name} partitions={partitions.length} /> : tab === 'groups' ? <Readers topic={name} />
         : tab === 'segments' ? <Segments topic={name} /> : tab === 'configs' ? <Configs kind="topic" of={name} /> : <Partitions topic={name} partitions={partitions} reload={topic.reload} />}
     </>}</Shown>
@@ -43,10 +45,11 @@ function skew(partitions: Partition[]) {
 function Readers({ topic }: { topic: string }) {
   const groups = useData<GroupRow[]>(url('groups', { topic }), 2000);
   return <Shown from={groups}>{data => (
-    <Table<GroupRow> label="Groups that read this topic" rows={data} keyOf={group => group.id} sortedBy="Group" empty="No group has read this topic yet. A consumer with a group.id makes one." columns={[
+    <Table<GroupRow> label="Groups that consume this topic" rows={data} keyOf={group => group.id} sortedBy="Group" empty="No consumer group has committed offsets for this topic." columns={[
       { title: 'Group', by: group => group.id, cell: group => <Link to={groupPath(group.id)}>{group.id}</Link> },
+      { title: 'Lag', right: true, by: group => group.lag, cell: group => number(group.lag) },
       { title: 'State', by: group => group.state, cell: group => group.state },
-      { title: 'Behind', right: true, by: group => group.lag, cell: group => group.lag === undefined ? '–' : group.lag === 0 ? 'caught up' : count(group.lag, 'record') },
+      { title: 'Members', right: true, by: group => group.members, cell: group => number(group.members) },
     ]} />
   )}</Shown>;
 }
@@ -61,10 +64,10 @@ function Actions({ topic, reload }: { topic: Topic; reload: () => void }) {
     <button onClick={() => setOpen('purge')}>Purge</button>
     <button class="danger" onClick={() => setOpen('delete')}>Delete</button>
     {open === 'grow' && <Dialog title="Add partitions" action="Add" onClose={close} onSubmit={form => change('topic/partitions', { name: topic.name, partitions: Number(form.get('partitions')) })}>
-      <p>New records with a key may go to another partition than the older ones of that key. Partitions can't be taken away again.</p>
-      <Field label="Partitions in all"><input name="partitions" type="number" min={topic.partitions.length + 1} value={topic.partitions.length + 1} required autofocus /></Field>
+      <p>Keys may map to different partitions afterwards. Partitions cannot be removed.</p>
+      <Field label="Total partitions"><input name="partitions" type="number" min={topic.partitions.length + 1} value={topic.partitions.length + 1} required autofocus /></Field>
     </Dialog>}
-    {open === 'clone' && <Dialog title={`A topic like ${topic.name}`} action="Create" onClose={close} onSubmit={async form => {
+    {open === 'clone' && <Dialog title={`Clone ${topic.name}`} action="Create" onClose={close} onSubmit={async form => {
       const name = String(form.get('name')).trim();
       const own = (await get<Config[]>(url('configs', { kind: 'topic', of: topic.name }))).filter(config => config.own);
       const done = await change('topics', { name, partitions: topic.partitions.length, replicas: topic.partitions[0]?.replicas.length ?? -1, configs: Object.fromEntries(own.map(config => [config.name, config.value])) });
@@ -72,18 +75,18 @@ function Actions({ topic, reload }: { topic: Topic; reload: () => void }) {
       go(topicPath(name));
       return undefined;
     }}>
-      <p>It gets as many partitions and replicas, and the configs that are set here. Records are not copied.</p>
+      <p>The new topic gets the same partition count, replication factor and configs. Messages are not copied.</p>
       <Field label="Name"><input name="name" required autofocus autocomplete="off" spellcheck={false} /></Field>
     </Dialog>}
-    {(open === 'purge' || open === 'delete') && <Dialog danger title={open === 'purge' ? `Delete all records of ${topic.name}?` : `Delete ${topic.name}?`} action={open === 'purge' ? 'Purge' : 'Delete'} onClose={close}
+    {(open === 'purge' || open === 'delete') && <Dialog danger title={open === 'purge' ? `Delete all messages of ${topic.name}?` : `Delete ${topic.name}?`} action={open === 'purge' ? 'Purge' : 'Delete'} onClose={close}
       onSubmit={async form => {
-        if (form.get('name') !== topic.name) throw new Error(`Type ${topic.name} to go on.`);
+        if (form.get('name') !== topic.name) throw new Error(`Type ${topic.name} to confirm.`);
         const done = await change(`topic/${open}`, { name: topic.name });
         if (open === 'delete') { say(done); go('/topics'); return undefined; }
         return done;
       }}>
-      <p>{open === 'purge' ? 'The topic stays, and offsets go on from where they are. The records can\'t be had back.' : 'The topic goes with all its records. They can\'t be had back.'}</p>
-      <Field label={`Type ${topic.name} to go on`}><input name="name" required autofocus autocomplete="off" spellcheck={false} /></Field>
+      <p>{open === 'purge' ? 'The topic and its end offsets are kept. This cannot be undone.' : 'The topic and all its messages are deleted. This cannot be undone.'}</p>
+      <Field label={`Type ${topic.name} to confirm`}><input name="name" required autofocus autocomplete="off" spellcheck={false} /></Field>
     </Dialog>}
   </div>;
 }

@@ -17,21 +17,21 @@ export function TransactionsPage() {
     <h1>Transactions</h1>
     <h2>Open</h2>
     <Shown from={transactions}>{data => <>
-      <Table<Transaction> label="Open transactions" rows={data.open} keyOf={transaction => transaction.id} sortedBy="Id"
-        empty="No transaction is open. A producer with a transactional.id begins one." columns={[
-          { title: 'Id', by: transaction => transaction.id, cell: transaction => transaction.id },
+      <Table<Transaction> label="Open transactions" rows={data.open} keyOf={transaction => transaction.id} sortedBy="Transactional ID"
+        empty="There are no open transactions." columns={[
+          { title: 'Transactional ID', by: transaction => transaction.id, cell: transaction => transaction.id },
           { title: 'State', by: transaction => transaction.state, cell: state },
-          { title: 'Open for', right: true, by: transaction => transaction.start === undefined ? undefined : now - transaction.start, cell: transaction => transaction.start === undefined ? '–' : <span title={`Aborted by itself after ${duration(transaction.timeoutMs)}`}>{duration(now - transaction.start)}</span> },
+          { title: 'Open for', right: true, by: transaction => transaction.start === undefined ? undefined : now - transaction.start, cell: transaction => transaction.start === undefined ? '–' : <span title={`Times out after ${duration(transaction.timeoutMs)}`}>{duration(now - transaction.start)}</span> },
           { title: 'Partitions', cell: transaction => transaction.partitions.length === 0 ? 'none yet' : `${transaction.partitions.slice(0, 3).join(', ')}${transaction.partitions.length + transaction.left > 3 ? ` and ${transaction.partitions.length + transaction.left - 3} more` : ''}` },
           { title: 'Producer', wide: true, right: true, by: transaction => transaction.producer, cell: transaction => `${transaction.producer}, epoch ${transaction.epoch}` },
           { title: 'Coordinator', wide: true, right: true, by: transaction => transaction.coordinator, cell: transaction => <Link to={`/broker/${transaction.coordinator}`}>{transaction.coordinator}</Link> },
           ...readOnly ? [] : [{ title: 'Action', right: true, cell: (transaction: Transaction) => transaction.state === 'Ongoing' && <button class="danger small" aria-label={`Abort ${transaction.id}`} onClick={() => setEnded(transaction)}>Abort</button> }],
         ]} />
-      {data.left > 0 && <p class="lead">{count(data.left, 'more open transaction')}: ottla transactions --bootstrap-server HOST:PORT list</p>}
+      {data.left > 0 && <p class="lead">{count(data.left, 'more open transaction')} not shown. To list all: ottla transactions --bootstrap-server HOST:PORT list</p>}
     </>}</Shown>
     <Hanging />
     {ended && <Dialog danger title={`Abort the transaction of ${ended.id}?`} action="Abort" onClose={done => { setEnded(undefined); if (done) { say(done); transactions.reload(); } }} onSubmit={() => change('transaction/abort', { name: ended.id })}>
-      <p>What it wrote is passed over by those who read committed records. Its producer is fenced: the program has to make a new one.</p>
+      <p>Consumers with read_committed skip its messages. Its producer is fenced, so the application must create a new one.</p>
     </Dialog>}
   </>;
 }
@@ -54,17 +54,17 @@ function Hanging() {
   };
   return <>
     <h2>Hanging</h2>
-    <p class="lead">A transaction hangs where its partition waits for an end that no coordinator will write. Who reads committed records gets no further than there.</p>
-    <div class="tools"><button onClick={look} disabled={isBusy}>{isBusy ? 'Looking…' : 'Look for them'}</button></div>
+    <p class="lead">A hanging transaction is open in a partition, but no coordinator will complete it. It blocks consumers with read_committed.</p>
+    <div class="tools"><button onClick={look} disabled={isBusy}>{isBusy ? 'Searching…' : 'Find hanging transactions'}</button></div>
     {problem && <p class="notice bad" role="alert">{problem}</p>}
-    <div role="status">{found?.hanging.length === 0 && <p>None hangs in {count(found.partitions, 'partition')}.</p>}</div>
+    <div role="status">{found?.hanging.length === 0 && <p>No hanging transactions in {count(found.partitions, 'partition')}.</p>}</div>
     {found && found.hanging.length > 0 && <Table<HangingTransaction> label="Hanging transactions" rows={found.hanging} keyOf={row => `${row.topic}-${row.partition}-${row.producer}`} empty="" columns={[
       { title: 'Topic', by: row => row.topic, cell: row => <Link to={topicPath(row.topic)}>{row.topic}</Link> },
       { title: 'Partition', right: true, by: row => row.partition, cell: row => row.partition },
-      { title: 'From offset', right: true, wide: true, by: row => row.start, cell: row => number(row.start) },
-      { title: 'Last record', right: true, by: row => row.last, cell: row => when(row.last) },
+      { title: 'Start offset', right: true, wide: true, by: row => row.start, cell: row => number(row.start) },
+      { title: 'Last message', right: true, by: row => row.last, cell: row => when(row.last) },
       { title: 'Producer', right: true, wide: true, by: row => row.producer, cell: row => `${row.producer}, epoch ${row.epoch}` },
-      ...readOnly ? [] : [{ title: 'Action', right: true, cell: (row: HangingTransaction) => <button class="danger small" aria-label={`Abort it in ${row.topic}-${row.partition}`} onClick={() => abort(row)}>Abort</button> }],
+      ...readOnly ? [] : [{ title: 'Action', right: true, cell: (row: HangingTransaction) => <button class="danger small" aria-label={`Abort the transaction in ${row.topic}-${row.partition}`} onClick={() => abort(row)}>Abort</button> }],
     ]} />}
   </>;
 }

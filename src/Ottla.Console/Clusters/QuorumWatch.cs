@@ -1,0 +1,32 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Client.Admin;
+
+namespace Ottla.Console.Clusters;
+
+/// <param name="Outage">Null unless the controller quorum is known to be down.</param>
+/// <param name="AgeMs">The time since the quorum was last seen working; null if this console never saw it work.</param>
+internal sealed record QuorumAnswer(QuorumOutage? Outage, long? AgeMs);
+
+/// <summary>Detects a lost controller quorum. Brokers then keep serving their last metadata, which the pages must not show as current.</summary>
+/// <remarks>Checks only when a page asks, at most once a second for all viewers. Any thread.</remarks>
+internal sealed class QuorumWatch(ConsoleOptions options)
+{
+    private readonly Recent<QuorumAnswer> _recent = new(options.Platform.Time);
+    private volatile QuorumOutage? _outage;
+    private long? _lastWorking;
+
+    /// <summary>The result of the latest check.</summary>
+    public QuorumOutage? Outage => _outage;
+
+    public Task<QuorumAnswer> Describe(HttpRequest request, CancellationToken cancellation) => _recent.Get(Check, cancellation);
+
+    private async Task<QuorumAnswer> Check()
+    {
+        var time = options.Platform.Time;
+        var started = time.GetTimestamp();
+        var check = new QuorumCheck(options.Platform, CancellationToken.None);
+        var outage = _outage = await check.FindOutage(options.BootstrapServers(), trustsLeader: true).ConfigureAwait(false);
+        if (outage is null) _lastWorking = started;
+        return new QuorumAnswer(outage, _lastWorking is { } last ? (long)time.GetElapsedTime(last).TotalMilliseconds : null);
+    }
+}

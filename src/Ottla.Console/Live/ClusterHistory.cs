@@ -1,0 +1,87 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Client;
+using Ottla.Console.Clusters;
+using Ottla.Console.Groups;
+using Ottla.Console.Http;
+
+namespace Ottla.Console.Live;
+
+/// <summary>The cluster's throughput in bytes per second, and the lag of all groups. A value is null if it was unknown at that time.</summary>
+/// <param name="At">Milliseconds since 1970.</param>
+internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag);
+
+/// <summary>Throughput and lag over the last hour.</summary>
+/// <remarks>Sampling starts with the first request and stops an hour after the last one, so an unused console costs nothing. Any thread.</remarks>
+internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>> measure)
+{
+    private static readonly TimeSpan _window = TimeSpan.FromHours(1);
+    private static readonly TimeSpan _watchedInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _idleInterval = TimeSpan.FromSeconds(60);
+
+    private readonly Lock _lock = new();
+    private readonly List<HistoryPoint> _points = [];
+    private Task _sampling = Task.CompletedTask;
+    private long _lastRequest;
+
+    public ClusterHistory(ConsoleCluster cluster, Traffic traffic, GroupsApi groups)
+        : this(cluster.Time, () => Measure(cluster, traffic, groups))
+    {
+    }
+
+    public Task<HistoryPoint[]> List(HttpRequest request, CancellationToken cancellation) => Task.FromResult(Points());
+
+    /// <summary>The samples so far, oldest first.</summary>
+    public HistoryPoint[] Points()
+    {
+        lock (_lock)
+        {
+            _lastRequest = time.GetTimestamp();
+            if (_sampling.IsCompleted) _sampling = SampleUntilUnused();
+            RemoveExpired();
+            return [.. _points];
+        }
+    }
+
+    private static async Task<HistoryPoint> Measure(ConsoleCluster cluster, Traffic traffic, GroupsApi groups)
+    {
+        var now = cluster.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        try
+        {
+            var rates = await traffic.Measure(await cluster.Metadata(CancellationToken.None).ConfigureAwait(false)).ConfigureAwait(false);
+            var lag = await groups.TotalLag().ConfigureAwait(false);
+            return new HistoryPoint(now, rates.All?.In ?? rates.Growth, rates.All?.Out, lag);
+        }
+        catch (Exception failed) when (failed is BrokerException or IOException or TimeoutException or RefusedException)
+        {
+            return new HistoryPoint(now, null, null, null);
+        }
+    }
+
+    private async Task SampleUntilUnused()
+    {
+        while (Unused() < _window)
+        {
+            var started = time.GetTimestamp();
+            var point = await measure().ConfigureAwait(false);
+            lock (_lock)
+            {
+                _points.Add(point);
+                RemoveExpired();
+            }
+
+            do await Task.Delay(_watchedInterval, time).ConfigureAwait(false);
+            while (Unused() > 2 * _watchedInterval && time.GetElapsedTime(started) < _idleInterval);
+        }
+    }
+
+    private TimeSpan Unused()
+    {
+        lock (_lock) return time.GetElapsedTime(_lastRequest);
+    }
+
+    private void RemoveExpired()
+    {
+        var oldest = (time.GetUtcNow() - _window).ToUnixTimeMilliseconds();
+        _points.RemoveAll(point => point.At < oldest);
+    }
+}

@@ -1,0 +1,36 @@
+using Ottla.Console.Live;
+using Ottla.Network.Tests;
+
+namespace Ottla.Console.Tests;
+
+public sealed class ClusterHistoryTests
+{
+    private readonly ManualTime _time = new();
+    private int _samples;
+
+    [Fact]
+    public async Task Sampling_starts_with_the_first_request_slows_down_without_viewers_and_ends_after_an_hour()
+    {
+        var history = new ClusterHistory(_time, () => Measure(DateTimeOffset.UtcNow));
+        Assert.Equal(0, _samples);
+        Assert.Single(history.Points());
+        for (var seconds = 0; seconds < 2 * 3600; seconds += 5)
+        {
+            // without the test's synchronization context, the sampler continues inside Advance
+            await Task.Run(() => _time.Advance(5_000));
+        }
+
+        Assert.InRange(_samples, 60, 65);
+        Assert.Equal(0, _time.TimersSet);
+    }
+
+    [Fact]
+    public void Samples_older_than_an_hour_are_dropped() =>
+        Assert.Empty(new ClusterHistory(_time, () => Measure(DateTimeOffset.UtcNow.AddMinutes(-61))).Points());
+
+    private Task<HistoryPoint> Measure(DateTimeOffset at)
+    {
+        _samples++;
+        return Task.FromResult(new HistoryPoint(at.ToUnixTimeMilliseconds(), 1, 2, 3));
+    }
+}
