@@ -12,6 +12,7 @@ public sealed partial class PlainCommandsTests
     [
         "apt install ./artifacts/packages/ottla_*_amd64.deb",
         "dotnet tool install ottla --global --source artifacts/packages",
+        "dotnet run -c Release --project bench/Ottla.Bench -- ARGUMENTS",
         "ottla NAME",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",

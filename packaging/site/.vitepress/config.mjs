@@ -2,6 +2,7 @@
 import { defineConfig } from 'vitepress'
 
 const course = ['1-messages', '2-groups', '3-replicas', '4-retention', '5-guarantees']
+const internals = ['runtime', 'network', 'storage', 'replication', 'quorum', 'failure-detection', 'coordinators', 'console', 'testing']
 
 export default defineConfig({
   title: 'Ottla',
@@ -42,6 +43,7 @@ export default defineConfig({
         text: 'Using Ottla',
         items: [
           { text: 'The console', link: '/docs/console' },
+          { text: 'Messages in the console', link: '/docs/console-messages' },
           { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'The client library', link: '/docs/client' },
@@ -69,6 +71,7 @@ export default defineConfig({
           { text: 'Architecture', link: '/ARCHITECTURE' },
         ],
       },
+      { text: 'Internals', collapsed: true, items: internals.map((page) => ({ text: page.replace('-', ' ').replace(/^./, (letter) => letter.toUpperCase()), link: `/docs/internals/${page}` })) },
     ],
     footer: { message: 'Apache License 2.0', copyright: 'Ottla contributors' },
   },
