@@ -1,4 +1,4 @@
-# One broker for a desk: clients at localhost:9092, the console at http://localhost:8080, metrics for Prometheus at http://localhost:8080/metrics.
+# A single broker for development: clients at localhost:9092, the console at http://localhost:8080, Prometheus metrics at http://localhost:8080/metrics.
 #   docker compose -f one.yml up -d
 #   docker compose -f one.yml exec kafka kafka-topics --bootstrap-server localhost:9092 --create --topic first
 services:
@@ -14,7 +14,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka:19092,PLAINTEXT_HOST://localhost:9092
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
       OTTLA_HTTP_LISTENER: 0.0.0.0:8080
-      # nobody has to log in: the port above is published to this machine alone
+      # no login required: the port above is published on this machine only
       OTTLA_CONSOLE_USERS: "*"
     volumes:
       - data:/var/lib/kafka/data

@@ -1,5 +1,5 @@
-# Three brokers, each a controller too: stop one and watch its leaders move.
-# The console is at http://localhost:8080. From this machine: localhost:9092, localhost:9093, localhost:9094. Inside of the network: kafka-1:19092, kafka-2:19092, kafka-3:19092.
+# Three nodes, each a broker and a controller. Stop one and watch its partitions fail over.
+# Console: http://localhost:8080. From this machine: localhost:9092, localhost:9093, localhost:9094. From other containers: kafka-1:19092, kafka-2:19092, kafka-3:19092.
 #   docker compose -f three.yml up -d
 #   docker compose -f three.yml exec kafka-1 kafka-topics --bootstrap-server kafka-1:19092 --create --topic first --partitions 6 --replication-factor 3
 #   docker compose -f three.yml stop kafka-2
@@ -33,7 +33,7 @@ services:
       KAFKA_NODE_ID: 1
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka-1:19092,PLAINTEXT_HOST://localhost:9092
       OTTLA_HTTP_LISTENER: 0.0.0.0:8080
-      # nobody has to log in: the port above is published to this machine alone
+      # no login required: the port above is published on this machine only
       OTTLA_CONSOLE_USERS: "*"
     volumes:
       - kafka-1:/var/lib/kafka/data

@@ -1,4 +1,4 @@
-# The weather stream of a first lesson: a topic of four partitions, a producer whose messages all have one key, and a group that reads them.
+# An introductory example: a topic with four partitions, a producer that sends all messages with the same key, and a consumer group.
 #   docker compose -f weather.yml up -d
 #   docker compose -f weather.yml logs -f consumer-paris
 #   docker compose -f weather.yml exec kafka kafka-consumer-groups --bootstrap-server kafka:19092 --describe --group consumer-paris
