@@ -46,7 +46,7 @@ public sealed partial class BrokerServer
     private string? WhyNotServing()
     {
         if (_broker is not null && _cluster.Image.Cluster.Broker(_settings.NodeId) is not { Fenced: false })
-            return $"The controller has fenced broker {_settings.NodeId}: it has not heard of it for broker.session.timeout.ms.";
+            return $"The controller has fenced broker {_settings.NodeId}: no heartbeat within broker.session.timeout.ms.";
         return _controller.Leader.Id == BrokerId.None ? "No controller is known: the quorum has no leader, or none that this node can reach." : null;
     }
 }

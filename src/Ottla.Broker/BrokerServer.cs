@@ -126,7 +126,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
     public static async Task<BrokerServer> Start(BrokerSettings settings, BrokerHost host, bool formatIfNeeded = false, CancellationToken cancellation = default)
     {
         var begun = host.Time.GetTimestamp();
-        host.Status.WaitsFor("The node opens its log directories.");
+        host.Status.WaitsFor("The node is opening its log directories.");
         var directories = NodeDirectories.Open(settings, host, formatIfNeeded);
         BrokerServer? server = null;
         try
@@ -151,7 +151,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
     {
         if (_isStopped) return;
         _isStopped = true;
-        _host.Status.WaitsFor("The node stops.");
+        _host.Status.WaitsFor("The node is stopping.");
         if (_member.Broker is { } membership && !IsAlone) await membership.Stop().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_broker is not null) await _broker.ReleaseRequests().ConfigureAwait(false);
@@ -212,7 +212,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             PreviousEpoch = _broker.Storage.Logs.EpochAtCleanStop,
         }).ConfigureAwait(false);
         var problem = registered.Response?.ErrorCode ?? registered.Error;
-        if (problem != ErrorCode.None) throw new BrokerStartException($"Node {_settings.NodeId} can't be registered: {problem.ProtocolName()}.");
+        if (problem != ErrorCode.None) throw new BrokerStartException($"Cannot register node {_settings.NodeId}: {problem.ProtocolName()}.");
         await _broker.Applier.Ready.ConfigureAwait(false);
         membership.Start(new BrokerEpoch(registered.Response!.BrokerEpoch));
         _member.JoinAsController(addresses.OfController);
@@ -241,15 +241,15 @@ public sealed partial class BrokerServer : IAsyncDisposable
         if (_broker is null) return;
         var membership = JoinAsBroker(_broker, addresses);
         membership.Start();
-        _host.Status.WaitsFor("The node waits for a controller that registers it: is there a majority of controllers, and can it be reached?");
+        _host.Status.WaitsFor("The node is waiting to register with a controller. Check that a majority of the controllers is running and reachable.");
         await Step(membership.Registered, cancellation).ConfigureAwait(false);
-        _host.Status.WaitsFor("The node reads the cluster's metadata and opens the logs of its partitions.");
+        _host.Status.WaitsFor("The node is loading the cluster metadata and the logs of its partitions.");
         await Step(_member.Committed(new Offset(membership.Epoch.Value + 1)), cancellation).ConfigureAwait(false);
         WarnOfIgnoredConfigs();
         _controller.Subscribe(_broker.Applier);
         await Step(_broker.Applier.Ready, cancellation).ConfigureAwait(false);
         membership.Ready();
-        _host.Status.WaitsFor("The node waits until the controller lets it in.");
+        _host.Status.WaitsFor("The node is waiting for the controller to unfence it.");
         await Step(membership.Unfenced, cancellation).ConfigureAwait(false);
     }
 
@@ -275,10 +275,10 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _member.LeaderIs(leader.Id, leader.Epoch, leader.Endpoint is { } at ? new NodeAddress(at.Host, at.Port) : null);
 
     private async Task Fence(BrokerId id, BrokerEpoch epoch) =>
-        await _controller.Run(controller => controller.Heartbeats.FenceDead(id, epoch), Asker.Self("the death of a broker")).ConfigureAwait(false);
+        await _controller.Run(controller => controller.Heartbeats.FenceDead(id, epoch), Asker.Self("reporting a failed broker")).ConfigureAwait(false);
 
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message =
-        "Up to {Connections} connections: the system lets this process have {Files} files open (ulimit -n), and the log keeps its share of them")]
+        "Connections are limited to {Connections}: the open file limit is {Files} (ulimit -n), and part of it is reserved for the logs")]
     private static partial void LogConnections(ILogger logger, int connections, int files);
 
     [LoggerMessage(EventId = 1003, Level = LogLevel.Information, Message =

@@ -37,7 +37,7 @@ internal sealed class ClusterProbe(CliContext context) : ILabProbe
         }
         catch (Exception noAnswer) when (IsNoAnswer(noAnswer))
         {
-            return $"No node answered for the partitions: {noAnswer.Message}";
+            return $"No node returned partition metadata: {noAnswer.Message}";
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ClusterProbe(CliContext context) : ILabProbe
             text.Append(led.Key < 0 ? $"; without a leader: {led.Count()}" : $"; led by {led.Key}: {led.Count()}");
         var behind = partitions.Where(entry => entry.Partition.InSyncReplicas.Count < entry.Partition.Replicas.Count).ToList();
         if (behind.Count == 0) return text.Append(". All replicas are in sync.").ToString();
-        return text.Append($". Not all in sync: {string.Join(", ", behind.Take(5).Select(entry => $"{entry.Topic}-{entry.Partition.Index}"))}")
+        return text.Append($". Under-replicated: {string.Join(", ", behind.Take(5).Select(entry => $"{entry.Topic}-{entry.Partition.Index}"))}")
             .Append(behind.Count > 5 ? $" and {behind.Count - 5} more." : ".").ToString();
     }
 

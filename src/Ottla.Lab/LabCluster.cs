@@ -44,7 +44,7 @@ internal sealed class LabCluster : IDisposable
                 case LabAction.Help: return LabCommand.Usage;
                 default:
                     _quit.TrySetResult();
-                    return "The lab stops.";
+                    return "Stopping the lab.";
             }
         }
         catch (IOException refused)
@@ -88,13 +88,13 @@ internal sealed class LabCluster : IDisposable
                 NodeState.Frozen => $"frozen, process {node.ProcessId}",
                 NodeState.Stopped => "stopped",
                 NodeState.Killed => "killed",
-                _ => $"ended by itself with status {node.ExitStatus}; {node.Plan.OutputFile} says why",
+                _ => $"exited with status {node.ExitStatus}; see {node.Plan.OutputFile}",
             };
             text.Append($"node {node.Plan.Id}  {node.Plan.Address}  {what}\n");
         }
 
         var answering = Nodes.Where(node => node.State == NodeState.Running).Select(node => node.Plan.Address).ToList();
-        text.Append(answering.Count == 0 ? "Nobody runs who could be asked about partitions." : await _probe.Describe(answering).ConfigureAwait(false));
+        text.Append(answering.Count == 0 ? "No node is running, so partition state is unavailable." : await _probe.Describe(answering).ConfigureAwait(false));
         return text.ToString();
     }
 }

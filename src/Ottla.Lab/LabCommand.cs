@@ -38,21 +38,21 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
         problem = null;
         if (words.Length == 0 || Find(words[0]) is not { } action)
         {
-            problem = $"There is no command '{(words.Length == 0 ? "" : words[0])}'. There are:\n{Usage}";
+            problem = $"Unknown command '{(words.Length == 0 ? "" : words[0])}'. Commands:\n{Usage}";
             return null;
         }
 
         var needsNode = action is LabAction.Kill or LabAction.Stop or LabAction.Start or LabAction.Freeze;
         if (words.Length != (needsNode ? 2 : 1))
         {
-            problem = needsNode ? $"{words[0]} which node? Say {words[0]} N, with N from 1 to {nodes}." : $"{words[0]} stands alone.";
+            problem = needsNode ? $"{words[0]} needs a node number. Use {words[0]} N, with N from 1 to {nodes}." : $"{words[0]} takes no arguments.";
             return null;
         }
 
         if (!needsNode) return new LabCommand(action);
         if (int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out var node) && node >= 1 && node <= nodes)
             return new LabCommand(action, node);
-        problem = $"There is no node '{words[1]}': they are numbered from 1 to {nodes}.";
+        problem = $"There is no node '{words[1]}': nodes are numbered from 1 to {nodes}.";
         return null;
     }
 

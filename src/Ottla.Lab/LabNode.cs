@@ -36,32 +36,32 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
 
     public string Start()
     {
-        if (State == NodeState.Running) return $"Node {plan.Id} runs already.";
+        if (State == NodeState.Running) return $"Node {plan.Id} is already running.";
         if (State == NodeState.Frozen)
         {
             _process!.Signal(ProcessSignal.Thaw);
             _state = NodeState.Running;
-            return $"Node {plan.Id} goes on.";
+            return $"Node {plan.Id} resumed.";
         }
 
         _process?.Dispose();
         _process = processes.StartSelf(["start", plan.PropertiesFile], plan.OutputFile);
         _state = NodeState.Running;
-        return $"Node {plan.Id} starts as process {_process.Id}.";
+        return $"Node {plan.Id} is starting as process {_process.Id}.";
     }
 
     public async Task<string> Kill()
     {
-        if (ProcessId is null) return $"Node {plan.Id} does not run.";
+        if (ProcessId is null) return $"Node {plan.Id} is not running.";
         _process!.Signal(ProcessSignal.Kill);
         await _process.Ended.ConfigureAwait(false);
         _state = NodeState.Killed;
-        return $"Node {plan.Id} is killed.";
+        return $"Node {plan.Id} was killed.";
     }
 
     public async Task<string> Stop()
     {
-        if (ProcessId is null) return $"Node {plan.Id} does not run.";
+        if (ProcessId is null) return $"Node {plan.Id} is not running.";
 
         // a process that stands still hears of nothing but its end
         if (_state == NodeState.Frozen) _process!.Signal(ProcessSignal.Thaw);
@@ -73,7 +73,7 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
         catch (TimeoutException)
         {
             await Kill().ConfigureAwait(false);
-            return $"Node {plan.Id} did not stop within {StopPatience.TotalSeconds:0} s and is killed; see {plan.OutputFile}.";
+            return $"Node {plan.Id} did not stop within {StopPatience.TotalSeconds:0} s and was killed; see {plan.OutputFile}.";
         }
 
         _state = NodeState.Stopped;
@@ -82,11 +82,11 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
 
     public string Freeze()
     {
-        if (State == NodeState.Frozen) return $"Node {plan.Id} is frozen already.";
-        if (ProcessId is null) return $"Node {plan.Id} does not run.";
+        if (State == NodeState.Frozen) return $"Node {plan.Id} is already frozen.";
+        if (ProcessId is null) return $"Node {plan.Id} is not running.";
         _process!.Signal(ProcessSignal.Freeze);
         _state = NodeState.Frozen;
-        return $"Node {plan.Id} stands still.";
+        return $"Node {plan.Id} is frozen.";
     }
 
     public void Dispose() => _process?.Dispose();

@@ -58,7 +58,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
 
             if (await IsThere(context).ConfigureAwait(false))
             {
-                context.Error.WriteLine("A lab of yours runs already: ottla lab status says of what, ottla lab quit stops it.");
+                context.Error.WriteLine("A lab is already running: ottla lab status shows it, ottla lab quit stops it.");
                 return Failed;
             }
 
@@ -67,7 +67,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         }
         catch (IOException fault)
         {
-            context.Error.WriteLine($"The lab ends: {fault.Message}");
+            context.Error.WriteLine($"The lab failed: {fault.Message}");
             return Failed;
         }
         finally
@@ -90,7 +90,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
                 if (count is < 1 or > LabPlan.NodesMax) return $"A lab has from 1 to {LabPlan.NodesMax} nodes, not {count}.";
                 nodes = count;
             }
-            else return $"ottla lab does not know '{args[at]}'.";
+            else return $"ottla lab: unknown argument '{args[at]}'.";
         }
 
         return keep is { Length: 0 } ? "--keep needs a directory." : null;
@@ -101,7 +101,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         var answer = PortOfLab(context.Files) is { } port
             ? await LabDoor.Ask(context.Transport, port, line, context.Cancelled).ConfigureAwait(false)
             : null;
-        if (answer is null) context.Error.WriteLine("No lab of yours runs on this machine. ottla lab starts one.");
+        if (answer is null) context.Error.WriteLine("You have no lab running on this machine. Start one with ottla lab.");
         else context.Out.Write(answer);
         return answer is null ? Failed : 0;
     }
@@ -141,10 +141,10 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
             var isWhole = await IsWhole(cluster, probe, context).ConfigureAwait(false);
             Say(context, isWhole ? NextSteps.For(plan) : await cluster.Run("status").ConfigureAwait(false));
             foreach (var node in isWhole ? [] : cluster.Nodes.Where(node => node.State == NodeState.Ended))
-                Say(context, $"Node {node.Plan.Id} said at last: {LastWords(files, node.Plan.OutputFile)}");
+                Say(context, $"Last output of node {node.Plan.Id}: {LastWords(files, node.Plan.OutputFile)}");
             if (!isWhole && !context.Cancelled.IsCancellationRequested) return Failed;
             var window = open?.Invoke(new LabView(cluster), context);
-            if (window is not null) Say(context, $"In a browser, with buttons to stop and kill nodes: {window.Address}\n");
+            if (window is not null) Say(context, $"Web console, with buttons to stop and kill nodes: {window.Address}\n");
             await Prompt(cluster, context).ConfigureAwait(false);
             if (window is not null) await window.Server.DisposeAsync().ConfigureAwait(false);
             return 0;
@@ -154,7 +154,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
             files.DeleteFile(PortFile);
             await cluster.StopAll().ConfigureAwait(false);
             if (!keep) files.DeleteDirectory(directory);
-            Say(context, keep ? $"All nodes are stopped. Their data stay in {directory}: ottla lab --keep {directory} goes on with them." : "All nodes are stopped.");
+            Say(context, keep ? $"All nodes are stopped. Their data is kept in {directory}: resume with ottla lab --keep {directory}" : "All nodes are stopped.");
         }
     }
 
@@ -167,7 +167,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         }
         catch (IOException unreadable)
         {
-            return $"nothing that can be read ({unreadable.Message})";
+            return $"unreadable ({unreadable.Message})";
         }
     }
 
@@ -179,7 +179,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         if (context.Files.FileExists(file))
         {
             if (LabPlan.Read(directory, Encoding.UTF8.GetString(context.Files.ReadAll(file, PortsFileBytesMax))) is not { } kept)
-                return $"{file} is not what a lab left. Nothing was changed.";
+                return $"{file} is not a valid lab file. Nothing was changed.";
             plan = kept;
             return nodes is { } wanted && wanted != kept.Nodes.Count ? $"The lab in {directory} has {kept.Nodes.Count} nodes, not {wanted}." : null;
         }
@@ -208,7 +208,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
                 Program = context.Program,
             };
             var status = await Verbs.Find("storage")!.Run(["format", "-t", clusterId, "-c", node.PropertiesFile], quiet).ConfigureAwait(false);
-            if (status != 0) return $"Node {node.Id} can't be formatted: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
+            if (status != 0) return $"Cannot format node {node.Id}: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
         }
 
         return null;

@@ -10,7 +10,7 @@ namespace Ottla.Log;
 public sealed class CorruptBatchException : Exception
 {
     internal CorruptBatchException(string path, int position, BatchesEnd why)
-        : base($"{path} holds no batch at position {position} ({why})")
+        : base($"{path} has no valid batch at position {position} ({why})")
     {
         Position = position;
         Why = why;

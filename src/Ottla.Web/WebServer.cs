@@ -105,6 +105,6 @@ public sealed partial class WebServer : IAsyncDisposable
         while (_guests.Reader.TryRead(out var guest)) guest.Stream.Dispose();
     }
 
-    [LoggerMessage(EventId = 1900, Level = LogLevel.Error, Message = "HTTP on {Host}:{Port} has ended by a fault and comes back with the next start. Please report it")]
+    [LoggerMessage(EventId = 1900, Level = LogLevel.Error, Message = "The HTTP server on {Host}:{Port} failed and stays down until the next restart. Please report it")]
     private static partial void LogEnded(ILogger logger, Exception fault, string host, int port);
 }

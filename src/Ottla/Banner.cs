@@ -31,12 +31,12 @@ internal static partial class Banner
     [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "Data: {Directories} ({Partitions} partitions)")]
     private static partial void LogData(ILogger logger, string directories, int partitions);
 
-    [LoggerMessage(EventId = 3, Level = LogLevel.Information, Message = "Talk to it: ottla topics --bootstrap-server {Address} --list. Stop it: Ctrl-C or SIGTERM")]
+    [LoggerMessage(EventId = 3, Level = LogLevel.Information, Message = "Try it: ottla topics --bootstrap-server {Address} --list. Stop it: Ctrl-C or SIGTERM")]
     private static partial void LogTalk(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "Whether it serves: http://{Address}/health/ready. Its figures, for Prometheus: http://{Address}/metrics")]
+    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "Readiness: http://{Address}/health/ready. Prometheus metrics: http://{Address}/metrics")]
     private static partial void LogWeb(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "See it in a browser: http://{Address}")]
+    [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "Web console: http://{Address}")]
     private static partial void LogConsole(ILogger logger, string address);
 }

@@ -20,9 +20,9 @@ internal static class ConsolePassword
         if (OpenSsl.IsMissing) return Refuse(OpenSsl.Advice);
         var password = context.Interactive ? Ask($"Password of {user}: ", context)
             : await context.InputLines.ReadText(context.Cancelled).ConfigureAwait(false);
-        if (password is null || password.Length < CharsMin) return Refuse($"A password has at least {CharsMin} characters.");
-        if (context.Interactive && Ask("Once more: ", context) != password) return Refuse("That was another password.");
-        context.Error.WriteLine("For the node's properties file; further users go behind a comma:");
+        if (password is null || password.Length < CharsMin) return Refuse($"The password must have at least {CharsMin} characters.");
+        if (context.Interactive && Ask("Once more: ", context) != password) return Refuse("The passwords do not match.");
+        context.Error.WriteLine("Add this to the node's properties file; separate multiple users with commas:");
         context.Out.WriteLine($"{ConsoleSettings.UsersName}={Passwords.Hash(user, password)}");
         context.Flush();
         return 0;

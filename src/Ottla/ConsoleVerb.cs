@@ -49,7 +49,7 @@ internal sealed class ConsoleVerb : IVerb
             var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
             await using var web = WebServer.Listen(context.Transport, "127.0.0.1", port, context.Time, logs);
             web.Begin(() => new Routes().AddConsole(new ConsoleOptions(() => addresses, platform) { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics }, logs));
-            context.Out.WriteLine($"The console of {servers}: http://127.0.0.1:{web.Port}   (Ctrl-C ends it)");
+            context.Out.WriteLine($"Web console for {servers}: http://127.0.0.1:{web.Port}   (press Ctrl-C to stop)");
             context.Flush();
             await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, context.Cancelled).ConfigureAwait(false);
             return 0;

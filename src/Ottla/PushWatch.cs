@@ -36,7 +36,7 @@ internal sealed partial class PushWatch(HttpMessageHandler inner, ILogger log) :
     private static string? WhyOf(Exception fault) => fault switch
     {
         HttpRequestException => fault.GetBaseException().Message,
-        OperationCanceledException => "no answer within OTEL_EXPORTER_OTLP_TIMEOUT",
+        OperationCanceledException => "no response within OTEL_EXPORTER_OTLP_TIMEOUT",
         _ => null,
     };
 

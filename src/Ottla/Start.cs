@@ -122,7 +122,7 @@ internal static partial class Start
         try
         {
             logs.Dispose();
-            standardError.Write(Encoding.UTF8.GetBytes($"ottla {Verbs.Version} ends: {FaultText.Of(fault)}\n"));
+            standardError.Write(Encoding.UTF8.GetBytes($"ottla {Verbs.Version} is exiting: {FaultText.Of(fault)}\n"));
         }
         catch (IOException)
         {

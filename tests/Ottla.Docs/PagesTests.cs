@@ -42,7 +42,7 @@ public sealed partial class PagesTests
     internal static partial Regex OfTool();
 
     // a command line that the tool does not take; what the cluster answers to it is another matter
-    [GeneratedRegex("usage:|must be specified|unrecognized|not a recognized option|[Mm]issing required|Command line error|does not know|unknown option|knows no")]
+    [GeneratedRegex("usage:|must be specified|unrecognized|not a recognized option|[Mm]issing required|Command line error|does not know|unknown argument|unknown option|knows no")]
     private static partial Regex Misunderstood();
 
     [Fact]

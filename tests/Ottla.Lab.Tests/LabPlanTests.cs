@@ -44,9 +44,9 @@ public sealed class LabPlanTests
     [InlineData("--keep=d", null, "d", null)]
     [InlineData("0", null, null, "A lab has from 1 to 9 nodes, not 0.")]
     [InlineData("10", null, null, "A lab has from 1 to 9 nodes, not 10.")]
-    [InlineData("3 3", 3, null, "ottla lab does not know '3'.")]
-    [InlineData("--keep", null, null, "ottla lab does not know '--keep'.")]
-    [InlineData("x", null, null, "ottla lab does not know 'x'.")]
+    [InlineData("3 3", 3, null, "ottla lab: unknown argument '3'.")]
+    [InlineData("--keep", null, null, "ottla lab: unknown argument '--keep'.")]
+    [InlineData("x", null, null, "ottla lab: unknown argument 'x'.")]
     public void The_command_line_is_a_number_and_a_directory(string words, int? nodes, string? keep, string? problem)
     {
         Assert.Equal(problem, LabVerb.Read(words.Split(' ', StringSplitOptions.RemoveEmptyEntries), out var count, out var directory));

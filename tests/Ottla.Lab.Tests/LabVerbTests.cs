@@ -18,19 +18,19 @@ public sealed class LabVerbTests
         using var door = new LabDoor(transport, lab, TimeProvider.System);
         _files.CreateDirectory("/tmp");
         _files.Replace("/tmp/ottla-lab-me", Encoding.UTF8.GetBytes($"{door.Port}"));
-        Assert.Equal((0, "Node 1 starts as process 100.\n", ""), await Run("start", "1"));
-        Assert.Equal((0, "Node 1 is killed.\n", ""), await Run("kill", "1"));
+        Assert.Equal((0, "Node 1 is starting as process 100.\n", ""), await Run("start", "1"));
+        Assert.Equal((0, "Node 1 was killed.\n", ""), await Run("kill", "1"));
         var (status, _, error) = await Run("3");
-        Assert.Equal((1, "A lab of yours runs already: ottla lab status says of what, ottla lab quit stops it.\n"), (status, error));
+        Assert.Equal((1, "A lab is already running: ottla lab status shows it, ottla lab quit stops it.\n"), (status, error));
     }
 
     [Fact]
     public async Task Without_a_lab_a_command_says_how_to_start_one()
     {
-        Assert.Equal((1, "", "No lab of yours runs on this machine. ottla lab starts one.\n"), await Run("kill", "2"));
+        Assert.Equal((1, "", "You have no lab running on this machine. Start one with ottla lab.\n"), await Run("kill", "2"));
         _files.CreateDirectory("/tmp");
         _files.Replace("/tmp/ottla-lab-me", "1"u8);
-        Assert.Equal((1, "", "No lab of yours runs on this machine. ottla lab starts one.\n"), await Run("kill", "2"));
+        Assert.Equal((1, "", "You have no lab running on this machine. Start one with ottla lab.\n"), await Run("kill", "2"));
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class LabVerbTests
         using var lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080)]), new ScriptedProcesses(), TimeProvider.System, new NoProbe());
         using var door = new LabDoor(transport, lab, TimeProvider.System);
         Assert.Null(await LabDoor.Ask(transport, door.Port, new string('x', 10 * LabDoor.LineBytesMax), CancellationToken.None));
-        Assert.Equal("status stands alone.\n", await LabDoor.Ask(transport, door.Port, "status 1", CancellationToken.None));
+        Assert.Equal("status takes no arguments.\n", await LabDoor.Ask(transport, door.Port, "status 1", CancellationToken.None));
     }
 
     private async Task<(int Status, string Out, string Error)> Run(params string[] args)

@@ -79,7 +79,7 @@ public sealed class WebServerTests : IAsyncDisposable
         }
 
         Assert.StartsWith("HTTP/1.1 503", answer);
-        Assert.Contains("1024 connections are open here", answer);
+        Assert.Contains("The limit of 1024 HTTP connections is reached", answer);
         foreach (var visitor in visitors) visitor.Dispose();
         while (!(answer = await Ask("GET /hello HTTP/1.0\r\nHost: localhost\r\n\r\n")).EndsWith("hello", StringComparison.Ordinal)) Assert.StartsWith("HTTP/1.1 503", answer);
     }

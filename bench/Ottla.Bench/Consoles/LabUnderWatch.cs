@@ -69,7 +69,7 @@ internal sealed partial class LabUnderWatch : IAsyncDisposable
         return process.TotalProcessorTime;
     }
 
-    [GeneratedRegex("Node [0-9]+ starts as process ([0-9]+)")]
+    [GeneratedRegex("Node [0-9]+ is starting as process ([0-9]+)")]
     private static partial Regex ProcessLine();
 
     [GeneratedRegex("^  node [0-9]+  ([0-9.:]+)  ")]

@@ -218,7 +218,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         if (partition is null) return Refused(finder.WhyNot(topic.Name, topic.TopicId, IsById(context), produced.Index));
         var policy = hosted!.Policy;
         if (TopicNames.IsInternal(hosted.Name))
-            return Refused(ErrorCode.InvalidTopicException, $"{hosted.Name} belongs to the broker: clients may not write to it");
+            return Refused(ErrorCode.InvalidTopicException, $"{hosted.Name} is an internal topic: clients may not write to it");
         prepared = PreparedBatch.From(produced.Records.Memory, policy, time.GetUtcNow().ToUnixTimeMilliseconds());
         if (!prepared.Verdict.IsValid) return Refused(prepared.Verdict, partition);
         return prepared.Pending.Header.IsTransactional && transactionalId is null ? Refused(ErrorCode.TransactionalIdAuthorizationFailed) : null;
@@ -233,7 +233,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
             foreach (var partition in topic.PartitionResponses)
             {
                 if (partition.ErrorCode == ErrorCode.None) continue;
-                throw new MalformedMessageException("records with acks=0 that can't be appended; there is no other way to tell the client");
+                throw new MalformedMessageException("records with acks=0 that cannot be appended; closing the connection is the only way to notify the client");
             }
         }
 

@@ -49,9 +49,9 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
 
     private FindCoordinatorResponse.Coordinator Find(string key, sbyte kind, RequestContext context)
     {
-        if (TopicOf(kind) is not { } topic) return Nobody(key, ErrorCode.InvalidRequest, $"There is no kind of coordinator {kind}");
+        if (TopicOf(kind) is not { } topic) return Nobody(key, ErrorCode.InvalidRequest, $"Unknown coordinator type {kind}");
         var image = cluster.Image;
-        if (kind == Share && !IsSharePartition(key)) return Nobody(key, ErrorCode.InvalidRequest, "The key of a share group's state is GROUP:TOPIC-ID:PARTITION");
+        if (kind == Share && !IsSharePartition(key)) return Nobody(key, ErrorCode.InvalidRequest, "A share coordinator key must have the form GROUP:TOPIC-ID:PARTITION");
         if (image.Topics.Find(topic) is not { } state) return Nobody(key, ErrorCode.CoordinatorNotAvailable, null);
         var partition = state.Partition(kind switch
         {

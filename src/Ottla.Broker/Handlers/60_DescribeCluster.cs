@@ -27,8 +27,8 @@ internal sealed class DescribeCluster(PublishedMetadata cluster, bool ofControll
             response.ErrorCode = request.EndpointType is Brokers or Controllers
                 ? ErrorCode.MismatchedEndpointType : ErrorCode.UnsupportedEndpointType;
             response.ErrorMessage = ofControllers
-                ? "This is a controller's listener: name it by --bootstrap-controller (bootstrap.controllers), or connect to a broker's"
-                : "This is a broker's listener: name it by --bootstrap-server (bootstrap.servers), or connect to a controller's";
+                ? "This is a controller listener: use --bootstrap-controller (bootstrap.controllers), or connect to a broker listener"
+                : "This is a broker listener: use --bootstrap-server (bootstrap.servers), or connect to a controller listener";
             return new(response);
         }
 

@@ -17,6 +17,6 @@ internal sealed partial class BadInput(TimeProvider time, ILogger log)
     }
 
     [LoggerMessage(EventId = 1102, Level = LogLevel.Warning, Message =
-        "{Host} sent on listener {Listener} what is no request: {What}. Its connection is closed ({Unsaid} more since the last such line)")]
+        "{Host} sent an invalid request on listener {Listener}: {What}. Closing the connection ({Unsaid} similar messages suppressed)")]
     private static partial void LogMalformed(ILogger logger, string host, string listener, string what, int unsaid);
 }

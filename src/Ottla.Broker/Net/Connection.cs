@@ -244,7 +244,7 @@ internal sealed partial class Connection(
             catch (InvalidOperationException unsayable)
             {
                 // it names what the request names, and that is too long to be sent back
-                throw new IOException("No answer can be encoded", unsayable);
+                throw new IOException("Cannot encode the response", unsayable);
             }
         }
     }
@@ -256,7 +256,7 @@ internal sealed partial class Connection(
     {
         var refusal = endpoint.Refuse(context, ErrorCode.UnknownServerError);
         Log(fault);
-        return refusal ?? throw new IOException("There is no answer that says so", fault);
+        return refusal ?? throw new IOException("The response has no field for this error", fault);
     }
 
     private void Log(Exception fault) =>
@@ -279,6 +279,6 @@ internal sealed partial class Connection(
     }
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Error, Message =
-        "{ApiKey} v{Version} of client {Client} at {Host} failed inside; nobody else is concerned. Please report it: {Fault}")]
+        "Internal error in {ApiKey} v{Version} from client {Client} at {Host}; other clients are not affected. Please report it: {Fault}")]
     private static partial void LogFault(ILogger logger, ApiKey apiKey, short version, string? client, string host, string fault);
 }

@@ -76,7 +76,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 if (IsTlsHandshake(length) && length > frameBytesMax)
                     throw new MalformedMessageException("a TLS handshake, but this listener is PLAINTEXT. Set security.protocol=PLAINTEXT in the client");
                 if (length <= 0) throw new MalformedMessageException($"a frame of {length} bytes");
-                if (length > frameBytesMax) throw new MalformedMessageException($"a frame of {length:N0} bytes; at most {frameBytesMax:N0} are taken (socket.request.max.bytes)");
+                if (length > frameBytesMax) throw new MalformedMessageException($"a frame of {length:N0} bytes; the limit is {frameBytesMax:N0} (socket.request.max.bytes)");
                 if (_end - _start - LengthBytes >= length)
                 {
                     var frame = _buffer.AsMemory(_start + LengthBytes, length);

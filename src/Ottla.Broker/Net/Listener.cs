@@ -229,9 +229,9 @@ internal sealed partial class Listener : IDisposable
         }
     }
 
-    [LoggerMessage(EventId = 1103, Level = LogLevel.Warning, Message = "A connection from {Host} is refused: {Why} ({Unsaid} more since the last such line)")]
+    [LoggerMessage(EventId = 1103, Level = LogLevel.Warning, Message = "Refused a connection from {Host}: {Why} ({Unsaid} similar messages suppressed)")]
     private static partial void LogRefused(ILogger logger, string host, string why, int unsaid);
 
-    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "A listener is closed while {Apis} still waits for something. Please report it if the node was stopping")]
+    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "Closing a listener with requests still pending ({Apis}). Please report it if the node was stopping")]
     private static partial void LogStuck(ILogger logger, string apis);
 }

@@ -90,9 +90,9 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
         }
     }
 
-    [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "The node {When} listens on {Address}: `listeners` was altered")]
+    [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "The node {When} listens on {Address}: `listeners` was changed")]
     private static partial void LogChanged(ILogger logger, string when, ListenerAddress address);
 
-    [LoggerMessage(EventId = 1002, Level = LogLevel.Error, Message = "This broker's dynamic `listeners` is not obeyed; alter or delete it with ottla configs: {Why}")]
+    [LoggerMessage(EventId = 1002, Level = LogLevel.Error, Message = "Cannot apply this broker's dynamic `listeners` config; change or delete it with ottla configs: {Why}")]
     private static partial void LogNotObeyed(ILogger logger, string why);
 }

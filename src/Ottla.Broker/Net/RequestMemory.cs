@@ -276,7 +276,7 @@ internal sealed partial class RequestMemory : IDisposable
     }
 
     [LoggerMessage(EventId = 1104, Level = LogLevel.Warning, Message =
-        "{Host} has sent {Received} of a request's {Expected} bytes, {Rate} of them in the last second, while others wait for the memory that it holds: its " +
-        "connection is closed. Large requests together may take {Max} bytes (queued.max.request.bytes)")]
+        "{Host} has sent {Received} of a request's {Expected} bytes, {Rate} of them in the last second, while other requests wait for its memory. " +
+        "Closing the connection. Large requests share {Max} bytes (queued.max.request.bytes)")]
     private static partial void LogGivenUp(ILogger logger, string host, long received, long expected, long rate, long max);
 }

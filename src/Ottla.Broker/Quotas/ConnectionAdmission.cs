@@ -43,7 +43,7 @@ internal sealed class ConnectionAdmission(
         lock (_gate)
         {
             if (WhyFull(now, own, listener, host, isOfNodes) is { } why) return new(why, 0);
-            if (!isOfNodes && quotas?.Connected(host) is > 0 and var heldMs) return new("more connections a second than this host may make (connection_creation_rate)", heldMs);
+            if (!isOfNodes && quotas?.Connected(host) is > 0 and var heldMs) return new("this host exceeded its connection rate (connection_creation_rate)", heldMs);
             _byHost[host] = _byHost.GetValueOrDefault(host) + 1;
             _byListener[listener] = _byListener.GetValueOrDefault(listener) + 1;
             _count++;
@@ -65,12 +65,12 @@ internal sealed class ConnectionAdmission(
 
     private string? WhyFull(NetworkSettings now, ListenerLimits own, string listener, string host, bool isOfNodes)
     {
-        if (_count >= (isOfNodes ? filesMax + (long)OfNodesMax : filesMax)) return $"{_count} connections are open, and the system gives no more files (ulimit -n)";
+        if (_count >= (isOfNodes ? filesMax + (long)OfNodesMax : filesMax)) return $"{_count} connections are open, and the open file limit is reached (ulimit -n)";
         if (!isOfNodes && _count >= now.MaxConnections) return $"{_count} connections are open (max.connections)";
         if (_byListener.GetValueOrDefault(listener) >= own.MaxConnections)
             return $"{own.MaxConnections} connections are open (listener.name.{listener.ToLowerInvariant()}.max.connections)";
         var ofHost = _byHost.GetValueOrDefault(host);
-        return !isOfNodes && ofHost >= hosts.MaxOf(host, now) ? $"{ofHost} connections of this host are open (max.connections.per.ip)" : null;
+        return !isOfNodes && ofHost >= hosts.MaxOf(host, now) ? $"{ofHost} connections from this host are open (max.connections.per.ip)" : null;
     }
 
     /// <summary>Ms by which a connection comes too early; no more than a sample, as in Kafka.</summary>

@@ -58,6 +58,6 @@ internal sealed partial class HostLimits(ITransport transport, TimeProvider time
     }
 
     [LoggerMessage(EventId = 1106, Level = LogLevel.Warning, Message =
-        "max.connections.per.ip.overrides names {Host}, which has no address: its limit does not hold until it has one. Correct the name, or give its address")]
+        "Cannot resolve {Host} in max.connections.per.ip.overrides: its limit is ignored until it resolves. Correct the name, or use an IP address")]
     private static partial void LogUnknown(ILogger logger, string host);
 }

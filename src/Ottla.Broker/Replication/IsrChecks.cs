@@ -52,19 +52,19 @@ internal sealed partial class IsrChecks : IDisposable
     }
 
     [LoggerMessage(EventId = 1202, Level = LogLevel.Warning, Message =
-        "{Count} partitions that this node leads have fewer replicas in sync than min.insync.replicas ({Example} and others): producers with acks=all are "
-        + "refused, and nothing becomes visible. Out of sync: {Missing}. Start these nodes, or see why they lag")]
+        "{Count} partitions led by this node have an ISR smaller than min.insync.replicas ({Example} and others): writes with acks=all are "
+        + "rejected, and consumers see no new records. Out of sync: {Missing}. Start these nodes, or check why they lag")]
     private static partial void LogUnderMinIsr(ILogger logger, int count, string missing, string example);
 
     [LoggerMessage(EventId = 1203, Level = LogLevel.Warning, Message =
-        "{Count} partitions that this node leads are not in sync everywhere ({Example} and others). Out of sync: {Missing}. Nothing is lost; start these "
-        + "nodes, or see why they lag")]
+        "{Count} partitions led by this node are under-replicated ({Example} and others). Out of sync: {Missing}. No data is lost; start these "
+        + "nodes, or check why they lag")]
     private static partial void LogUnderReplicated(ILogger logger, int count, string missing, string example);
 
-    [LoggerMessage(EventId = 1204, Level = LogLevel.Information, Message = "All partitions that this node leads are in sync on all of their replicas")]
+    [LoggerMessage(EventId = 1204, Level = LogLevel.Information, Message = "All partitions led by this node are fully replicated again")]
     private static partial void LogReplicated(ILogger logger);
 
     [LoggerMessage(EventId = 1205, Level = LogLevel.Information, Message =
-        "This node leads no partition of several replicas any more; whether those that lacked some are in sync is told by who leads them now")]
+        "This node no longer leads any replicated partition; the new leaders report whether they are still under-replicated")]
     private static partial void LogLeadsNone(ILogger logger);
 }

@@ -239,9 +239,9 @@ internal sealed partial class Partitions(
     }
 
     [LoggerMessage(EventId = 1201, Level = LogLevel.Error, Message =
-        "{Count} partitions have no log here ({Examples}) and answer KAFKA_STORAGE_ERROR. See the lines about their log directory")]
+        "{Count} partitions have no log on this node ({Examples}) and return KAFKA_STORAGE_ERROR. See the messages about their log directory")]
     private static partial void LogWithoutLog(ILogger logger, int count, string examples);
 
-    [LoggerMessage(EventId = 1202, Level = LogLevel.Information, Message = "{Count} partitions that had no log here have one now, and are served")]
+    [LoggerMessage(EventId = 1202, Level = LogLevel.Information, Message = "{Count} partitions that had no log on this node are available again")]
     private static partial void LogLogsThere(ILogger logger, int count);
 }

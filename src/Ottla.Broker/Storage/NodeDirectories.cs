@@ -126,7 +126,7 @@ internal sealed class NodeDirectories : IDisposable
         }
         catch (MalformedMessageException malformed)
         {
-            throw new BrokerStartException($"The metadata log in {_properties.MetadataLogDir} can't be served: {malformed.Message}", malformed);
+            throw new BrokerStartException($"Cannot load the metadata log in {_properties.MetadataLogDir}: {malformed.Message}", malformed);
         }
     }
 

@@ -113,7 +113,7 @@ internal static class OtlpMetrics
                 case Fixed64: Value = BinaryPrimitives.ReadUInt64LittleEndian(Take(sizeof(ulong))); break;
                 case Fixed32: Value = BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint))); break;
                 case Delimited: Bytes = Take(ReadVarint()); break;
-                default: throw new MalformedMessageException("metrics that are no protobuf message");
+                default: throw new MalformedMessageException("metrics that are not a valid protobuf message");
             }
 
             return true;
@@ -121,7 +121,7 @@ internal static class OtlpMetrics
 
         private ReadOnlySpan<byte> Take(ulong count)
         {
-            if (count > (ulong)_rest.Length) throw new MalformedMessageException("metrics that end too early");
+            if (count > (ulong)_rest.Length) throw new MalformedMessageException("truncated metrics");
             var taken = _rest[..(int)count];
             _rest = _rest[(int)count..];
             return taken;

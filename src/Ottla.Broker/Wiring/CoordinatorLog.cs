@@ -66,11 +66,11 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
         }
 
         if (slice.Error != ErrorCode.None || slice.Records is not { } range)
-            throw new IOException($"{log.Partition} can't be read at offset {next} ({slice.Error.ProtocolName()})");
+            throw new IOException($"cannot read {log.Partition} at offset {next} ({slice.Error.ProtocolName()})");
         var bytes = new byte[range.Length];
         using (range)
         {
-            if (range.ReadInto(bytes) != bytes.Length) throw new IOException($"{log.Partition} ends at offset {next}, before its end {end}");
+            if (range.ReadInto(bytes) != bytes.Length) throw new IOException($"{log.Partition} ends at offset {next}, before its log end offset {end}");
         }
         return new(ErrorCode.None, Batches(log, bytes), slice.NextOffset, slice.NextOffset >= end ? CommittedBy(found.WhenCommitted(epoch)) : null);
     }
@@ -90,15 +90,15 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
         while (!bytes.IsEmpty)
         {
             if (!BatchHeader.TryRead(bytes.Span, out var header) || header.SizeInBytes > bytes.Length)
-                throw new MalformedMessageException($"{log.Partition}: what lies behind {batches.Count} batches that were read is no batch");
+                throw new MalformedMessageException($"{log.Partition}: corrupt data after {batches.Count} batches");
             var batch = bytes.Span[..header.SizeInBytes];
             if (header.Magic >= BatchHeader.MagicLatest && !header.HasValidCrc(batch))
-                throw new MalformedMessageException($"{log.Partition}: the batch at offset {header.BaseOffset} has another checksum than its bytes");
+                throw new MalformedMessageException($"{log.Partition}: the batch at offset {header.BaseOffset} has an invalid checksum");
             batches.Add(header.IsControl ? Marker(header, batch) : Batch(header, batch));
             bytes = bytes[header.SizeInBytes..];
         }
 
-        if (!bytes.IsEmpty) throw new IOException($"behind {batches.Count} batches lies what is none; the rest of the log can't be read");
+        if (!bytes.IsEmpty) throw new IOException($"corrupt data after {batches.Count} batches; the rest of the log is unreadable");
         return batches;
     }
 

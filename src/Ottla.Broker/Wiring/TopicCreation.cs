@@ -114,7 +114,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
             (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, _) => "num.partitions",
             _ => null,
         };
-        var advice = property is null ? "Create it by hand." : $"Change {property} (now {settings.Current.Config.ValueOf(property).ToText()}), or create it by hand.";
+        var advice = property is null ? "Create it manually." : $"Change {property} (now {settings.Current.Config.ValueOf(property).ToText()}), or create it manually.";
         LogRefused(log, wanted.Name, result.ErrorCode.ProtocolName(), result.ErrorMessage ?? result.ErrorCode.UsualMessage(), advice, unsaid);
     }
 
@@ -122,11 +122,11 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
     private const string TransactionsFactor = "transaction.state.log.replication.factor";
 
     [LoggerMessage(EventId = 1201, Level = LogLevel.Warning, Message =
-        "{Property}={Factor}, but the cluster has {Brokers} broker(s): {Topic} can't be created, and no {User} will work. Set {Property}={Brokers}, or start more brokers")]
+        "{Property}={Factor}, but the cluster has {Brokers} broker(s): {Topic} cannot be created, and no {User} will work. Set {Property}={Brokers}, or start more brokers")]
     private static partial void LogTooFewBrokers(ILogger logger, string property, short factor, int brokers, string topic, string user);
 
     [LoggerMessage(EventId = 1202, Level = LogLevel.Warning, Message =
-        "Topic {Topic} was not created automatically ({Error}): {Why} {Advice} ({Unsaid} more such since the last line)")]
+        "Topic {Topic} was not created automatically ({Error}): {Why} {Advice} ({Unsaid} similar messages suppressed)")]
     private static partial void LogRefused(ILogger logger, string topic, string error, string? why, string advice, int unsaid);
 
     /// <summary>With this broker's defaults, as Apache Kafka makes it: a controller of its own may have others, or none.</summary>

@@ -45,7 +45,7 @@ internal static class Decoders
     }
 
     private static ReadOnlySpan<byte> Exactly(int size, ReadOnlyMemory<byte> bytes) =>
-        bytes.Length == size ? bytes.Span : throw new ToolException($"{bytes.Length} bytes are no number of {size}; another --key-decoder-class or --value-decoder-class fits");
+        bytes.Length == size ? bytes.Span : throw new ToolException($"{bytes.Length} bytes are not a {size}-byte number; change --key-decoder-class or --value-decoder-class");
 }
 
 /// <summary>Keys and values that are text, or numbers.</summary>
@@ -99,7 +99,7 @@ internal sealed class MetadataDecoder(Func<ReadOnlyMemory<byte>, object> read) :
             1 => RemoteLogSegmentMetadataUpdateRecord.Read(ref reader, version),
             2 => RemotePartitionDeleteMetadataRecord.Read(ref reader, version),
             3 => RemoteLogSegmentMetadataSnapshotRecord.Read(ref reader, version),
-            _ => throw new MalformedMessageException($"There is no record {key} of tiered storage."),
+            _ => throw new MalformedMessageException($"Unknown tiered storage record type {key}."),
         };
     }
 

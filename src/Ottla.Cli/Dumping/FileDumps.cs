@@ -107,7 +107,7 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
         var producers = ProducerSnapshot.Parse(bytes, out var problem);
         if (producers is null)
         {
-            context.Error.WriteLine($"{path} is no sound producer snapshot: {problem}");
+            context.Error.WriteLine($"{path} is not a valid producer snapshot: {problem}");
             return;
         }
 
@@ -134,7 +134,7 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
         if (sanityCheck)
         {
             if (file.Length % entryBytes != 0)
-                throw new ToolException($"{path} is corrupt: {file.Length} bytes are no multiple of {entryBytes}");
+                throw new ToolException($"{path} is corrupt: its size of {file.Length} bytes is not a multiple of {entryBytes}");
             _out.WriteLine($"{path} passed sanity check.");
         }
         else if (file.Length == 0)

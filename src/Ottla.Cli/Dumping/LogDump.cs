@@ -46,7 +46,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
         var dash = stem.IndexOf('-', StringComparison.Ordinal);
         if (dash > 0 && long.TryParse(stem.AsSpan(0, dash), out var end) && int.TryParse(stem.AsSpan(dash + 1), out var epoch))
             return $"Snapshot end offset: {end}, epoch: {epoch}";
-        if (!long.TryParse(stem, out var start)) throw new ToolException($"{name} is not named as a segment is: 20 digits, then .log");
+        if (!long.TryParse(stem, out var start)) throw new ToolException($"{name} is not a valid segment name: expected 20 digits and .log");
         return $"Log starting offset: {start}";
     }
 

@@ -10,7 +10,7 @@ internal sealed class KafkaClasses<T>(string what, string[] packages, Dictionary
     {
         var package = Array.Find(packages, package => name.StartsWith(package, StringComparison.Ordinal)) ?? "";
         if (known.TryGetValue(name[package.Length..], out var found)) return found;
-        throw new ToolException($"{name} is not a {what} of this program, which loads no classes; it has {string.Join(", ", known.Keys)}. "
-            + "Nothing was done; all remains as it was.");
+        throw new ToolException($"{name} is not a supported {what}: Ottla loads no Java classes. Available: {string.Join(", ", known.Keys)}. "
+            + "Nothing was changed.");
     }
 }

@@ -12,6 +12,6 @@ internal static class OutputNames
     {
         "json" => OutputFormat.Json,
         "table" => OutputFormat.Table,
-        _ => throw new UsageException($"--output {text} is not known: json and table are"),
+        _ => throw new UsageException($"invalid --output {text}: expected json or table"),
     };
 }

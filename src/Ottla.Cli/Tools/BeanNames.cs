@@ -55,7 +55,7 @@ internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<strin
     {
         var colon = bean.IndexOf(':', StringComparison.Ordinal);
         var properties = bean[(colon + 1)..].Split(',').Select(p => p.Split('=', 2)).ToList();
-        if (colon <= 0 || properties.Any(p => p.Length != 2)) throw new ToolException($"--object-name {bean} is not the name of an MBean: say DOMAIN:type=TYPE,name=NAME");
+        if (colon <= 0 || properties.Any(p => p.Length != 2)) throw new ToolException($"--object-name {bean} is not a valid MBean name: expected DOMAIN:type=TYPE,name=NAME");
         var byKey = properties.ToLookup(p => p[0], p => p[1]);
         var name = string.Join('_', new[] { bean[..colon].Replace('.', '_') }.Concat(byKey["type"]).Concat(byKey["name"]));
         return (Plain(name), properties.Where(p => p[0] is not ("type" or "name")).ToDictionary(p => Plain(p[0]), p => p[1]));

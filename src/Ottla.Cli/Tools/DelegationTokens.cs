@@ -127,7 +127,7 @@ internal sealed class DelegationTokens : OptionTool
         }
         catch (FormatException)
         {
-            throw new ToolException($"--hmac {hmac} is not what --create printed: that is text in base64");
+            throw new ToolException($"--hmac {hmac} is invalid: expected the base64 text that --create printed");
         }
     }
 }

@@ -26,7 +26,7 @@ public static class FirstFormat
         }
         catch (IOException fault)
         {
-            var cure = fault.InnerException is UnauthorizedAccessException ? Ownership(context) : "Nothing is lost: mend that and start the container again.";
+            var cure = fault.InnerException is UnauthorizedAccessException ? Ownership(context) : "No data is lost: fix this and restart the container.";
             return new($"Cannot write to {string.Join(", ", node.LogDirs)}: {fault.Message.TrimEnd('.')}. {cure}", []);
         }
     }
@@ -36,14 +36,14 @@ public static class FirstFormat
     {
         var directories = string.Join(", ", present.Formatted.Keys);
         if (cluster != container.ClusterId && container.ClusterIdFrom is not null)
-            yield return $"{directories} belongs to cluster {cluster}, so {container.ClusterIdFrom}={container.ClusterId} has no effect. The data are kept.";
+            yield return $"{directories} belongs to cluster {cluster}, so {container.ClusterIdFrom}={container.ClusterId} has no effect. The data is kept.";
         if (present.Formatted.Values.Any(static properties => properties.Version == 0))
-            yield return $"{directories} was written by a broker that had its topics in ZooKeeper. They are not known here: their logs are renamed to *-stray and kept.";
+            yield return $"{directories} was written by a ZooKeeper-based broker. Its topics are unknown here: their logs are renamed to *-stray and kept.";
     }
 
     /// <summary>What to do where the container's user may not write to its volume.</summary>
     private static string Ownership(CliContext context) =>
-        $"This container runs as user {context.UserId}: let him have the mounted folder (chown -R {context.UserId} FOLDER on the machine), "
+        $"This container runs as user {context.UserId}: give that user the mounted folder (chown -R {context.UserId} FOLDER on the host), "
         + "or run the container as the folder's owner (user: in a compose file).";
 
     private static FormatOutcome Format(NodeSettings node, ContainerVariables container, CliContext context)
@@ -59,7 +59,7 @@ public static class FirstFormat
         var parser = new CommandParser("STORAGE_FORMAT_ARGS", "Options of `ottla storage format`.", StorageOptions.Format);
         string[] words = ["format", "--cluster-id", container.ClusterId, "--config", "", .. container.FormatOptions, .. VotersOf(node, container)];
         if (parser.Parse(words, context.Out, context.Error) is not { } parsed)
-            return new("STORAGE_FORMAT_ARGS asks for help: it takes the options that are listed here.", []);
+            return new("STORAGE_FORMAT_ARGS contains a help option. It accepts the options listed here.", []);
         var outcome = StorageFormatter.Format(context.Files, context.Time, context.Random, Storage.RequestOf(parsed, node, context));
         // the lines before the last one list records, for whoever calls the tool by hand
         return outcome with { Lines = [.. outcome.Lines.TakeLast(1)] };

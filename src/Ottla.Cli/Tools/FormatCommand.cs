@@ -18,8 +18,8 @@ public static class FormatCommand
         if (isAlone && voters.Length == 0) return $"Format it with:\n\n    {command}\n";
         var joins = voters.Length == 0
             ? ""
-            : "\nA controller that is to join others takes --no-initial-controllers in place of --standalone.";
-        return $"Format it with:\n\n    {command}\n\nAll nodes of a cluster are formatted with one id.{joins}";
+            : "\nFor a controller that joins an existing quorum, use --no-initial-controllers instead of --standalone.";
+        return $"Format it with:\n\n    {command}\n\nUse the same cluster id on all nodes of a cluster.{joins}";
     }
 
     // for a shell: what is more than letters that mean nothing to it stands in quotes

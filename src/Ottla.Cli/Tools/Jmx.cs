@@ -44,8 +44,8 @@ internal sealed class Jmx : OptionTool
         var url = options.Text(_url)!;
         if (url.StartsWith(Rmi, StringComparison.Ordinal))
         {
-            throw new ToolException($"{url} is an address of Java's RMI, which this program does not speak. "
-                + "For an Ottla node say --jmx-url http://HOST:PORT, as its ottla.http.listener has it; for one of Apache Kafka take its own kafka-jmx.sh.");
+            throw new ToolException($"{url} is a Java RMI address, which Ottla does not support. "
+                + "For an Ottla node use --jmx-url http://HOST:PORT, as set in ottla.http.listener; for Apache Kafka use its own kafka-jmx.sh.");
         }
 
         var page = new MetricsPage(url, context);
@@ -62,7 +62,7 @@ internal sealed class Jmx : OptionTool
             else
             {
                 if (beans.Missing(values) is { Count: > 0 } absent)
-                    throw new ToolException($"{url} shows no {string.Join(" and no ", absent)}. Without --object-name all that there is is printed.");
+                    throw new ToolException($"{url} shows no {string.Join(" and no ", absent)}. Omit --object-name to print all metrics.");
                 Print(values, format, isFirst, Time(options, context), context.Out);
                 context.Flush();
                 if (isOnce) return 0;

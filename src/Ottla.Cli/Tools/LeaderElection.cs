@@ -23,7 +23,7 @@ internal sealed class LeaderElection : OptionTool
         _config = Parser.Value("command-config", "String: config file", "Properties file for the admin client.");
         _oldConfig = Parser.Value("admin.config", "String: config file", "Deprecated: use --command-config.");
         _type = Parser.Value("election-type", "[PREFERRED,UNCLEAN]: election type",
-            "preferred: the first replica of each partition, if it is in sync. unclean: any that lives, where there is no leader; records may be lost.");
+            "preferred: the first replica of each partition, if it is in sync. unclean: any live replica, if there is no leader; records may be lost.");
         _topic = Parser.Value("topic", "String: topic name", "The topic. Requires --partition.");
         _partition = Parser.Value("partition", "Integer: partition id", "The partition of --topic.");
         _all = Parser.Flag("all-topic-partitions", "All partitions of all topics.");

@@ -112,7 +112,7 @@ internal sealed class MetadataQuorum : CommandTool
     {
         var (id, text) = (command.Int(_id), command.Text(_directory)!);
         if (!Uuid.TryParse(text, out var directory))
-            throw new ToolException($"Failed to parse --controller-directory-id: Input string `{text}` is not 22 characters that stand for 16 bytes in base64");
+            throw new ToolException($"Failed to parse --controller-directory-id: Input string `{text}` is not a base64 UUID of 22 characters");
         if (id < 0) throw new ToolException($"Invalid negative --controller-id: {id}");
         if (command.Has(_dryRun))
         {
@@ -157,6 +157,6 @@ internal sealed class MetadataQuorum : CommandTool
     {
         var formatted = MetaPropertiesEnsemble.Load(context.Files, node.LogDirs, node.MetadataLogDir).Formatted;
         return formatted.TryGetValue(node.MetadataLogDir, out var properties) && properties.DirectoryId is { } id ? id
-            : throw new ToolException($"{node.MetadataLogDir} has no directory.id: format it, and start the controller before it is added");
+            : throw new ToolException($"{node.MetadataLogDir} has no directory.id: format it and start the controller before adding it");
     }
 }

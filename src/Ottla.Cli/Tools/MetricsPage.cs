@@ -18,7 +18,7 @@ internal sealed class MetricsPage(string url, CliContext context)
     public async Task<IReadOnlyList<(string Name, string Value)>> Read()
     {
         if (!Uri.TryCreate(url.Contains("://", StringComparison.Ordinal) ? url : $"http://{url}", UriKind.Absolute, out var address) || address.Scheme != "http")
-            throw new ToolException($"--jmx-url {url} is no address: say http://HOST:PORT");
+            throw new ToolException($"--jmx-url {url} is invalid: expected http://HOST:PORT");
         var at = new NodeAddress(address.DnsSafeHost, address.IsDefaultPort ? DefaultPort : address.Port);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
         using var timer = context.Time.CreateTimer(_ => patience.Cancel(), null, _patience, Timeout.InfiniteTimeSpan);
@@ -29,7 +29,7 @@ internal sealed class MetricsPage(string url, CliContext context)
         }
         catch (OperationCanceledException) when (!context.Cancelled.IsCancellationRequested)
         {
-            throw new ToolException($"{url} did not answer within {_patience.TotalSeconds:0} s");
+            throw new ToolException($"{url} did not respond within {_patience.TotalSeconds:0} s");
         }
         catch (IOException failed)
         {

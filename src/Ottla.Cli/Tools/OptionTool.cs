@@ -61,7 +61,7 @@ internal abstract class OptionTool : IVerb, IHasOptions
             context.Error.WriteLine(unreadable.Message);
             if (unreadable.Hint is { } hint) context.Error.WriteLine($"ottla: {hint}");
             if (options is null && TableBesideUnreadable) OptionTable.Write(context.Error, Parser.Options);
-            else context.Error.WriteLine("Nothing was done; all remains as it was. --help lists the options.");
+            else context.Error.WriteLine("Nothing was changed. --help lists the options.");
         }
         catch (ToolException refused)
         {

@@ -37,7 +37,7 @@ internal sealed class ServerStop : IVerb
         var nodes = context.Program.Others().Where(IsNode).Where(node => Fits(node, role, id, context)).ToList();
         if (nodes.Count == 0)
         {
-            context.Out.WriteLine(role is null && id is null ? "No kafka server to stop" : "No kafka server to stop that fits; ottla server-stop without options stops all");
+            context.Out.WriteLine(role is null && id is null ? "No kafka server to stop" : "No matching kafka server to stop; ottla server-stop without options stops all");
             return 1;
         }
 

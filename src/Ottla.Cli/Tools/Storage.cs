@@ -31,7 +31,7 @@ internal sealed class Storage : IVerb, IHasOptions
         }
         catch (IOException fault)
         {
-            context.Error.WriteLine($"The disk refused: {fault.Message}");
+            context.Error.WriteLine($"Disk error: {fault.Message}");
         }
         finally
         {
@@ -59,7 +59,7 @@ internal sealed class Storage : IVerb, IHasOptions
         if (outcome.Error is { } error)
         {
             context.Error.WriteLine(error);
-            context.Error.WriteLine("Nothing was written; the log directories remain as they were.");
+            context.Error.WriteLine("Nothing was written; the log directories are unchanged.");
         }
 
         return outcome.IsOk ? 0 : 1;
@@ -122,7 +122,7 @@ internal sealed class Storage : IVerb, IHasOptions
     }
 
     private static BrokerSettings Load(ParsedCommand parsed, CliContext context) =>
-        NodeFile.Load(parsed.Text(StorageOptions.Config)!, context, "\nThe log directories remain as they were.");
+        NodeFile.Load(parsed.Text(StorageOptions.Config)!, context, "\nThe log directories are unchanged.");
 
     private static void WriteList(TextWriter output, string heading, IEnumerable<string> lines)
     {

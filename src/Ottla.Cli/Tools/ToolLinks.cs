@@ -18,12 +18,12 @@ internal sealed class ToolLinks : IVerb
             context.Files.CreateDirectory(directory);
             var names = Verbs.NamesOfKafka.ToList();
             foreach (var name in names) context.Program.Link(Path.Combine(directory, name));
-            context.Out.WriteLine($"Made {names.Count} links in {directory}. To use them: export PATH={Path.GetFullPath(directory)}:$PATH");
+            context.Out.WriteLine($"Created {names.Count} links in {directory}. To use them: export PATH={Path.GetFullPath(directory)}:$PATH");
             return Task.FromResult(0);
         }
         catch (IOException refused)
         {
-            context.Error.WriteLine($"Cannot make links in {directory}: {refused.Message}");
+            context.Error.WriteLine($"Cannot create links in {directory}: {refused.Message}");
             return Task.FromResult(1);
         }
     }

@@ -73,7 +73,7 @@ internal sealed class TopicsDescription(TopicsOptions options, AdminClient admin
     private async Task<IReadOnlyList<TopicDescription>> FindById(string text)
     {
         if (!Uuid.TryParse(text, out var id))
-            throw new ToolException($"Input string `{text}` is not a topic id: one has 22 characters that stand for 16 bytes in base64");
+            throw new ToolException($"Input string `{text}` is not a topic id: expected a base64 UUID of 22 characters");
         var topics = (await admin.DescribeTopics([id], context.Cancelled)).Where(t => t.Error == ErrorCode.None).ToList();
         if (topics.Count == 0 && !given.Has(options.IfExists)) throw new ToolException($"TopicId '{text}' does not exist as expected");
         return topics;

@@ -85,7 +85,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         var metadata = await Cluster.Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
         return metadata.Brokers.ContainsKey(metadata.ControllerId)
             ? await Cluster.Node(metadata.ControllerId, Purpose.Control, cancellation).ConfigureAwait(false)
-            : throw new BrokerException(ErrorCode.NotController, "The quorum has no leader now");
+            : throw new BrokerException(ErrorCode.NotController, "The quorum currently has no leader");
     }
 
     private async Task<Connection> Broker(int id, CancellationToken cancellation)

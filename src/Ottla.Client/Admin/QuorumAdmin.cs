@@ -44,7 +44,7 @@ public sealed class QuorumAdmin
         var answer = await _calls.Ask("describeMetadataQuorum", Apis.DescribeQuorum, request, a => a.ErrorCode, cancellation).ConfigureAwait(false);
         BrokerException.ThrowIf(answer.ErrorCode, answer.ErrorMessage);
         var partition = answer.Topics.SelectMany(t => t.Partitions).FirstOrDefault()
-            ?? throw new BrokerException(ErrorCode.UnknownServerError, "The answer leaves the quorum out");
+            ?? throw new BrokerException(ErrorCode.UnknownServerError, "The response does not include the quorum");
         BrokerException.ThrowIf(partition.ErrorCode, partition.ErrorMessage);
         return new QuorumDescription(
             partition.LeaderId, partition.LeaderEpoch, partition.HighWatermark, [.. partition.CurrentVoters.Select(Replica)],

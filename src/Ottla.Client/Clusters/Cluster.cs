@@ -120,7 +120,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             var isLong = platform.Time.GetElapsedTime(_failingSince.Value).TotalMilliseconds >= options.RebootstrapTriggerMs;
             if (!isLong && failed.Code != ErrorCode.RebootstrapRequired) throw;
             StartOver();
-            throw new BrokerException(ErrorCode.NetworkException, $"The known brokers are given up and the bootstrap servers asked again: {failed.Message}", failed);
+            throw new BrokerException(ErrorCode.NetworkException, $"No known broker is reachable; retrying the bootstrap servers: {failed.Message}", failed);
         }
         finally
         {
@@ -205,7 +205,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             }
             catch (OperationCanceledException) when (late.IsCancellationRequested && !cancellation.IsCancellationRequested)
             {
-                failure ??= new BrokerException(ErrorCode.RequestTimedOut, $"No answer from {string.Join(", ", options.BootstrapServers)} in time");
+                failure ??= new BrokerException(ErrorCode.RequestTimedOut, $"No response from {string.Join(", ", options.BootstrapServers)} before the timeout");
             }
             catch (BrokerException failed) when (failed.Code.IsRetriable())
             {

@@ -21,7 +21,7 @@ internal sealed class WaitNotice : IDisposable
 
     private string Text(IReadOnlyList<NodeAddress> servers, Deadline deadline)
     {
-        var what = _failure?.Message ?? $"no answer yet from {string.Join(", ", servers)} (busy, or no port of Kafka's protocol)";
-        return $"{what.TrimEnd('.')}; trying for another {Math.Ceiling(deadline.Left.TotalSeconds):0} s";
+        var what = _failure?.Message ?? $"no response yet from {string.Join(", ", servers)} (busy, or not a Kafka port)";
+        return $"{what.TrimEnd('.')}; retrying for another {Math.Ceiling(deadline.Left.TotalSeconds):0} s";
     }
 }

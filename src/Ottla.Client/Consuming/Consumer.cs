@@ -111,7 +111,7 @@ public sealed class Consumer : IAsyncDisposable
     public void SubscribePattern(string pattern, IRebalanceListener? listener = null)
     {
         if (_options.GroupProtocol != GroupProtocol.Consumer)
-            throw new InvalidOperationException("The coordinator finds topics for group.protocol=consumer alone; else give a rule.");
+            throw new InvalidOperationException("Server-side pattern subscriptions require group.protocol=consumer; otherwise pass a predicate.");
         Subscribe(new Subscription(null, null, pattern), listener);
     }
 
@@ -179,7 +179,7 @@ public sealed class Consumer : IAsyncDisposable
     /// <exception cref="BrokerException">It was refused.</exception>
     public async Task Commit(IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation = default)
     {
-        if (_offsets is null) throw new InvalidOperationException("Without a group.id there is nowhere to commit to.");
+        if (_offsets is null) throw new InvalidOperationException("Committing offsets requires a group.id.");
         await _cluster.Retry(
             "commit",
             _cluster.Options.ApiTimeoutMs,
@@ -270,9 +270,9 @@ public sealed class Consumer : IAsyncDisposable
 
     private void Subscribe(Subscription subscription, IRebalanceListener? listener)
     {
-        if (_coordinator is null) throw new InvalidOperationException("Topics are shared in a group: set group.id, or assign partitions.");
+        if (_coordinator is null) throw new InvalidOperationException("Subscribing requires a group: set group.id, or assign partitions.");
         if (_subscription?.Pattern is not null || (_member is not null && subscription.Pattern is not null))
-            throw new InvalidOperationException("A subscription by a pattern of the coordinator's can't be changed; make another consumer.");
+            throw new InvalidOperationException("A server-side pattern subscription cannot be changed; create a new consumer.");
         _subscription = subscription;
         _listener = listener;
         _member ??= _options.GroupProtocol == GroupProtocol.Consumer
@@ -519,7 +519,7 @@ public sealed class Consumer : IAsyncDisposable
     {
         if (_options.AutoOffsetReset == AutoOffsetReset.None)
             throw new BrokerException(ErrorCode.OffsetOutOfRange,
-                $"{state.Partition} was read up to offset {asked}, and its log was cut at {cut.EndOffset} since: an unclean election may have lost records");
+                $"{state.Partition} was read up to offset {asked}, but its log was truncated to {cut.EndOffset}: an unclean election may have lost records");
         (state.Position, state.Epoch) = (Offset.Min(asked, new Offset(cut.EndOffset)), new LeaderEpoch(cut.Epoch));
     }
 

@@ -186,5 +186,5 @@ public sealed class Producer : IAsyncDisposable
     }
 
     private ProducerTransactions Transactions =>
-        _transactions ?? throw new InvalidOperationException("This producer has no transactions: give it a TransactionalId.");
+        _transactions ?? throw new InvalidOperationException("This producer is not transactional: set TransactionalId.");
 }

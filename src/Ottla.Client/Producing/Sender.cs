@@ -51,7 +51,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _broken = new BrokerException(ErrorCode.UnknownServerError, $"The producer failed inside: {fault.Message}", fault);
+            _broken = new BrokerException(ErrorCode.UnknownServerError, $"Internal producer error: {fault.Message}", fault);
             Drop(_broken);
             throw;
         }
@@ -160,7 +160,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            var why = new BrokerException(ErrorCode.UnknownServerError, $"The producer failed inside: {fault.Message}", fault);
+            var why = new BrokerException(ErrorCode.UnknownServerError, $"Internal producer error: {fault.Message}", fault);
             foreach (var batch in batches) GiveUp(batch, why);
         }
     }
@@ -217,7 +217,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             // one before it has failed; only a first attempt leaves behind others
             batch.IsRefused = isAnswered && batch.IsBehindOthers && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
             if (batch.IsRefused) SendAgain(batch, TimeSpan.Zero);
-            else if (!isAnswered) Failed(batch, new BrokerException(ErrorCode.UnknownServerError, "The broker's answer leaves the partition out"));
+            else if (!isAnswered) Failed(batch, new BrokerException(ErrorCode.UnknownServerError, "The broker's response does not include the partition"));
             else if (outcome.Error == ErrorCode.None) Succeed(batch, outcome.BaseOffset, outcome.LogAppendTimeMs);
             else if (outcome.Error == ErrorCode.DuplicateSequenceNumber) Succeed(batch, Offset.None, -1);
             else if ((outcome.Error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge) && batch.Records.Count > 1)
@@ -253,7 +253,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _broken ??= new BrokerException(ErrorCode.UnknownServerError, $"An observer of deliveries has thrown: {fault.Message}", fault);
+            _broken ??= new BrokerException(ErrorCode.UnknownServerError, $"A delivery callback threw an exception: {fault.Message}", fault);
         }
     }
 

@@ -87,7 +87,7 @@ public static class BrokerChanges
             if (!definition.TryParse(text, out var value, out var error)) return ConfigRefusal.InvalidRequest(error.WireMessage);
             // nobody could connect to take it back
             if (definition.Name == "max.connections" && value.AsInt() == 0)
-                return ConfigRefusal.InvalidRequest($"Invalid {Quote.Of(name)} 0: it would let nobody in");
+                return ConfigRefusal.InvalidRequest($"Invalid {Quote.Of(name)} 0: it would reject all connections");
         }
 
         return null;
@@ -124,7 +124,7 @@ public static class BrokerChanges
         if (RefuseCordoned(after) is { } cordoned) return cordoned;
         if (RefuseRelations(after) is { } related) return related;
         if (configs.ContainsKey("listeners") && !SameList(before, after, "listeners") && DynamicListeners.Of(after, out var reason) is null)
-            return ConfigRefusal.InvalidRequest($"listeners cannot be altered so: {reason}.");
+            return ConfigRefusal.InvalidRequest($"Invalid change to listeners: {reason}.");
         return RefuseThreads(before, after);
     }
 

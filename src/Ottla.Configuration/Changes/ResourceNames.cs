@@ -29,7 +29,7 @@ public static class ResourceNames
         ConfigResourceType.Broker => name.Length == 0 ? null
             : !TryParse(name, out var id) ? ConfigRefusal.InvalidRequest("Unable to parse broker name as a base 10 number.")
             : id < 0 ? ConfigRefusal.InvalidRequest("Invalid negative broker ID.") : null,
-        ConfigResourceType.BrokerLogger => ConfigRefusal.InvalidRequest("Loggers are altered at their broker, not at the controller."),
+        ConfigResourceType.BrokerLogger => ConfigRefusal.InvalidRequest("Loggers must be altered on their broker, not on the controller."),
         _ => ConfigRefusal.InvalidRequest($"Unknown resource type {(int)type}"),
     };
 

@@ -65,5 +65,5 @@ public sealed class JavaPattern
     }
 
     private TimeoutException TimedOut(string? input) =>
-        new($"{Quote.Of(_text)} takes more than {_patience.TotalSeconds:0} s on {input}: write it without repetitions of repetitions.");
+        new($"{Quote.Of(_text)} takes more than {_patience.TotalSeconds:0} s on {input}: avoid nested repetition.");
 }

@@ -297,7 +297,7 @@ internal sealed class JavaPatternTranslation(string text)
     /// <summary>A class with its brackets, as an expression that takes one character: `[a-z&amp;&amp;[^b]]` has no form as one of .NET's classes.</summary>
     private string ReadClass(int depth)
     {
-        if (depth > DepthMax) throw new ArgumentException("Too many classes in classes");
+        if (depth > DepthMax) throw new ArgumentException("Character classes are nested too deeply");
         _at++;
         var isNegated = _at < text.Length && text[_at] == '^';
         if (isNegated) _at++;

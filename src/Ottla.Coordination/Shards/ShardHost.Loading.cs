@@ -58,8 +58,8 @@ internal sealed partial class ShardHost<TShard>
         }
         // who leads it now, or in which epoch, is on its way here
         if (read.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch) Unserved();
-        else if (read.Error == ErrorCode.KafkaStorageError) Pause("its log is not there");
-        else if (read.Error != ErrorCode.None) LoadFailed($"the partition answers {read.Error.ProtocolName()}");
+        else if (read.Error == ErrorCode.KafkaStorageError) Pause("its log is missing");
+        else if (read.Error != ErrorCode.None) LoadFailed($"the partition returned {read.Error.ProtocolName()}");
         else if (read.Committed is { } committed) Loaded(committed);
         else GoOn(read.Next);
     }

@@ -10,20 +10,20 @@ internal static partial class ShardMessages
     public static partial void Loaded(ILogger logger, string topic, int partition, string what, long records, long tookMs);
 
     [LoggerMessage(4002, LogLevel.Error,
-        "{Topic}-{Partition} can't be replayed: {Reason}. Its {Keys} are not served by this node until it is elected again or restarted; "
+        "Cannot replay {Topic}-{Partition}: {Reason}. This node does not serve its {Keys} until it is re-elected or restarted; "
         + "nothing was changed.")]
     public static partial void LoadFailed(ILogger logger, string topic, int partition, string keys, string reason);
 
     [LoggerMessage(4003, LogLevel.Warning,
-        "{Topic}-{Partition} refused {Records} records ({Error}); its {Keys} stay as they were and their clients are told to try again.")]
+        "{Topic}-{Partition} rejected {Records} records ({Error}); its {Keys} are unchanged and clients get a retriable error.")]
     public static partial void AppendRefused(ILogger logger, string topic, int partition, string keys, int records, ErrorCode error);
 
     [LoggerMessage(4006, LogLevel.Warning,
-        "{Topic}-{Partition} can't be read for the moment: {Reason}. It is tried again each second; until then clients of its {Keys} are told to wait.")]
+        "Cannot read {Topic}-{Partition}: {Reason}. Retrying every second; meanwhile clients of its {Keys} get a retriable error.")]
     public static partial void LoadPaused(ILogger logger, string topic, int partition, string keys, string reason);
 
     [LoggerMessage(4005, LogLevel.Warning,
-        "{Topic}-{Partition}: whether records in the log are committed can't be known any more ({Error}). The requests behind them are told "
-        + "NOT_COORDINATOR, and its {Keys} are loaded anew.")]
+        "{Topic}-{Partition}: cannot determine whether pending records were committed ({Error}). Their requests fail with "
+        + "NOT_COORDINATOR, and its {Keys} are reloaded.")]
     public static partial void NotCommitted(ILogger logger, string topic, int partition, string keys, ErrorCode error);
 }

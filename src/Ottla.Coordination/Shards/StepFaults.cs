@@ -31,13 +31,13 @@ internal sealed partial class StepFaults(string topic, TimeProvider time, ILogge
             _last = time.GetTimestamp();
             (unsaid, _unsaid) = (_unsaid, 0);
         }
-        var who = caller is { } asking ? $"{asking.Api} v{asking.ApiVersion} of client '{Quote.Of(asking.ClientId)}' ({asking.ClientHost})" : "A deadline";
+        var who = caller is { } asking ? $"{asking.Api} v{asking.ApiVersion} of client '{Quote.Of(asking.ClientId)}' ({asking.ClientHost})" : "a timer";
         var frames = (fault.StackTrace ?? "").Split('\n', FramesShown + 1).Take(FramesShown).Select(static line => line.Trim());
         LogFault(logger, who, Quote.Of(key ?? "*"), topic, partition, $"{fault.GetType().Name}: {Quote.Of(fault.Message)}", string.Join(" < ", frames), unsaid);
     }
 
     [LoggerMessage(4004, LogLevel.Error,
-        "{Who} failed inside for '{Key}' ({Topic}-{Partition}): {What} {Where}. It is answered with UNKNOWN_SERVER_ERROR and has changed "
-        + "nothing durable ({Unsaid} more since the last such line). Please report it")]
+        "Internal error in {Who} for '{Key}' ({Topic}-{Partition}): {What} {Where}. The response is UNKNOWN_SERVER_ERROR and no stored "
+        + "state changed ({Unsaid} similar messages suppressed). Please report it")]
     private static partial void LogFault(ILogger logger, string who, string? key, string topic, int partition, string what, string where, int unsaid);
 }

@@ -97,7 +97,7 @@ internal sealed record Transaction(string Id)
 
     /// <exception cref="MalformedMessageException">Its status is none that a log can have.</exception>
     public static Transaction From(string id, TransactionLogValue value) => value.TransactionStatus is < 0 or > (sbyte)TransactionStatus.Dead
-        ? throw new MalformedMessageException($"transactional id '{id}' has a status {value.TransactionStatus}, which nobody knows")
+        ? throw new MalformedMessageException($"transactional id '{id}' has the unknown status {value.TransactionStatus}")
         : Decoded(id, value);
 
     private static Transaction Decoded(string id, TransactionLogValue value) => new(id)

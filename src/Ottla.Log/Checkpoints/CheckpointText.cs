@@ -59,9 +59,9 @@ internal ref struct CheckpointText
     /// <summary>Why the file is not whole; null where it is.</summary>
     public readonly string? ProblemAtEnd()
     {
-        if (_isTorn) return $"line {_lineNumber} has no end: the file was cut";
-        if (Read < Count) return $"{Count} entries are promised, {Read} are there";
-        return _rest.Trim("\r\n \t"u8).IsEmpty ? null : $"there is more after the {Count} entries promised";
+        if (_isTorn) return $"line {_lineNumber} is incomplete: the file is truncated";
+        if (Read < Count) return $"expected {Count} entries, found {Read}";
+        return _rest.Trim("\r\n \t"u8).IsEmpty ? null : $"unexpected data after the {Count} declared entries";
     }
 
     public readonly string ProblemOfLine() => $"line {_lineNumber} is not an entry";

@@ -111,6 +111,6 @@ internal sealed class BatchFilter(
     private static FilteredOutcome Rewritten(in BatchHeader header, ReadOnlySpan<byte> records, int count, long maxTimestamp, long? horizon, PooledBytes target)
     {
         if (FilteredBatch.Write(header, records, count, maxTimestamp, horizon, target) == CodecOutcome.Done) return new(true, maxTimestamp, null);
-        throw new MalformedMessageException($"The batch at offset {header.BaseOffset} can't be compressed again: {Codec.For(header.Compression)?.UnavailableBecause}");
+        throw new MalformedMessageException($"Cannot recompress the batch at offset {header.BaseOffset}: {Codec.For(header.Compression)?.UnavailableBecause}");
     }
 }

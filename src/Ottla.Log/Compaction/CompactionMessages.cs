@@ -9,7 +9,7 @@ internal static partial class CompactionMessages
     public static partial void Compacted(ILogger logger, string log, CompactionReport report);
 
     [LoggerMessage(3202, LogLevel.Error,
-        "{Log} can't be compacted: {Why}. It is set aside until the next start and grows meanwhile; its records are served on. "
-        + "Check the disk; let another copy of the partition take its place.")]
+        "Cannot compact {Log}: {Why}. It is skipped until the next restart and keeps growing; its records are still served. "
+        + "Check the disk, and replace this replica from another one.")]
     public static partial void SetAside(ILogger logger, string log, string why);
 }

@@ -98,7 +98,7 @@ internal sealed class GroupCleaning : IDisposable
         if (!outcome.IsKept) return;
         var lastOffset = header.LastOffset.Value;
         if (Cleaned.Bytes + (long)_output.Length > int.MaxValue)
-            throw new MalformedMessageException($"Without what is to go, the segment from offset {Cleaned.BaseOffset} on is larger than a segment may be.");
+            throw new MalformedMessageException($"After compaction, the segment at offset {Cleaned.BaseOffset} exceeds the maximum segment size.");
         Cleaned.Index(lastOffset, outcome.MaxTimestamp, Cleaned.Bytes + start, _output.Length - start, _log.Settings.IndexIntervalBytes);
         if (outcome.Aborted is { } kept)
             Cleaned.NoteAborted(new(kept.ProducerId.Value, kept.FirstOffset.Value, kept.LastOffset.Value, kept.LastStableOffset.Value, IsAborted: true));

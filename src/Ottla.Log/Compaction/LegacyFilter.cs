@@ -40,7 +40,7 @@ internal static class LegacyFilter
         });
         foreach (var record in left) builder.AppendAt(record.Offset, record.Timestamp, record.Key, record.Value);
         if (!builder.TryBuild(out var batch))
-            throw new MalformedMessageException($"The message at offset {header.LastOffset} can't be compressed again: {Codec.For(header.Compression)?.UnavailableBecause}");
+            throw new MalformedMessageException($"Cannot recompress the message at offset {header.LastOffset}: {Codec.For(header.Compression)?.UnavailableBecause}");
         target.Write(batch.Span);
         return new(true, maxTimestamp, null);
     }

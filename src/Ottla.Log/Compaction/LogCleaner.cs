@@ -128,7 +128,7 @@ public sealed class LogCleaner
         }
 
         directory.Cleaned.Set(partition, new(report.UpTo));
-        HostedDirectories.Try(directory, "writing how far it is compacted", _checkpoints.WriteCleaned);
+        HostedDirectories.Try(directory, "writing the cleaner checkpoint", _checkpoints.WriteCleaned);
     }
 
     private (PartitionLog Log, CompactionCandidate Candidate)? Examine(HostedLog hosted)

@@ -112,7 +112,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories hosted)
     /// <summary>New partitions and changed names become durable together, a second or so after the fact.</summary>
     public void FlushNames()
     {
-        foreach (var directory in hosted.All) HostedDirectories.Try(directory, "flushing its names", FlushNames);
+        foreach (var directory in hosted.All) HostedDirectories.Try(directory, "flushing the directory", FlushNames);
     }
 
     public void FlushNames(LogDirectory directory)

@@ -55,8 +55,8 @@ internal sealed class HostedDirectories
     {
         var directory = new LogDirectory(Context, path, id, Failed);
         All.Add(directory);
-        if (id.IsZero) directory.Fail(new IOException(unusable ?? $"{MetaProperties.FileName} can't be read, so nobody knows whose it is"));
-        else Try(directory, "looking at its files", d => d.ReadCleanMark());
+        if (id.IsZero) directory.Fail(new IOException(unusable ?? $"{MetaProperties.FileName} is unreadable, so the directory's owner is unknown"));
+        else Try(directory, "checking its files", d => d.ReadCleanMark());
     }
 
     public string NewName(TopicPartition partition, DirectoryKind kind) => DirectoryName.Format(partition, kind, _random);

@@ -34,7 +34,7 @@ internal sealed class LogClosing(HostedDirectories hosted, DirectoryCheckpoints 
 
             foreach (var directory in hosted.All.Where(whole.Contains))
             {
-                HostedDirectories.Try(directory, "writing the mark of a clean stop", d =>
+                HostedDirectories.Try(directory, "writing the clean shutdown marker", d =>
                 {
                     checkpoints.FlushNames(d);
                     checkpoints.WriteHighWatermarks(d);

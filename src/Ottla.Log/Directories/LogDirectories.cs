@@ -345,7 +345,7 @@ public sealed class LogDirectories
         }
         catch (IOException fault)
         {
-            return (null, there.Directory.Report(fault, $"noting the topic id of {there.Partition}"));
+            return (null, there.Directory.Report(fault, $"writing the topic id of {there.Partition}"));
         }
     }
 

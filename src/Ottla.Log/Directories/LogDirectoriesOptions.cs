@@ -37,5 +37,5 @@ public sealed record LogDirectoriesOptions
     public ILoopScheduler Loops { get; init; } = PoolScheduler.Shared;
 
     /// <summary>Hears of a bug on one of the loops; ends the process.</summary>
-    public Action<Exception> Fault { get; init; } = static bug => throw new InvalidOperationException("a loop of the log directories broke", bug);
+    public Action<Exception> Fault { get; init; } = static bug => throw new InvalidOperationException("a log directory task failed", bug);
 }

@@ -124,7 +124,7 @@ public sealed class LogDirectory
         }
         catch (IOException fault)
         {
-            Report(fault, "asking for its room");
+            Report(fault, "checking free space");
             return new(-1, -1);
         }
     }

@@ -43,7 +43,7 @@ internal sealed class LogLoading(HostedDirectories hosted)
                 if (log.IsFlushDue) HostedDirectories.Try(directory, $"flushing {log.Partition}", _ => log.Flush());
             }
 
-            foreach (var directory in hosted.All) HostedDirectories.Try(directory, "removing the mark of a clean stop", d => d.RemoveCleanMark());
+            foreach (var directory in hosted.All) HostedDirectories.Try(directory, "removing the clean shutdown marker", d => d.RemoveCleanMark());
             var recovered = opened.Count(o => !o.Place.Directory.WasClean);
             hosted.IsServing = true;
             var elapsedMs = (long)hosted.Context.Time.GetElapsedTime(begun).TotalMilliseconds;
@@ -53,10 +53,10 @@ internal sealed class LogLoading(HostedDirectories hosted)
 
     private List<Opening> Scan(LogDirectory directory)
     {
-        var recoveryPoints = directory.ReadCheckpoint(OffsetCheckpoint.RecoveryPointFile, "a longer start");
-        var logStarts = directory.ReadCheckpoint(OffsetCheckpoint.LogStartFile, "that records deleted by DeleteRecords may come back");
-        var highWatermarks = directory.ReadCheckpoint(OffsetCheckpoint.HighWatermarkFile, "that high watermarks begin at the logs' starts");
-        var cleaned = directory.ReadCheckpoint(OffsetCheckpoint.CleanerFile, "that compaction begins anew, and that holes may pass for losses");
+        var recoveryPoints = directory.ReadCheckpoint(OffsetCheckpoint.RecoveryPointFile, "a slower startup");
+        var logStarts = directory.ReadCheckpoint(OffsetCheckpoint.LogStartFile, "records deleted by DeleteRecords may reappear");
+        var highWatermarks = directory.ReadCheckpoint(OffsetCheckpoint.HighWatermarkFile, "high watermarks restart at the log start offsets");
+        var cleaned = directory.ReadCheckpoint(OffsetCheckpoint.CleanerFile, "compaction starts over, and offset gaps may be mistaken for data loss");
         var closed = directory.ReadClosedFolders();
         // until they are found: an entry whose log is gone must not outlive the next log of its name
         foreach (var partition in recoveryPoints.Keys.Concat(logStarts.Keys).Concat(highWatermarks.Keys).Concat(cleaned.Keys)) directory.NoteGone(partition);

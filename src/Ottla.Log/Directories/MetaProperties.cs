@@ -39,7 +39,7 @@ public sealed record MetaProperties(string? ClusterId, BrokerId? NodeId, Uuid? D
         var version = 0;
         if (entries.TryGetValue("version", out var versionText) && !(int.TryParse(versionText, out version) && version is 0 or 1))
         {
-            problem = $"version={versionText} is not known (0 and 1 are)";
+            problem = $"version={versionText} is not supported (expected 0 or 1)";
             return false;
         }
 

@@ -110,7 +110,7 @@ public sealed class MetaPropertiesEnsemble
     /// would begin anew, empty.</summary>
     private string? WhyIncomplete() => _empty.Count == 0 ? null :
         $"No `meta.properties` found in {string.Join(", ", _empty)}, though the other directories of this node are formatted. Nothing was changed. " +
-        "Is a disk not mounted? A new one has to be formatted.";
+        "Check that the disk is mounted. A new disk must be formatted.";
 
     private string? Disagreement(string? clusterId, BrokerId? nodeId)
     {

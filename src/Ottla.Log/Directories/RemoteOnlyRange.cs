@@ -19,7 +19,7 @@ public sealed record RemoteOnlyRange(TopicPartition Partition, string Directory,
     internal static IEnumerable<RemoteOnlyRange> Find(LogDirectory directory, IEnumerable<TopicPartition> tiered)
     {
         var files = directory.Context.Files;
-        var logStarts = directory.ReadCheckpoint(OffsetCheckpoint.LogStartFile, "that only leader epochs show where tiered partitions start");
+        var logStarts = directory.ReadCheckpoint(OffsetCheckpoint.LogStartFile, "only leader epochs show where tiered partitions start");
         foreach (var partition in tiered)
         {
             var path = directory.File(DirectoryName.Current(partition));

@@ -52,7 +52,7 @@ internal static class EpochRepair
             if (!segment.TryLocate(lease.File, offset, segment.End, out _, out var header)) return null;
             var at = Math.Max(offset, header.BaseOffset.Value);
             var (written, noted) = (header.PartitionLeaderEpoch, log.Epochs.EpochAt(new(at)));
-            return written.Value < 0 || written == noted ? null : $"it has epoch {noted} for offset {at}, which is of {written}";
+            return written.Value < 0 || written == noted ? null : $"it has epoch {noted} for offset {at}, but the log has {written}";
         }
         catch (CorruptBatchException)
         {

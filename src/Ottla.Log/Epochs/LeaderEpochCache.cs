@@ -39,9 +39,9 @@ internal sealed class LeaderEpochCache
         if (!LeaderEpochCheckpoint.TryParse(bytes, out var epochs, out var problem)) return problem;
 
         // an offset that lost its last digits reads as one that is too small
-        if (bytes.Length > 0 && bytes[^1] != (byte)'\n') return "its last line has no end";
+        if (bytes.Length > 0 && bytes[^1] != (byte)'\n') return "its last line is incomplete";
         EpochStart[] found = [.. epochs];
-        if (!Rise(found)) return "its epochs do not rise";
+        if (!Rise(found)) return "its epochs are not increasing";
         _entries = _saved = _durable = found;
         return null;
     }

@@ -52,7 +52,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     /// <summary>Opens the file where its folder is now: a folder does not move meanwhile.</summary>
     public OpenFile OpenFile(IFileSystem files, OpenFor mode)
     {
-        lock (folder) return IsGone ? throw new FileNotFoundException($"{Path} is on its way out") : new OpenFile(files.Open(Path, mode));
+        lock (folder) return IsGone ? throw new FileNotFoundException($"{Path} is being deleted") : new OpenFile(files.Open(Path, mode));
     }
 
     public string Path => folder.File(Segments.SegmentFiles.Name(baseOffset, Suffix));

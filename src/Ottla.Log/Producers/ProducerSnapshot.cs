@@ -42,7 +42,7 @@ internal static class ProducerSnapshot
         else if (BinaryPrimitives.ReadInt16BigEndian(bytes) != Version) problem = "its version is unknown";
         else if (BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcAt..]) != Crc32C.Compute(bytes[CountAt..])) problem = "its checksum is wrong";
         else if (BinaryPrimitives.ReadInt32BigEndian(bytes[CountAt..]) != (bytes.Length - HeaderBytes) / EntryBytes
-            || (bytes.Length - HeaderBytes) % EntryBytes != 0) problem = "its length does not fit its count";
+            || (bytes.Length - HeaderBytes) % EntryBytes != 0) problem = "its length does not match its entry count";
         if (problem is not null) return null;
         var entries = new List<ProducerEntry>((bytes.Length - HeaderBytes) / EntryBytes);
         for (var at = bytes[HeaderBytes..]; !at.IsEmpty; at = at[EntryBytes..]) entries.Add(Read(at));

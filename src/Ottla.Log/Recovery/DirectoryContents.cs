@@ -69,7 +69,7 @@ internal sealed class DirectoryContents
             file = file with { BaseOffset = offset, Parts = file.Parts | part };
             if (part == SegmentParts.Log)
             {
-                if (entry.Length > int.MaxValue) throw new IOException($"{Path.Combine(directory, entry.Name)} has {entry.Length:N0} bytes; no segment has more than 2 GiB");
+                if (entry.Length > int.MaxValue) throw new IOException($"{Path.Combine(directory, entry.Name)} has {entry.Length:N0} bytes; a segment cannot exceed 2 GiB");
                 file = file with { LogBytes = entry.Length };
             }
 

@@ -207,7 +207,7 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
 
     private void ReadExactly(IStorageFile file, int index, Span<byte> entries)
     {
-        if (file.ReadFully((long)index * entryBytes, entries) < entries.Length) throw new IOException($"{slot.Path} is shorter than it was");
+        if (file.ReadFully((long)index * entryBytes, entries) < entries.Length) throw new IOException($"{slot.Path} was truncated unexpectedly");
     }
 
     private void WriteTail()

@@ -155,7 +155,7 @@ internal sealed class Segment
         lock (_log)
         {
             if (_indexes is { } other) return other;
-            if (IsDeleted) throw new FileNotFoundException($"{Path} is on its way out");
+            if (IsDeleted) throw new FileNotFoundException($"{Path} is being deleted");
             var indexes = new SegmentIndexes(_context, _folder, this);
             indexes.Load();
             Volatile.Write(ref _indexes, indexes);

@@ -19,7 +19,7 @@ public static class OrphanedData
             var log = Path.Combine(directory, MetadataLog.DirectoryName);
             if (directory == metadataLogDir || !files.DirectoryExists(log)) continue;
             return $"Found unexpected metadata location in data directory {log} (the configured metadata directory is {metadataLogDir}). Nothing was changed. " +
-                $"Set metadata.log.dir={directory}, or put the directories of log.dirs back into the order that they had.";
+                $"Set metadata.log.dir={directory}, or restore the original order of log.dirs.";
         }
 
         return null;
@@ -32,8 +32,8 @@ public static class OrphanedData
         foreach (var directory in logDirs)
         {
             if (!files.DirectoryExists(directory) || FirstPartition(files, directory) is not { } partition) continue;
-            return $"The metadata log in {metadataLogDir} is empty, but {Path.Combine(directory, partition)} holds a partition of a topic that it would have to " +
-                "know. Nothing was changed. Set metadata.log.dir to where the metadata lie, or bring them back; to give the data up, remove the partitions' folders.";
+            return $"The metadata log in {metadataLogDir} is empty, but {Path.Combine(directory, partition)} holds a partition of an unknown " +
+                "topic. Nothing was changed. Set metadata.log.dir to the metadata's location, or restore it; to discard the data, remove the partition directories.";
         }
 
         return null;
@@ -63,8 +63,8 @@ public static class OrphanedData
 
         return stranger is null
             ? null
-            : $"The metadata log in {metadataLogDir} tells of none of the topics whose partitions lie in log.dirs ({stranger} is one of them): it is not the one that they " +
-              "were written with. Nothing was changed. Set metadata.log.dir to where that lies, or bring it back; to give the data up, remove the partitions' folders.";
+            : $"The metadata log in {metadataLogDir} contains none of the topics in log.dirs (for example {stranger}): it does not belong to this " +
+              "data. Nothing was changed. Set metadata.log.dir to the right log, or restore it; to discard the data, remove the partition directories.";
     }
 
     private static string? FirstPartition(IFileSystem files, string directory) => Partitions(files, directory).FirstOrDefault();

@@ -154,7 +154,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
             if (version < MetadataVersion.Minimum)
             {
                 throw new MalformedMessageException(
-                    $"metadata.version {record.FeatureLevel} lies before {MetadataVersion.Minimum} ({MetadataVersion.Minimum.Level}), the first that is read");
+                    $"metadata.version {record.FeatureLevel} is older than {MetadataVersion.Minimum} ({MetadataVersion.Minimum.Level}), the oldest supported");
             }
 
             _features = _features with { MetadataVersion = version };

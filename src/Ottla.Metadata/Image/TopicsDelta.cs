@@ -36,7 +36,7 @@ public sealed class TopicDelta
 
     internal void Set(int number, PartitionRegistration partition)
     {
-        if (number is < 0 or >= TopicsDelta.PartitionsMax) throw new MalformedMessageException($"{Name}-{number} is no partition");
+        if (number is < 0 or >= TopicsDelta.PartitionsMax) throw new MalformedMessageException($"Partition {Name}-{number} does not exist");
         if (number >= _partitions.Length) Array.Resize(ref _partitions, Math.Max(number + 1, _partitions.Length * 2));
         _count = Math.Max(_count, number + 1);
         _partitions[number] = partition;
@@ -191,7 +191,7 @@ public sealed class TopicsDelta
     {
         if (_changed.TryGetValue(id, out var delta)) return delta;
         if (_deleted.ContainsKey(id) || _old.Find(id) is not { } old)
-            throw new MalformedMessageException($"The metadata log speaks of the topic of id {id}, which does not exist");
+            throw new MalformedMessageException($"The metadata log refers to topic id {id}, which does not exist");
         delta = new TopicDelta(old.Name, old.Id, old);
         Note(delta);
         return delta;

@@ -30,7 +30,7 @@ public sealed partial class MetadataLog
         }
 
         return batches.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc
-            ? $"the bytes for offset {LogEndOffset} are no record batch ({batches.End})"
+            ? $"the bytes for offset {LogEndOffset} are not a record batch ({batches.End})"
             : null;
     }
 
@@ -80,7 +80,7 @@ public sealed partial class MetadataLog
         if (header.BaseOffset != LogEndOffset || header.LastOffsetDelta < 0)
             return $"a batch of offset {header.BaseOffset} where the log ends at {LogEndOffset}";
         if (header.PartitionLeaderEpoch < LatestEpoch)
-            return $"a batch of epoch {header.PartitionLeaderEpoch} behind one of epoch {LatestEpoch}";
+            return $"a batch of epoch {header.PartitionLeaderEpoch} after one of epoch {LatestEpoch}";
         return header.SizeInBytes > _limits.SegmentBytes
             ? $"a batch of {header.SizeInBytes:N0} bytes, more than a segment of the log"
             : null;

@@ -50,7 +50,7 @@ public sealed partial class MetadataLog : IDisposable
         // a snapshot ahead of the log came from another node, or the log's end was lost: the log goes on behind it
         if (latest is { } snapshot && snapshot.EndOffset > _log.LogEndOffset) _log.TruncateFullyAndStartAt(snapshot.EndOffset);
         else if (latest is { } covered && covered.EndOffset < _log.LogStartOffset)
-            throw new MalformedMessageException($"{Directory}: the log begins at {_log.LogStartOffset}, but no snapshot reaches so far; records between are missing");
+            throw new MalformedMessageException($"{Directory}: the log starts at {_log.LogStartOffset}, but no snapshot covers the earlier offsets; records are missing");
     }
 
     /// <summary>The directory of the log itself.</summary>

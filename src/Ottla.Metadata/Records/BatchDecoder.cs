@@ -45,7 +45,7 @@ internal static class BatchDecoder
         }
 
         if (batches.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc)
-            throw new MalformedMessageException($"The bytes at {batches.Position:N0} are no record batch ({batches.End})");
+            throw new MalformedMessageException($"The bytes at {batches.Position:N0} are not a record batch ({batches.End})");
         return batches.Position;
     }
 

@@ -99,8 +99,8 @@ public sealed class ControllerService
             return $"The metadata quorum has no voter. Format the directory with --standalone, or set controller.quorum.voters={id}@HOST:PORT.";
         if (voters.Count > 1)
         {
-            return $"The metadata quorum has {voters.Count} voters ({voters.Ids()}). This version runs one node alone; nothing was changed. " +
-                $"Keep to the distributed cluster, or start a new directory with node {id} as the only voter.";
+            return $"The metadata quorum has {voters.Count} voters ({voters.Ids()}). This mode supports only a single node; nothing was changed. " +
+                $"Keep using the multi-node cluster, or start with a new directory and node {id} as the only voter.";
         }
 
         return voters.Voters[0].Id == id
@@ -253,7 +253,7 @@ public sealed class ControllerService
         foreach (var feature in image.Features.Finalized())
         {
             if (FeatureCatalog.SupportedLevels(feature.Name) is { } levels && levels.Contains(feature.Level)) continue;
-            return $"The cluster is at level {feature.Level} of {feature.Name}, which this version does not serve" +
+            return $"The cluster is at level {feature.Level} of {feature.Name}, which this version does not support" +
                 (FeatureCatalog.SupportedLevels(feature.Name) is { } served ? $" ({served.Min} to {served.Max})" : "") +
                 ". Nothing was changed; start it with a newer version.";
         }

@@ -61,7 +61,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
         }
 
         if (read != bytes.Length || !watch.Seen)
-            throw new MalformedMessageException($"The snapshot {path} is cut: {read:N0} of {bytes.Length:N0} bytes make whole batches");
+            throw new MalformedMessageException($"The snapshot {path} is truncated: only {read:N0} of {bytes.Length:N0} bytes are complete batches");
     }
 
     /// <summary>Timestamp of the last record that a snapshot holds, ms since 1970. Reads its first batch and no more.</summary>

@@ -83,7 +83,7 @@ public sealed class Connection : IDisposable
             if (versions is null)
             {
                 connection.Dispose();
-                return new(error!.IsEndByPeer ? error with { Text = $"{error.Text} before its first answer: a listener that wants TLS does so" } : error);
+                return new(error!.IsEndByPeer ? error with { Text = $"{error.Text} before its first response: the listener may require TLS" } : error);
             }
 
             connection.Versions = versions;
@@ -146,7 +146,7 @@ public sealed class Connection : IDisposable
         if (!_room.Wait(0, CancellationToken.None) && !await WaitForRoom(deadline, cancellation).ConfigureAwait(false))
         {
             return new(new LinkError(LinkFailure.TimedOut, Address,
-                $"{Address} did not answer {InFlightMax} requests in the time that {api.Key} had to be sent and answered"));
+                $"{Address} has {InFlightMax} requests in flight, and {api.Key} timed out waiting to be sent"));
         }
 
         if (TryWrite(api, version, request, null, out var frame) is { } unfit)
@@ -191,9 +191,9 @@ public sealed class Connection : IDisposable
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse> =>
         new(LinkFailure.UnsupportedVersion, Address,
-            $"{Address} does not serve {api.Key} in a version that is known here ({api.Versions}): "
+            $"{Address} does not support {api.Key} in a compatible version ({api.Versions}): "
             + (Versions.Of(api.Key) is { } theirs ? $"it serves {theirs}"
-                : Versions.IsOfController ? "it is a controller's listener; connect to a broker's" : "it does not serve it at all"));
+                : Versions.IsOfController ? "it is a controller listener; connect to a broker listener" : "it does not support this API at all"));
 
     private async ValueTask<bool> WaitForRoom(Deadline deadline, CancellationToken cancellation)
     {
@@ -224,7 +224,7 @@ public sealed class Connection : IDisposable
         {
             frame = null!;
             return new LinkError(LinkFailure.UnsupportedVersion, Address,
-                $"{api.Key} cannot be sent to {Address}, which speaks version {version} of it: {unfit.Message}", unfit);
+                $"Cannot send {api.Key} to {Address}, which supports version {version}: {unfit.Message}", unfit);
         }
     }
 
@@ -331,7 +331,7 @@ public sealed class Connection : IDisposable
         {
             frame.Dispose();
             // what ended here meanwhile is known already
-            if (IsOpen) throw new MalformedMessageException($"an answer to request {id}, which nobody sent");
+            if (IsOpen) throw new MalformedMessageException($"a response with the unknown correlation id {id}");
             return;
         }
 
@@ -384,9 +384,9 @@ public sealed class Connection : IDisposable
             return;
         }
 
-        var text = $"{Address} did not answer {late.Key} in time";
+        var text = $"{Address} did not respond to {late.Key} before the timeout";
         late.Fail(new LinkError(LinkFailure.TimedOut, Address, text));
-        Break(new LinkError(LinkFailure.ClosedHere, Address, $"The connection to {Address} was given up: {text}"));
+        Break(new LinkError(LinkFailure.ClosedHere, Address, $"The connection to {Address} was aborted: {text}"));
     }
 
     private LinkError ErrorOf(Exception ended)
@@ -394,16 +394,16 @@ public sealed class Connection : IDisposable
         switch (ended)
         {
             case EndOfStreamException:
-                return new(LinkFailure.EndOfStream, Address, $"{Address} closed the connection inside of an answer", ended);
+                return new(LinkFailure.EndOfStream, Address, $"{Address} closed the connection in the middle of a response", ended);
             case IOException:
                 return new(LinkFailure.Reset, Address, $"{Address}: {ended.Message}", ended);
             case OtherProtocolException:
                 return new(LinkFailure.OtherProtocol, Address, $"{Address} {ended.Message}", ended);
             case MalformedMessageException:
-                return new(LinkFailure.Malformed, Address, $"{Address} sent what cannot be read: {ended.Message}", ended);
+                return new(LinkFailure.Malformed, Address, $"{Address} sent a malformed response: {ended.Message}", ended);
             default:
                 _platform.Fault?.Invoke(ended);
-                return new(LinkFailure.Fault, Address, $"The connection to {Address} ended by a fault: {ended.Message}", ended);
+                return new(LinkFailure.Fault, Address, $"The connection to {Address} failed: {ended.Message}", ended);
         }
     }
 

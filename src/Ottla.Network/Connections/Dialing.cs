@@ -36,7 +36,7 @@ internal static class Dialing
         }
         catch (ArgumentException impossible)
         {
-            return (null, new LinkError(LinkFailure.UnknownName, address, $"{address} is no address: {impossible.Message}", impossible));
+            return (null, new LinkError(LinkFailure.UnknownName, address, $"{address} is not a valid address: {impossible.Message}", impossible));
         }
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {

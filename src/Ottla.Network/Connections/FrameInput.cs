@@ -36,7 +36,7 @@ internal sealed class FrameInput(IByteStream stream, int frameBytesMax, Func<int
         {
             Compact();
             var count = await stream.Receive(_buffer.AsMemory(_end)).ConfigureAwait(false);
-            if (count == 0 && _end > _start) throw new EndOfStreamException("closed inside of a frame");
+            if (count == 0 && _end > _start) throw new EndOfStreamException("closed in the middle of a frame");
             if (count == 0) return null;
             _end += count;
         }
@@ -45,8 +45,8 @@ internal sealed class FrameInput(IByteStream stream, int frameBytesMax, Func<int
         if (_isFirst && OtherProtocols.Recognize(_buffer.AsSpan(_start, LengthBytes)) is { } other) throw new OtherProtocolException(other);
         _isFirst = false;
         if (length < FrameBytesMin || length > frameBytesMax)
-            throw new MalformedMessageException($"an answer of {length:N0} bytes; {FrameBytesMin} to {frameBytesMax:N0} are taken");
-        if (admits?.Invoke(length) == false) throw new IOException($"no room for an answer of {length:N0} bytes now");
+            throw new MalformedMessageException($"a response of {length:N0} bytes; the allowed range is {FrameBytesMin} to {frameBytesMax:N0}");
+        if (admits?.Invoke(length) == false) throw new IOException($"not enough memory for a response of {length:N0} bytes");
         _start += LengthBytes;
         var frame = new AnswerFrame(length, memory);
         try
@@ -76,7 +76,7 @@ internal sealed class FrameInput(IByteStream stream, int frameBytesMax, Func<int
             else
             {
                 count = await stream.Receive(room).ConfigureAwait(false);
-                if (count == 0) throw new EndOfStreamException("closed inside of a frame");
+                if (count == 0) throw new EndOfStreamException("closed in the middle of a frame");
             }
 
             frame.Filled(count);

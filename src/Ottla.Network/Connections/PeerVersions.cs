@@ -57,11 +57,11 @@ public sealed class PeerVersions
     private static (PeerVersions? Versions, LinkError? Error) Take(Connection connection, ApiVersionsResponse answer)
     {
         if (answer.ErrorCode == ErrorCode.RebootstrapRequired)
-            return (null, new LinkError(LinkFailure.OtherNode, connection.Address, $"{connection.Address} is another node than it was, or of another cluster"));
+            return (null, new LinkError(LinkFailure.OtherNode, connection.Address, $"{connection.Address} is now a different node, or belongs to a different cluster"));
         if (answer.ErrorCode != ErrorCode.None)
         {
             return (null, new LinkError(LinkFailure.UnsupportedVersion, connection.Address,
-                $"{connection.Address} does not tell which versions it serves: {answer.ErrorCode.ProtocolName()}"));
+                $"{connection.Address} did not return its API versions: {answer.ErrorCode.ProtocolName()}"));
         }
 
         var ranges = new Dictionary<ApiKey, VersionRange>(answer.ApiKeys.Count);

@@ -49,7 +49,7 @@ internal sealed class Pending<TRequest, TResponse>(Api<TRequest, TResponse> api,
         catch (MalformedMessageException malformed)
         {
             frame.Dispose();
-            Fail(new LinkError(LinkFailure.Malformed, peer, $"The answer of {peer} to {api.Key} cannot be read: {malformed.Message}", malformed));
+            Fail(new LinkError(LinkFailure.Malformed, peer, $"Cannot parse the response from {peer} to {api.Key}: {malformed.Message}", malformed));
             throw;
         }
     }

@@ -113,7 +113,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         catch (TimeoutException)
         {
             var last = Volatile.Read(ref _lastError);
-            var text = _isAccepted ? $"{_address} takes connections and does not answer" : $"No connection to {_address} in time";
+            var text = _isAccepted ? $"{_address} accepts connections but does not respond" : $"Timed out connecting to {_address}";
             return new(new LinkError(LinkFailure.TimedOut, _address, $"{text}{(last is null ? "" : $"; the last try: {last.Text}")}", last?.Cause));
         }
     }

@@ -38,7 +38,7 @@ public sealed class NodePage
             var buffer = new byte[ReceiveBytes];
             while (await stream.Receive(buffer).ConfigureAwait(false) is > 0 and var count)
             {
-                if (answer.Length + count > bytesMax) throw new IOException($"The answer of http://{address} has more than {bytesMax >> 20} MiB");
+                if (answer.Length + count > bytesMax) throw new IOException($"The response from http://{address} is larger than {bytesMax >> 20} MiB");
                 answer.Write(buffer, 0, count);
             }
         }

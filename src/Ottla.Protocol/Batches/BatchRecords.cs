@@ -61,6 +61,6 @@ public ref struct BatchRecords
         CodecOutcome.TooLarge => $"it has more than {bytesMax} bytes.",
         CodecOutcome.Unavailable => Codec.For(header.Compression)!.UnavailableBecause!,
         _ when !header.HasKnownCompression => $"codec {(int)header.Compression} is unknown.",
-        _ => $"it is no sound {header.Compression.ToString().ToLowerInvariant()}.",
+        _ => $"it is not valid {header.Compression.ToString().ToLowerInvariant()}.",
     };
 }

@@ -37,31 +37,31 @@ public static class BatchValidator
     private static BatchVerdict? FrameProblem(ReadOnlySpan<byte> records)
     {
         if (records.Length < BatchHeader.BytesUpToMagic)
-            return Invalid("A produce request carries exactly one record batch for each partition; here is none.");
+            return Invalid("A produce request must have exactly one record batch per partition; found none.");
         var magic = records[BatchHeader.MagicPosition];
-        if (magic > BatchHeader.MagicLatest) return Corrupt($"A record batch cannot have magic {(sbyte)magic}.");
+        if (magic > BatchHeader.MagicLatest) return Corrupt($"Invalid record batch magic {(sbyte)magic}.");
         var size = BatchHeader.OverheadBytes + (long)BinaryPrimitives.ReadInt32BigEndian(records[BatchHeader.LengthPosition..]);
-        if (size < BatchHeader.HeaderBytes(magic)) return Corrupt($"A record batch of {size} bytes cannot be.");
-        if (size > records.Length) return Invalid($"The record batch has {size} bytes by its own account, and only {records.Length} came.");
+        if (size < BatchHeader.HeaderBytes(magic)) return Corrupt($"Invalid record batch size of {size} bytes.");
+        if (size > records.Length) return Invalid($"The record batch declares {size} bytes, but only {records.Length} were received.");
         if (magic < BatchHeader.MagicLatest)
-            return Invalid($"Record batches of magic {magic} are not taken any more; produce with magic 2 (clients since 0.11).");
-        if (size < records.Length) return Invalid("A produce request carries exactly one record batch for each partition; here are more.");
+            return Invalid($"Record batches with magic {magic} are no longer supported; produce with magic 2 (clients since 0.11).");
+        if (size < records.Length) return Invalid("A produce request must have exactly one record batch per partition; found several.");
         return null;
     }
 
     private static BatchVerdict? HeaderProblem(in BatchHeader header, ReadOnlySpan<byte> batch, in BatchRules rules)
     {
-        if (header.BaseOffset != Offset.Zero) return Invalid($"The base offset of a produced batch is 0, not {header.BaseOffset}.");
+        if (header.BaseOffset != Offset.Zero) return Invalid($"The base offset of a produced batch must be 0, not {header.BaseOffset}.");
         if (batch.Length > rules.MessageBytesMax)
             return BatchVerdict.Refuse(ErrorCode.MessageTooLarge,
-                $"The record batch has {batch.Length} bytes; the topic takes {rules.MessageBytesMax} (max.message.bytes).");
+                $"The record batch has {batch.Length} bytes; the topic's limit is {rules.MessageBytesMax} (max.message.bytes).");
         var crc = BatchHeader.ComputeCrc(batch);
-        if (crc != header.Crc) return Corrupt($"The checksum of the record batch is {header.Crc}, that of its bytes {crc}.");
+        if (crc != header.Crc) return Corrupt($"The record batch is corrupt (stored checksum {header.Crc}, computed checksum {crc}).");
         if (header.LastOffsetDelta < 0 || header.RecordCount <= 0 || header.LastOffsetDelta != header.RecordCount - 1L)
-            return Misnumbered($"A count of {header.RecordCount} records does not go with a last offset delta of {header.LastOffsetDelta}.");
+            return Misnumbered($"The record count {header.RecordCount} does not match the last offset delta {header.LastOffsetDelta}.");
         if (header.IsControl) return Misnumbered("Clients may not write control records.");
         if (header.HasProducerId && header.BaseSequence < 0)
-            return Misnumbered($"Producer {header.ProducerId} sent the base sequence {header.BaseSequence}.");
+            return Misnumbered($"Producer {header.ProducerId} sent the invalid base sequence {header.BaseSequence}.");
         return null;
     }
 
@@ -83,7 +83,7 @@ public static class BatchValidator
             CodecOutcome.Done => Judge(header, rules, nowMs, walk),
             CodecOutcome.TooLarge => BatchVerdict.Refuse(ErrorCode.MessageTooLarge,
                 $"The record batch decompresses to more than {rules.DecompressedBytesMax} bytes (max.decompressed.message.bytes)."),
-            _ => Invalid($"The records are not sound {header.Compression.ToString().ToLowerInvariant()}."),
+            _ => Invalid($"The records are not valid {header.Compression.ToString().ToLowerInvariant()}."),
         };
     }
 

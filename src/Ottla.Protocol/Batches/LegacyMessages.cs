@@ -66,12 +66,12 @@ public static class LegacyMessages
         {
             var header = messages.Header;
             if (header.Magic != outer.Magic || header.IsCompressed)
-                throw new MalformedMessageException($"The compressed message at offset {outer.LastOffset} holds messages of another kind.");
+                throw new MalformedMessageException($"The compressed message at offset {outer.LastOffset} contains messages of a different format.");
             records.Add(ReadOne(header, messages.Current));
         }
 
         if (messages.End != BatchesEnd.Whole || records.Count == 0)
-            throw new MalformedMessageException($"The compressed message at offset {outer.LastOffset} is not whole inside.");
+            throw new MalformedMessageException($"The compressed message at offset {outer.LastOffset} contains an incomplete message.");
         return Placed(outer, records);
     }
 

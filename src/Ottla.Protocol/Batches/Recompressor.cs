@@ -90,10 +90,10 @@ public static class Recompressor
     private static BatchVerdict Refuse(CodecOutcome outcome, CompressionType from, ICodec? to, in BatchRules rules) => outcome switch
     {
         CodecOutcome.Unavailable => BatchVerdict.Refuse(ErrorCode.UnsupportedCompressionType,
-            $"The topic's compression.type can't be served here: {to?.UnavailableBecause ?? Codec.For(from)?.UnavailableBecause}"),
+            $"The topic's compression.type is not available on this broker: {to?.UnavailableBecause ?? Codec.For(from)?.UnavailableBecause}"),
         CodecOutcome.TooLarge => BatchVerdict.Refuse(ErrorCode.MessageTooLarge,
             $"With the topic's compression.type the record batch has more than {rules.MessageBytesMax} bytes (max.message.bytes), "
             + $"or {RatioMax} times as many before it is compressed."),
-        _ => BatchVerdict.Refuse(ErrorCode.InvalidRecord, $"The records are not sound {from.ToString().ToLowerInvariant()}."),
+        _ => BatchVerdict.Refuse(ErrorCode.InvalidRecord, $"The records are not valid {from.ToString().ToLowerInvariant()}."),
     };
 }

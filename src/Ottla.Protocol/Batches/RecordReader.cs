@@ -27,8 +27,8 @@ public ref struct RecordReader
     internal RecordReader(scoped in BatchHeader header, ReadOnlySpan<byte> records, int count)
     {
         if (header.Magic != BatchHeader.MagicLatest)
-            throw new MalformedMessageException($"Records of a batch with magic {header.Magic} are not read as those of magic 2.");
-        if (count < 0) throw new MalformedMessageException($"A batch claims {count} records.");
+            throw new MalformedMessageException($"A batch with magic {header.Magic} cannot be read as magic 2.");
+        if (count < 0) throw new MalformedMessageException($"A batch has the invalid record count {count}.");
         _header = header;
         _records = records;
         _count = count;
@@ -43,7 +43,7 @@ public ref struct RecordReader
     {
         if (_read == _count)
         {
-            if (_position != _records.Length) throw Malformed("has bytes behind its last record");
+            if (_position != _records.Length) throw Malformed("has extra bytes after its last record");
             return false;
         }
 
@@ -62,12 +62,12 @@ public ref struct RecordReader
 
         var at = 1;
         if (!Varint.TryRead(body, ref at, out long timestampDelta) || !Varint.TryRead(body, ref at, out int offsetDelta))
-            throw Malformed("has a record that is cut");
+            throw Malformed("has a truncated record");
         var fieldsStart = at;
         var key = Field(body, ref at);
         var value = Field(body, ref at);
         if (!Varint.TryRead(body, ref at, out int headerCount) || headerCount < 0)
-            throw Malformed("has a record with a false count of headers");
+            throw Malformed("has a record with an invalid header count");
         var headersStart = at;
         for (var i = 0; i < headerCount; i++)
         {

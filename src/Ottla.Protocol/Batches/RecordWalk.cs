@@ -49,7 +49,7 @@ internal struct RecordWalk
         {
             if (!TryPass(ref cursor, out var timestampDelta, out var offsetDelta, out var hasKey))
             {
-                Problem = $"Record {index} of {_count} does not fit into the batch, or its fields not into it.";
+                Problem = $"Record {index} of {_count} exceeds the batch, or its fields exceed the record.";
                 return;
             }
 

@@ -99,7 +99,7 @@ public ref struct MessageReader
     private static void RefuseGrown(string text)
     {
         var bytes = Encoding.UTF8.GetByteCount(text);
-        if (bytes > WireLimits.StringBytesMax) throw new MalformedMessageException($"a string that is no UTF-8 and would take {bytes} bytes when written");
+        if (bytes > WireLimits.StringBytesMax) throw new MalformedMessageException($"a string that is not valid UTF-8 and would take {bytes} bytes when written");
     }
 
     public ReadOnlyMemory<byte> ReadBytes(bool flexible) => ReadNullableBytes(flexible) ?? throw Null("bytes");

@@ -211,7 +211,7 @@ public sealed class MessageWriter : IDisposable
         if (value.Length == 0 || (value.Length <= CopiedRecordsBytes && _length < CopiesRecordsUpTo))
         {
             using var source = value.Source;
-            if (source.ReadInto(Take(value.Length)) != value.Length) throw new IOException("The records that were to be sent are not there any more");
+            if (source.ReadInto(Take(value.Length)) != value.Length) throw new IOException("The records to be sent no longer exist");
             return;
         }
 

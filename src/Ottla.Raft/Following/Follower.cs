@@ -119,7 +119,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
     {
         if (leaders.End < Offset.Zero || leaders.Epoch.Value < 0)
         {
-            Distrust($"says that its log parts from this one at {leaders}");
+            Distrust($"reports that its log diverges from this one at {leaders}");
             return;
         }
 
@@ -127,7 +127,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
         var cut = mine.Epoch == leaders.Epoch ? Offset.Min(mine.End, leaders.End) : mine.End;
         if (cut >= core.Log.End || cut < core.Log.Start || cut < core.HighWatermark)
         {
-            Distrust($"wants the metadata log cut at {cut}, which ends at {core.Log.End} and of which all below {core.HighWatermark} is committed");
+            Distrust($"requests truncation to {cut}, but the metadata log ends at {core.Log.End} and is committed up to {core.HighWatermark}");
             return;
         }
 
@@ -151,7 +151,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
         if (!isOrdered || batches.Base != core.Log.End || batches.End <= batches.Base)
         {
             Distrust($"sent records from {batches.Base} to {batches.End} of epochs {string.Join(",", batches.Epochs.Select(e => e.Epoch))}, " +
-                $"behind {core.Log.Last} in epoch {core.Epoch}");
+                $"after {core.Log.Last} in epoch {core.Epoch}");
             return false;
         }
 
@@ -165,7 +165,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
     /// <summary>The leader says something that can't be: nothing of it is done, and it is asked again.</summary>
     private void Distrust(string what)
     {
-        core.Notice($"Node {core.Leader}, leader of the metadata quorum in epoch {core.Epoch}, {what}; passed over. Is its directory of another cluster, or an old copy?");
+        core.Notice($"Node {core.Leader}, metadata quorum leader in epoch {core.Epoch}, {what}; ignored. Its directory may be an old copy or from another cluster.");
         FetchAgainLater();
     }
 
@@ -178,7 +178,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
 
     private void BeginSnapshot(LogPoint id)
     {
-        if (id.End <= core.HighWatermark || id.Epoch.Value < 0 || id.Epoch > core.Epoch) Distrust($"offers the snapshot {id}, which this log is ahead of");
+        if (id.End <= core.HighWatermark || id.Epoch.Value < 0 || id.Epoch > core.Epoch) Distrust($"offers snapshot {id}, which is older than this log");
         else core.Snapshot = new SnapshotFetch(id, 0, IsStoring: false);
     }
 
@@ -234,7 +234,7 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
     {
         if (core.Snapshot?.Id != id) return;
         core.Snapshot = null;
-        Distrust($"sent a snapshot {id} that can't be read");
+        Distrust($"sent an unreadable snapshot {id}");
     }
 
     private void FetchAgainLater()

@@ -32,8 +32,8 @@ internal sealed class Leadership(QuorumCore core, VoterChanges changes)
         if (isRemoved || lost <= core.Now)
         {
             core.Notice(isRemoved
-                ? $"Node {core.Local.Key.Id} is no voter of the metadata quorum any more and gives up leading epoch {core.Epoch}."
-                : $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} gives up leading epoch {core.Epoch}.");
+                ? $"Node {core.Local.Key.Id} is no longer a voter of the metadata quorum and resigns as leader of epoch {core.Epoch}."
+                : $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} resigns in epoch {core.Epoch}.");
             core.Resign();
             return;
         }
@@ -105,7 +105,7 @@ internal sealed class Leadership(QuorumCore core, VoterChanges changes)
     {
         if (_duplicateTold > core.Now - 10_000L) return ErrorCode.InvalidRequest;
         _duplicateTold = core.Now;
-        core.Notice($"Two nodes call themselves voter {key.Id} of the metadata quorum: the one with directory {key.DirectoryId} is refused. Give it a node.id of its own.");
+        core.Notice($"Two nodes claim to be voter {key.Id} of the metadata quorum: the one with directory {key.DirectoryId} is rejected. Give it a unique node.id.");
         return ErrorCode.InvalidRequest;
     }
 

@@ -101,8 +101,8 @@ internal sealed class VoterChanges(QuorumCore core)
         var rest = core.Voters.Without(leaving);
         var absent = rest with { Voters = [.. rest.Voters.Where(voter => !core.State!.IsPresent(voter, core.Now))] };
         return rest.Count - absent.Count >= rest.Majority ? null
-            : $"Voter {leaving} is not removed: the voters {rest.Ids()} would be no majority, because the leader does not hear from {absent.Keys()}. " +
-              "Start what is down, or first remove the voter whose disk is lost";
+            : $"Cannot remove voter {leaving}: the voters {rest.Ids()} would have no majority, because the leader cannot reach {absent.Keys()}. " +
+              "Start the stopped voters, or first remove the voter whose disk is lost";
     }
 
     private void Update(long id, QuorumRequest.UpdateVoter update)
@@ -142,7 +142,7 @@ internal sealed class VoterChanges(QuorumCore core)
             {
                 var missing = (core.Voters with { Voters = [.. core.Voters.Voters.Where(voter => !reported.Exists(other => other.Id == voter.Id))] }).Ids();
                 core.Answer(id, Refuse(ErrorCode.InvalidUpdateVersion, $"Invalid update version {raise.Level} for feature kraft.version. " +
-                    $"The voters {missing} have not said that they support it."));
+                    $"The voters {missing} have not reported support for it."));
             }
             else if (raise.IsDryRun) core.Answer(id, new QuorumAnswer.Done(ErrorCode.None));
             else AppendVoters(new PendingChange(id, raise, core.Now + core.Settings.RequestTimeoutMs), new VoterSet(raise.Level, reported));

@@ -23,16 +23,16 @@ internal sealed class Outage(QuorumOptions settings)
 
     public static string Describe(RequestFailure failure) => failure switch
     {
-        RequestFailure.TimedOut => "no answer in time",
+        RequestFailure.TimedOut => "request timed out",
         RequestFailure.Refused => "connection refused",
         RequestFailure.Disconnected => "connection broken",
-        _ => "speaks something else there",
+        _ => "uses a different protocol on that port",
     };
 
     public static string Describe(ErrorCode error) => error switch
     {
-        ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition => $"has no metadata log, as at the port of a broker's listener ({error.ProtocolName()})",
-        ErrorCode.InvalidVoterKey => $"runs from another directory than the one that has the vote, as after a lost disk ({error.ProtocolName()})",
+        ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition => $"has no metadata log; the port may be a broker listener ({error.ProtocolName()})",
+        ErrorCode.InvalidVoterKey => $"has a different directory id than the registered voter, for example after a disk failure ({error.ProtocolName()})",
         _ => error.ProtocolName(),
     };
 
@@ -59,8 +59,8 @@ internal sealed class Outage(QuorumOptions settings)
         NextMs = now + _pauseMs;
         var who = string.Join(", ", voters.Voters.Select(voter => voter.Id));
         var reasons = _failures.Count == 0 ? "" : $" Last heard: {string.Join("; ", _failures.Select(failure => $"{failure.Key} {failure.Value}"))}.";
-        return $"No leader of the metadata quorum for {Seconds(now - _sinceMs)}: of the voters {(who.Length == 0 ? "(none known)" : who)} a majority has to run and be " +
-            $"reached.{reasons} Check that these nodes run and that controller.quorum.voters or controller.quorum.bootstrap.servers name their ports. Trying on.";
+        return $"No leader of the metadata quorum for {Seconds(now - _sinceMs)}: a majority of the voters {(who.Length == 0 ? "(none known)" : who)} must be running and " +
+            $"reachable.{reasons} Check these nodes, and their ports in controller.quorum.voters or controller.quorum.bootstrap.servers. Retrying.";
     }
 
     private string? Settle(long now, BrokerId leader)

@@ -247,7 +247,7 @@ internal sealed partial class QuorumCore
         State = null;
         Role = QuorumRole.Resigned;
         foreach (var fetch in WaitingFetches.TakeDue(_ => true)) Answer(fetch.Id, new QuorumAnswer.Fetched(ErrorCode.NotLeaderOrFollower));
-        AnswerPendingChange(ErrorCode.NotLeaderOrFollower, "The leader of the metadata quorum gave up its office.");
+        AnswerPendingChange(ErrorCode.NotLeaderOrFollower, "The leader of the metadata quorum resigned.");
     }
 
     /// <summary>How long to wait for an election, by chance: from one time-out to two.</summary>

@@ -208,7 +208,7 @@ public sealed class QuorumNode
         _core.Again = true;
         if (answer.Error == ErrorCode.InconsistentClusterId)
         {
-            Failed(sent, RequestFailure.Unusable, "belongs to another cluster (look at its port, and at the cluster.id in its meta.properties)");
+            Failed(sent, RequestFailure.Unusable, "belongs to another cluster (check its port, and the cluster.id in its meta.properties)");
             return;
         }
 

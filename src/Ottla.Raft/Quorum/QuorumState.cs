@@ -34,8 +34,8 @@ public sealed record QuorumState(
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
             throw new MalformedMessageException(
-                $"{FileName} is not what a quorum writes: {e.Message.TrimEnd('.')}. It keeps a node from voting twice. One that votes alone can do without it: move it away "
-                + "and start again. One of several voters may do so as soon as another one leads.");
+                $"{FileName} is invalid: {e.Message.TrimEnd('.')}. This file prevents a node from voting twice. If this is the only voter, move the file away "
+                + "and restart. With several voters, do so only once another voter is the leader.");
         }
     }
 
@@ -57,7 +57,7 @@ public sealed record QuorumState(
                 case "votedId": state = state with { Voted = new BrokerId(reader.GetInt32()) }; break;
                 case "appliedOffset": state = state with { AppliedOffset = reader.GetInt64() }; break;
                 case "votedDirectoryId":
-                    if (!Uuid.TryParse(reader.GetString(), out var directory)) throw new FormatException("votedDirectoryId is no id");
+                    if (!Uuid.TryParse(reader.GetString(), out var directory)) throw new FormatException("votedDirectoryId is not a valid id");
                     state = state with { VotedDirectory = directory };
                     break;
                 case "currentVoters": state = state with { VoterIds = ReadVoters(ref reader) }; break;
@@ -66,7 +66,7 @@ public sealed record QuorumState(
         }
 
         if (version is null) throw new FormatException("data_version is missing");
-        if (version is < 0 or > 1) throw new FormatException($"data_version {version} is not known; versions 0 and 1 are");
+        if (version is < 0 or > 1) throw new FormatException($"data_version {version} is not supported; expected 0 or 1");
         return state with { DataVersion = (short)version };
     }
 
@@ -74,7 +74,7 @@ public sealed record QuorumState(
     {
         var voters = new List<int>();
         if (reader.TokenType == JsonTokenType.Null) return voters;
-        if (reader.TokenType != JsonTokenType.StartArray) throw new FormatException("currentVoters is no array");
+        if (reader.TokenType != JsonTokenType.StartArray) throw new FormatException("currentVoters is not an array");
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
             if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("voterId"u8))

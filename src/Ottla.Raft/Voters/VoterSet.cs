@@ -64,7 +64,7 @@ public sealed record VoterSet(short KRaftVersion, IReadOnlyList<Voter> Voters)
         foreach (var entry in entries)
         {
             if (TryParseVoter(entry.Trim(), listener) is not { } voter) return $"'{entry}' is not ID@HOST:PORT";
-            if (found.Any(other => other.Id == voter.Id)) return $"the id {voter.Id} is there twice";
+            if (found.Any(other => other.Id == voter.Id)) return $"duplicate id {voter.Id}";
             found.Add(voter);
         }
 

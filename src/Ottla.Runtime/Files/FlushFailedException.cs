@@ -7,12 +7,12 @@ namespace Ottla.Runtime.Files;
 public sealed class FlushFailedException : IOException
 {
     public FlushFailedException(string path, Exception cause)
-        : base($"{path} could not be put on the disk: {cause.Message}", cause)
+        : base($"Cannot flush {path} to disk: {cause.Message}", cause)
     {
     }
 
     public FlushFailedException(string path, string why)
-        : base($"{path} could not be put on the disk: {why}")
+        : base($"Cannot flush {path} to disk: {why}")
     {
     }
 }

@@ -203,7 +203,7 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
     public byte[] ReadAll(string path, int maxBytes)
     {
         using var file = Open(path, OpenFor.Reading);
-        if (file.Length > maxBytes) throw new IOException($"{path} has {file.Length:N0} bytes; at most {maxBytes:N0} are read");
+        if (file.Length > maxBytes) throw new IOException($"{path} has {file.Length:N0} bytes; the limit is {maxBytes:N0}");
         var bytes = new byte[file.Length];
         return bytes[..file.ReadFully(0, bytes)];
     }

@@ -13,7 +13,7 @@ public static class FaultText
     public static string Of(Exception fault)
     {
         // no bug of ours, so no place in the code either
-        if (DiskFault.IsFull(fault)) return $"{fault.Message.ReplaceLineEndings(" ")}. What was stored is safe; free some room on that disk";
+        if (DiskFault.IsFull(fault)) return $"{fault.Message.ReplaceLineEndings(" ")}. Existing data is safe; free up space on that disk";
         var causes = new List<string>();
         Add(causes, fault);
         var frames = (fault.StackTrace ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Take(FramesMax);

@@ -121,7 +121,7 @@ internal sealed class OsByteStream : IByteStream
             var count = await receiving.ConfigureAwait(false);
             Interlocked.Add(ref _moved, count);
             // the end that a Close on this side brings is no end of what the peer sends
-            return count == 0 && _closed ? throw new ConnectionLostException("The connection was closed here") : count;
+            return count == 0 && _closed ? throw new ConnectionLostException("The connection was closed locally") : count;
         }
         catch (Exception broken) when (broken is SocketException or ObjectDisposedException)
         {

@@ -91,7 +91,7 @@ public sealed partial class OsFileSystem : IFileSystem
         using var file = Guard(path, static p => new FileStream(p, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
         if (!file.CanSeek) return ReadPipe(file, path, maxBytes);
         var length = file.Length;
-        if (length > maxBytes) throw new IOException($"{path} has {length:N0} bytes; at most {maxBytes:N0} are read");
+        if (length > maxBytes) throw new IOException($"{path} has {length:N0} bytes; the limit is {maxBytes:N0}");
         var bytes = new byte[length];
         var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return read == bytes.Length ? bytes : bytes[..read];
@@ -152,7 +152,7 @@ public sealed partial class OsFileSystem : IFileSystem
         Span<byte> piece = stackalloc byte[4096];
         while (pipe.Read(piece) is > 0 and var count)
         {
-            if (all.Length + count > maxBytes) throw new IOException($"{path} has more than {maxBytes:N0} bytes, which are the most that are read");
+            if (all.Length + count > maxBytes) throw new IOException($"{path} exceeds the limit of {maxBytes:N0} bytes");
             all.Write(piece[..count]);
         }
 

@@ -18,12 +18,12 @@ public sealed partial class OsProcesses(IReadOnlyList<string>? program = null) :
 
     public IChildProcess StartSelf(IReadOnlyList<string> arguments, string outputFile)
     {
-        if (!IsSupported) throw new IOException("Starting nodes as processes of their own needs a Unix system.");
+        if (!IsSupported) throw new IOException("Starting nodes as separate processes requires a Unix system.");
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
         foreach (var word in (string[])["-c", Redirect, outputFile, .. program ?? Self(), .. arguments]) start.ArgumentList.Add(word);
         try
         {
-            return new Child(Process.Start(start) ?? throw new IOException("The system started no process and did not say why."));
+            return new Child(Process.Start(start) ?? throw new IOException("The process failed to start for an unknown reason."));
         }
         catch (Win32Exception refused)
         {
@@ -34,7 +34,7 @@ public sealed partial class OsProcesses(IReadOnlyList<string>? program = null) :
     // run from the build, the process is the host's and the program one of its arguments
     internal static string[] Self()
     {
-        var host = Environment.ProcessPath ?? throw new IOException("The system does not say what this program is.");
+        var host = Environment.ProcessPath ?? throw new IOException("Cannot determine the path of this executable.");
         var isHost = Path.GetFileNameWithoutExtension(host) == "dotnet";
         return isHost ? [host, Path.Combine(AppContext.BaseDirectory, "ottla.dll")] : [host];
     }

@@ -22,10 +22,10 @@ public sealed partial class OsProgram : IProgram
 
     public void Link(string path)
     {
-        var target = Environment.ProcessPath ?? throw new IOException("The system does not say what this program is.");
+        var target = Environment.ProcessPath ?? throw new IOException("Cannot determine the path of this executable.");
         var present = new FileInfo(path);
         if (present.LinkTarget is not null) present.Delete();
-        else if (present.Exists) throw new IOException($"{path} is a file of its own; move it away first");
+        else if (present.Exists) throw new IOException($"{path} is not a link; move it away first");
         File.CreateSymbolicLink(path, target);
     }
 
@@ -36,7 +36,7 @@ public sealed partial class OsProgram : IProgram
         foreach (var word in (string[])["-c", Detach, outputFile, .. OsProcesses.Self(), .. arguments]) start.ArgumentList.Add(word);
         try
         {
-            using var process = Process.Start(start) ?? throw new IOException("The system started no process and did not say why.");
+            using var process = Process.Start(start) ?? throw new IOException("The process failed to start for an unknown reason.");
             return process.Id;
         }
         catch (Win32Exception refused)
@@ -47,7 +47,7 @@ public sealed partial class OsProgram : IProgram
 
     public IReadOnlyList<RunningProgram> Others()
     {
-        if (!OperatingSystem.IsLinux()) throw new IOException("This system does not tell which processes run a program; send SIGTERM to the node yourself.");
+        if (!OperatingSystem.IsLinux()) throw new IOException("Cannot list processes on this system; send SIGTERM to the node yourself.");
         var own = Environment.ProcessPath;
         var others = new List<RunningProgram>();
         foreach (var path in Directory.EnumerateDirectories("/proc"))

@@ -53,7 +53,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
             throw new IOException(refused.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => $"Cannot listen on {where}: the address is in use. Stop the process that holds it, or choose another port.",
-                SocketError.AccessDenied => $"Cannot listen on {where}: the system does not allow it (ports below 1024 need a privilege).",
+                SocketError.AccessDenied => $"Cannot listen on {where}: permission denied (ports below 1024 require privileges).",
                 SocketError.AddressNotAvailable => $"Cannot listen on {where}: this machine does not have that address. Correct the host.",
                 _ => $"Cannot listen on {where}: {refused.Message}.",
             }, refused);
@@ -67,7 +67,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         try
         {
             var targets = Array.ConvertAll(await AddressesOf(host, port, cancellation).ConfigureAwait(false), found => new IPEndPoint(found, port));
-            if (targets.Length == 0) throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: the name has no address.");
+            if (targets.Length == 0) throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: the host name does not resolve.");
             if (targets.Length == 1) return await Connect(targets[0], options, cancellation).ConfigureAwait(false);
             return await AddressRace.Connect(targets.Length, (i, token) => Connect(targets[i], options, token).AsTask(), TimeProvider.System, cancellation)
                 .ConfigureAwait(false);
@@ -75,7 +75,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         catch (ArgumentException absurd)
         {
             // addresses come from peers: a name longer than any can be, a port below zero
-            throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: that is no address.", absurd);
+            throw new ConnectException(ConnectFault.UnknownName, $"Cannot connect to {host}:{port}: invalid address.", absurd);
         }
     }
 
@@ -214,7 +214,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
         catch (Exception unknown) when (unknown is SocketException or ArgumentException)
         {
-            throw new IOException($"Cannot listen on {host}: the name has no address ({unknown.Message}). Correct the host.", unknown);
+            throw new IOException($"Cannot listen on {host}: the host name does not resolve ({unknown.Message}). Correct the host.", unknown);
         }
     }
 }

@@ -99,7 +99,7 @@ public static class JavaProperties
                 if (digits.Length == HexDigits && ushort.TryParse(digits, hex, CultureInfo.InvariantCulture, out var code))
                     plain.Append((char)code);
                 else
-                    fault ??= $"\\u{digits} is no letter: \\u has four hexadecimal digits after it, and a backslash by itself is written \\\\";
+                    fault ??= $"\\u{digits} is an invalid escape: \\u needs four hexadecimal digits, and a literal backslash is written \\\\";
                 continue;
             }
 
@@ -108,7 +108,7 @@ public static class JavaProperties
 
         var whole = plain.ToString();
         if (HasHalfALetter(whole))
-            fault ??= "it has half of a letter: letters beyond \\uFFFF are written as two escapes, one after the other";
+            fault ??= "it has an unpaired surrogate: characters above \\uFFFF are written as two consecutive escapes";
         return whole;
     }
 

@@ -46,7 +46,7 @@ internal sealed partial class Application(Routes routes, Audience audience, ILog
 #pragma warning restore CA1031
         {
             LogFault(_log, fault, context.Request.Method, context.Request.Path);
-            await Answer(context, StatusCodes.Status500InternalServerError, "Ottla failed to answer this; the reason is in its log.").ConfigureAwait(false);
+            await Answer(context, StatusCodes.Status500InternalServerError, "Internal error; see Ottla's log for the cause.").ConfigureAwait(false);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed partial class Application(Routes routes, Audience audience, ILog
         var refusal = audience.Refuses(request.Host.Value ?? "", changes, request.Headers.Origin, request.Headers["Sec-Fetch-Site"]);
         if (refusal is not null) return Answer(context, StatusCodes.Status403Forbidden, refusal);
         if (routes.Find(request.Method, request.Path.Value ?? "/", out var others) is { } handler) return handler(context);
-        if (others.Count == 0) return Answer(context, StatusCodes.Status404NotFound, "There is nothing here.");
+        if (others.Count == 0) return Answer(context, StatusCodes.Status404NotFound, "Not found.");
         context.Response.Headers.Allow = string.Join(", ", others);
         return Answer(context, StatusCodes.Status405MethodNotAllowed, $"This takes {string.Join(" or ", others)}.");
     }

@@ -17,12 +17,12 @@ internal sealed class Audience(string listenerHost, bool asksNobody = false)
     public string? Refuses(string host, bool changes, string? origin, string? fetchSite)
     {
         if (_isLoopback && !IsLocal(NameOf(host)))
-            return $"This address serves its own machine, under the names localhost and 127.0.0.1, not '{Shown(host)}'. A proxy in front of it has to set the Host header so.";
+            return $"This address accepts only the host names localhost and 127.0.0.1, not '{Shown(host)}'. A proxy must set the Host header to one of them.";
         if (asksNobody && NameOf(host) is var name && name.Contains('.') && !IPAddress.TryParse(name, out _))
-            return $"Nobody has to log in here, so only localhost, addresses and names without a dot are served, not '{Shown(host)}'.";
+            return $"Login is disabled, so only localhost, IP addresses and host names without a dot are accepted, not '{Shown(host)}'.";
         if (!changes) return null;
-        if (origin is not null && !IsSame(origin, host)) return $"A page of '{Shown(origin)}' may not change anything here.";
-        return fetchSite is null or "same-origin" or "none" ? null : "A page of another site may not change anything here.";
+        if (origin is not null && !IsSame(origin, host)) return $"Cross-origin changes from '{Shown(origin)}' are not allowed.";
+        return fetchSite is null or "same-origin" or "none" ? null : "Cross-site changes are not allowed.";
     }
 
     private static bool IsSame(string origin, string host) =>

@@ -116,6 +116,6 @@ internal sealed partial class Doorkeeper(IReadOnlyList<PlainPage> pages, Audienc
         await body.End().ConfigureAwait(false);
     }
 
-    [LoggerMessage(EventId = 1902, Level = LogLevel.Error, Message = "A page for probes and Prometheus failed")]
+    [LoggerMessage(EventId = 1902, Level = LogLevel.Error, Message = "A health or metrics request failed")]
     private static partial void LogFault(ILogger logger, Exception fault);
 }

@@ -24,7 +24,7 @@ internal static class FullHouse
 
     private static async Task Tell(Guest guest, int connectionsMax, TimeProvider time)
     {
-        var text = $"{connectionsMax} connections are open here, as many as Ottla serves at a time. Close some pages of the console, then load this one again.\n";
+        var text = $"The limit of {connectionsMax} HTTP connections is reached. Close some console tabs, then reload this page.\n";
         var answer = $"HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {text.Length}\r\nRetry-After: 5\r\n"
             + $"Cache-Control: no-store\r\nConnection: close\r\n\r\n{text}";
         var stream = guest.Stream;

@@ -110,7 +110,7 @@ public sealed class FailoverTests : IAsyncDisposable
         Log.Elect(new LeaderEpoch(1), ErrorCode.RequestTimedOut);
         foreach (var commit in commits) Assert.Equal(ErrorCode.NotCoordinator, await commit);
         await Patience.Until(async () => await Committed(First, "g4"), offset => offset >= 0);
-        Assert.Contains("loaded anew", _scene.Logged.Text, StringComparison.Ordinal);
+        Assert.Contains("are reloaded", _scene.Logged.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -149,10 +149,10 @@ public sealed class HostileGroupRequestsTests : IAsyncDisposable
         await coordinator.OnElected(0, new LeaderEpoch(1));
         Assert.Equal(ErrorCode.UnknownServerError, await Commit(coordinator, "g", 1, topic: "bomb"));
         Assert.Equal(ErrorCode.None, await Commit(coordinator, "g", 1));
-        Assert.Contains("OffsetCommit v8 of client 'app' (/10.0.0.1) failed inside for 'g' (__consumer_offsets-0): InvalidOperationException: tick",
+        Assert.Contains("Internal error in OffsetCommit v8 of client 'app' (/10.0.0.1) for 'g' (__consumer_offsets-0): InvalidOperationException: tick",
             _scene.Logged.Text, StringComparison.Ordinal);
         await Commit(coordinator, "g", 1, topic: "bomb");
-        Assert.Equal(1, _scene.Logged.Text.Split("failed inside").Length - 1);
+        Assert.Equal(1, _scene.Logged.Text.Split("Internal error in").Length - 1);
     }
 
     [Fact]

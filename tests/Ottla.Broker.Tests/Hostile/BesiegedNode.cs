@@ -87,7 +87,7 @@ internal sealed class BesiegedNode : IAsyncDisposable
         Assert.NotNull((await _neighbour.Ask<MetadataResponse>(new MetadataRequest { Topics = [] }, 12)).ClusterId);
     }
 
-    public IEnumerable<string> Complaints() => _node.Logged().Split('\n').Where(line => line.Contains("failed inside", StringComparison.Ordinal));
+    public IEnumerable<string> Complaints() => _node.Logged().Split('\n').Where(line => line.Contains("Internal error in", StringComparison.Ordinal));
 
     public async ValueTask DisposeAsync()
     {

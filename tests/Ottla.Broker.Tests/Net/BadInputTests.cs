@@ -23,9 +23,9 @@ public sealed class BadInputTests
         logs.Dispose();
         var told = lines.Text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, told.Length);
-        Assert.Contains("10.0.0.1 sent on listener PLAINTEXT what is no request: frame 0", told[0]);
+        Assert.Contains("10.0.0.1 sent an invalid request on listener PLAINTEXT: frame 0", told[0]);
         Assert.Contains("frame 6", told[1]);
-        Assert.Contains("(5 more since the last such line)", told[1]);
+        Assert.Contains("(5 similar messages suppressed)", told[1]);
     }
 
     private sealed class Clock : TimeProvider

@@ -31,7 +31,7 @@ public sealed class HandlerFaultTests
         Assert.Equal(ErrorCode.None, Read<HeartbeatResponse>(frames[1], 0, flexible: false).ErrorCode);
         logs.Dispose();
         var line = Assert.Single(log.Text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        Assert.Contains("Produce v9 of client test at 10.0.0.1 failed inside", line);
+        Assert.Contains("Internal error in Produce v9 from client test at 10.0.0.1", line);
         Assert.Contains("a bug (NotSupportedException)", line);
     }
 

@@ -51,7 +51,7 @@ public sealed class ClusterTests
         await Patience.Until(InSync, isr => isr.Count == 2);
         var warnings = cluster.Warnings();
         Assert.Contains("the disk is full", warnings);
-        Assert.DoesNotContain("look at the disk of node 1", warnings);
+        Assert.DoesNotContain("check the disk of node 1", warnings);
 
         async Task<List<int>> InSync() =>
             (await client.Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 12)).Topics[0].Partitions[0].IsrNodes;

@@ -56,7 +56,7 @@ public sealed class ConnectionTests
             Assert.NotNull((await neighbour.Ask<MetadataResponse>(new MetadataRequest { Topics = null }, 12)).ClusterId);
         }
 
-        Assert.Contains("what is no request", node.Logged());
+        Assert.Contains("sent an invalid request", node.Logged());
     }
 
     [Fact]

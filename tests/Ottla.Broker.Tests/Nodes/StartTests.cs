@@ -61,7 +61,7 @@ public sealed class StartTests
         var young = Contents(files, "/m/__cluster_metadata-0");
         Replace(files, "/m/__cluster_metadata-0", old);
         var refused = await Assert.ThrowsAsync<BrokerStartException>(() => TestNode.Start(files, before));
-        Assert.Contains("The metadata log in /m tells of none of the topics whose partitions lie in log.dirs (/a/kept-0 is one of them)", refused.Message);
+        Assert.Contains("The metadata log in /m contains none of the topics in log.dirs (for example /a/kept-0)", refused.Message);
         Assert.Contains("kept-1", files.List("/a").Select(entry => entry.Name));
 
         Replace(files, "/m/__cluster_metadata-0", young);
@@ -102,7 +102,7 @@ public sealed class StartTests
 
         await node.DisposeAsync();
         var log = node.Logged();
-        Assert.Contains("offsets.topic.replication.factor=3, but the cluster has 1 broker(s): __consumer_offsets can't be created", log);
+        Assert.Contains("offsets.topic.replication.factor=3, but the cluster has 1 broker(s): __consumer_offsets cannot be created", log);
         Assert.Contains("Topic __consumer_offsets was not created automatically (INVALID_REPLICATION_FACTOR)", log);
         Assert.Contains("Change offsets.topic.replication.factor (now 3)", log);
     }

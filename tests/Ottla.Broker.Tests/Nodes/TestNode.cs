@@ -82,7 +82,7 @@ internal sealed class TestNode : IAsyncDisposable
         await _server.DisposeAsync().AsTask().WaitAsync(Patience.Long);
         _sockets.Dispose();
         Assert.Empty(Faults);
-        Assert.False(Logged().Contains("failed inside", StringComparison.Ordinal), Logged());
+        Assert.False(Logged().Contains("Internal error in", StringComparison.Ordinal), Logged());
     }
 
     /// <summary>Ends a node whose disk was pulled away under it: whatever it says about that is its right.</summary>

@@ -228,7 +228,7 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
         files.Replace("/quick.properties", Encoding.UTF8.GetBytes("default.api.timeout.ms=3000\nrequest.timeout.ms=2000\n"));
         var run = await ToolRun.Of(files, "", "topics", "--bootstrap-server", "127.0.0.1:1", "--command-config", "/quick.properties", "--list");
         Assert.Equal(1, run.Status);
-        Assert.Matches("^ottla: .*127\\.0\\.0\\.1:1.*; trying for another [0-9]+ s$", run.Own);
+        Assert.Matches("^ottla: .*127\\.0\\.0\\.1:1.*; retrying for another [0-9]+ s$", run.Own);
     }
 
     private static (int Status, string Out) Parts(ToolRun run) => (run.Status, run.Out);

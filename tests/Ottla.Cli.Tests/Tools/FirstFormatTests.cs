@@ -30,7 +30,7 @@ public sealed class FirstFormatTests
         var again = Format(("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"));
         Assert.Null(again.Error);
         Assert.Equal(
-            $"{Data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk, so CLUSTER_ID=4L6g3nShT-eMCtK--X86sw has no effect. The data are kept.", Assert.Single(again.Lines));
+            $"{Data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk, so CLUSTER_ID=4L6g3nShT-eMCtK--X86sw has no effect. The data is kept.", Assert.Single(again.Lines));
         Assert.Empty(Format().Lines);
         Assert.Equal("MkU3OEVBNTcwNTJENDM2Qk", MetaPropertiesEnsemble.Load(_files, [Data], null).ClusterId);
     }
@@ -40,7 +40,7 @@ public sealed class FirstFormatTests
     {
         _files.CreateDirectory(Data);
         _files.Replace($"{Data}/meta.properties", "version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n"u8);
-        Assert.Contains("had its topics in ZooKeeper", Assert.Single(Format().Lines), StringComparison.Ordinal);
+        Assert.Contains("written by a ZooKeeper-based broker", Assert.Single(Format().Lines), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class OwnFeaturesTests(TestNode node) : IClassFixture<TestNode>
         var gone = await ToolRun.Of("doctor", "--bootstrap-server", "127.0.0.1:1");
         Assert.Equal(1, gone.Status);
         Assert.StartsWith("WRONG ", gone.Lines[0]);
-        Assert.Contains("nobody listens on port 1", gone.Lines[1]);
+        Assert.Contains("nothing listens on port 1", gone.Lines[1]);
     }
 
     [Fact]

@@ -45,7 +45,7 @@ public sealed class CutLogTests
         await using var consumer = Consumer(AutoOffsetReset.None);
         var told = await Assert.ThrowsAsync<BrokerException>(() => Read(consumer, 4));
         Assert.Equal(ErrorCode.OffsetOutOfRange, told.Code);
-        Assert.Contains("read up to offset 3, and its log was cut at 1", told.Message, StringComparison.Ordinal);
+        Assert.Contains("read up to offset 3, but its log was truncated to 1", told.Message, StringComparison.Ordinal);
     }
 
     private Consumer Consumer(AutoOffsetReset policy)

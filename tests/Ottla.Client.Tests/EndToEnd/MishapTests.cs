@@ -33,7 +33,7 @@ public sealed class MishapTests(TestNode node) : IClassFixture<TestNode>, IDispo
         await using var producer = new Producer(node.Options(), new ProducerOptions(), node.Platform);
         await producer.Enqueue(new ProducerRecord(topic), new Clumsy());
         await producer.Flush(_patience.Token);
-        Assert.Contains("observer", (await Assert.ThrowsAsync<BrokerException>(() => producer.Send(new ProducerRecord(topic)))).Message, StringComparison.Ordinal);
+        Assert.Contains("delivery callback", (await Assert.ThrowsAsync<BrokerException>(() => producer.Send(new ProducerRecord(topic)))).Message, StringComparison.Ordinal);
     }
 
     [Theory]

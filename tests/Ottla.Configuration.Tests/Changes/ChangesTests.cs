@@ -180,7 +180,7 @@ public sealed class ChangesTests
             ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
         ])).Settings!;
         var outcome = BrokerChanges.Apply(node.Config, false, EffectiveConfig.None, [new("listeners", Set, listeners)], isElrEnabled: true);
-        Refused(outcome, 42, $"listeners cannot be altered so: {reason}.");
+        Refused(outcome, 42, $"Invalid change to listeners: {reason}.");
     }
 
     [Theory]
@@ -224,8 +224,8 @@ public sealed class ChangesTests
     }
 
     [Theory]
-    [InlineData("max.connections", "0", "Invalid max.connections 0: it would let nobody in")]
-    [InlineData("listener.name.plaintext.max.connections", "0", "Invalid listener.name.plaintext.max.connections 0: it would let nobody in")]
+    [InlineData("max.connections", "0", "Invalid max.connections 0: it would reject all connections")]
+    [InlineData("listener.name.plaintext.max.connections", "0", "Invalid listener.name.plaintext.max.connections 0: it would reject all connections")]
     [InlineData("log.roll.ms", "0", "Invalid value 0 for configuration log.roll.ms: it must be at least 1")]
     public void No_change_shuts_a_broker_for_ever(string name, string value, string message) =>
         Refused(BrokerChanges.Apply(Config, false, EffectiveConfig.None, [new(name, Set, value)], false), 42, message);
@@ -322,7 +322,7 @@ public sealed class ChangesTests
     [Theory]
     [InlineData(4, "abc", "Unable to parse broker name as a base 10 number.")]
     [InlineData(4, "-1", "Invalid negative broker ID.")]
-    [InlineData(8, "1", "Loggers are altered at their broker, not at the controller.")]
+    [InlineData(8, "1", "Loggers must be altered on their broker, not on the controller.")]
     [InlineData(2, "", "Default topic resources are not allowed.")]
     public void A_resource_that_the_controller_may_not_alter_is_refused(sbyte type, string name, string message) =>
         Assert.Equal(new(ErrorCode.InvalidRequest, message), ResourceNames.RefuseAlter((ConfigResourceType)type, name));

@@ -32,10 +32,10 @@ public sealed class PropertiesReaderTests
     }
 
     [Theory]
-    [InlineData(@"a=\u12", @"\u12 is no letter: \u has four hexadecimal digits after it, and a backslash by itself is written \\")]
-    [InlineData(@"a=C:\users", @"\users is no letter: \u has four hexadecimal digits after it, and a backslash by itself is written \\")]
-    [InlineData(@"\u00gg=1", @"\u00gg is no letter: \u has four hexadecimal digits after it, and a backslash by itself is written \\")]
-    [InlineData(@"a=\ud83d!", @"it has half of a letter: letters beyond \uFFFF are written as two escapes, one after the other")]
+    [InlineData(@"a=\u12", @"\u12 is an invalid escape: \u needs four hexadecimal digits, and a literal backslash is written \\")]
+    [InlineData(@"a=C:\users", @"\users is an invalid escape: \u needs four hexadecimal digits, and a literal backslash is written \\")]
+    [InlineData(@"\u00gg=1", @"\u00gg is an invalid escape: \u needs four hexadecimal digits, and a literal backslash is written \\")]
+    [InlineData(@"a=\ud83d!", @"it has an unpaired surrogate: characters above \uFFFF are written as two consecutive escapes")]
     public void A_broken_escape_is_a_fault_of_its_line(string line, string fault) =>
         Assert.Equal(fault, Assert.Single(PropertiesReader.Read(line)).Fault);
 

@@ -19,7 +19,7 @@ public sealed class PartitionFilesTests
     [Theory]
     [InlineData("0\n1\n-1 0\n", "line 3 is not an entry")]
     [InlineData("0\n1\n1\n", "line 3 is not an entry")]
-    [InlineData("0\n2\n1 0\n", "2 entries are promised, 1 are there")]
+    [InlineData("0\n2\n1 0\n", "expected 2 entries, found 1")]
     public void Leader_epochs_that_do_not_fit_are_refused(string text, string expected)
     {
         Assert.False(LeaderEpochCheckpoint.TryParse(Encoding.UTF8.GetBytes(text), out _, out var problem));

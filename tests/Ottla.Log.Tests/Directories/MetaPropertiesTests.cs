@@ -32,7 +32,7 @@ public sealed class MetaPropertiesTests
     }
 
     [Theory]
-    [InlineData("version=2\n", "version=2 is not known (0 and 1 are)")]
+    [InlineData("version=2\n", "version=2 is not supported (expected 0 or 1)")]
     [InlineData("version=1\ncluster.id=c\n", "node.id is missing")]
     [InlineData("version=1\nnode.id=1\n", "cluster.id is missing")]
     [InlineData("version=1\ncluster.id=c\nnode.id=x\n", "node.id=x is not a number")]
@@ -79,7 +79,7 @@ public sealed class MetaPropertiesTests
         Write("/a", new("one", new(1), new Uuid(1, 1)));
         var wrong = Load("/a", "/b").Verify(null, new(1));
         Assert.StartsWith("No `meta.properties` found in /b", wrong, StringComparison.Ordinal);
-        Assert.Contains("not mounted", wrong, StringComparison.Ordinal);
+        Assert.Contains("disk is mounted", wrong, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -109,7 +109,7 @@ public sealed class MetadataLogTests
         var path = $"{Disk.LogDirectory}/{_disk.Names().Last(name => name.EndsWith(".checkpoint", StringComparison.Ordinal))}";
         _disk.Files.Replace(path, _disk.Bytes(path).AsSpan()[..^1]);
         using var again = _disk.Open();
-        Assert.Contains("is cut", Assert.Throws<MalformedMessageException>(() => again.Load(new SharedLists())).Message);
+        Assert.Contains("is truncated", Assert.Throws<MalformedMessageException>(() => again.Load(new SharedLists())).Message);
     }
 
     [Fact]

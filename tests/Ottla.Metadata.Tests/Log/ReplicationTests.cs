@@ -62,7 +62,7 @@ public sealed class ReplicationTests
 
         var older = (byte[])later.Clone();
         Ottla.Protocol.Batches.BatchHeader.SetPartitionLeaderEpoch(older, new LeaderEpoch(1));
-        Assert.Contains("epoch 1 behind one of epoch 2", follower.AppendAsFollower(older));
+        Assert.Contains("epoch 1 after one of epoch 2", follower.AppendAsFollower(older));
         Assert.Equal(new Offset(1), follower.LogEndOffset);
     }
 

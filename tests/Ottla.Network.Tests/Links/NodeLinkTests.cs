@@ -115,7 +115,7 @@ public sealed class NodeLinkTests
         var waiting = link.Send(Metadata, new MetadataRequest(), timeoutMs: 200).AsTask();
         await asked.Task;
         _time.Advance(200);
-        Assert.Contains("takes connections and does not answer", (await waiting).Error?.Text);
+        Assert.Contains("accepts connections but does not respond", (await waiting).Error?.Text);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class MessageReaderTests
         Assert.Equal(new string('\uFFFD', 10_922), reader.ReadString(flexible: false));
 
         (bytes[0], bytes[1]) = (11_000 >> 8, 11_000 & 0xff);
-        Refused(Convert.ToHexString(bytes), "no UTF-8 and would take 33000 bytes", (ref reader) => reader.ReadNullableString(flexible: false));
+        Refused(Convert.ToHexString(bytes), "not valid UTF-8 and would take 33000 bytes", (ref reader) => reader.ReadNullableString(flexible: false));
     }
 
     [Theory]

@@ -117,7 +117,7 @@ public sealed class EventLoopTests
         var fault = Assert.Throws<IOException>((Action)(() => throw DiskFault.Full("/data/00.log")));
         var text = FaultText.Of(fault);
         Assert.Contains("/data/00.log", text);
-        Assert.Contains("free some room", text);
+        Assert.Contains("free up space", text);
         Assert.DoesNotContain(" at ", text);
     }
 

@@ -86,7 +86,7 @@ internal sealed partial class ControllerChannel : IDisposable
         for (var failures = 1; ; failures++)
         {
             var seat = _active.Current;
-            var why = "no controller is known to lead";
+            var why = "no active controller is known";
             if (seat is not null)
             {
                 var (response, error) = await Once(seat, api, request, deadline, cancellation).ConfigureAwait(false);
@@ -102,7 +102,7 @@ internal sealed partial class ControllerChannel : IDisposable
 
             Failed(seat, why);
             if (deadline.Passed || _isDisposed)
-                return ControllerReply<TResponse>.Failed(ErrorCode.RequestTimedOut, $"No controller answered {api.Key} within {timeoutMs} ms: {why}");
+                return ControllerReply<TResponse>.Failed(ErrorCode.RequestTimedOut, $"No controller responded to {api.Key} within {timeoutMs} ms: {why}");
             await Pause(seat, failures, deadline, cancellation).ConfigureAwait(false);
         }
     }
@@ -125,7 +125,7 @@ internal sealed partial class ControllerChannel : IDisposable
         where TResponse : class, IResponse<TResponse>
     {
         if (seat.IsSelf && _local is not null) return await _local.Ask(api, request, _options.ClientId).ConfigureAwait(false);
-        if (LinkTo(seat) is not { } link) return (null, new LinkError(LinkFailure.ClosedHere, seat.Address, "This node stops"));
+        if (LinkTo(seat) is not { } link) return (null, new LinkError(LinkFailure.ClosedHere, seat.Address, "This node is stopping"));
         var left = Math.Clamp(deadline.LeftMs, 1, RequestMsMax);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var asked = Exchange(seat, link, api, request, left, over.Token);
@@ -140,7 +140,7 @@ internal sealed partial class ControllerChannel : IDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return (null, new LinkError(LinkFailure.TimedOut, seat.Address, $"node {seat.Id} does not answer, and another leads"));
+            return (null, new LinkError(LinkFailure.TimedOut, seat.Address, $"node {seat.Id} is not responding, and another controller is active"));
         }
     }
 

@@ -104,6 +104,6 @@ internal sealed partial class ControllerEnrolment : IDisposable
         }
     }
 
-    [LoggerMessage(EventId = 1421, Level = LogLevel.Warning, Message = "Controller {Id} is not registered: {Why}; trying on")]
+    [LoggerMessage(EventId = 1421, Level = LogLevel.Warning, Message = "Controller {Id} is not registered: {Why}; retrying")]
     private static partial void LogRefused(ILogger logger, int id, string why);
 }

@@ -32,16 +32,16 @@ internal sealed class ControllerOutage(string purpose, IReadOnlyList<NodeAddress
         _isTold = true;
         _pauseMs = Math.Min(2 * _pauseMs, PauseMsMax);
         _nextMs = now + _pauseMs;
-        var whom = asked is null ? "no controller is known to lead" : $"controller {asked.Id} at {asked.Address} was asked last: {why}";
+        var whom = asked is null ? "no active controller is known" : $"last tried controller {asked.Id} at {asked.Address}: {why}";
         var places = known.Count == 0 ? "" : $" ({string.Join(", ", known)})";
-        return $"Waiting for a controller for {(now - _sinceMs) / 1000} s ({purpose}); {whom}. A majority of the controllers has to run and be reached from here: check " +
-            $"that controller.quorum.voters or controller.quorum.bootstrap.servers{places} name them with the ports of their controller listeners. Trying on.";
+        return $"Waiting for a controller for {(now - _sinceMs) / 1000} s ({purpose}); {whom}. A majority of the controllers must be running and reachable: check " +
+            $"that controller.quorum.voters or controller.quorum.bootstrap.servers{places} list them with their controller listener ports. Retrying.";
     }
 
     /// <summary>A controller answered.</summary>
     public string? Answered(ControllerSeat by, long now)
     {
-        var text = _isTold ? $"Controller {by.Id} answers again ({purpose}), after {(now - _sinceMs) / 1000} s." : null;
+        var text = _isTold ? $"Controller {by.Id} is responding again ({purpose}), after {(now - _sinceMs) / 1000} s." : null;
         _sinceMs = -1;
         _isTold = false;
         return text;

@@ -29,11 +29,11 @@ internal sealed class LocalController(string listener, CancellationToken stoppin
         where TRequest : class, IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
     {
-        if (_endpoints is not { } endpoints) return (null, new LinkError(LinkFailure.Refused, default, "This node's controller does not listen yet"));
+        if (_endpoints is not { } endpoints) return (null, new LinkError(LinkFailure.Refused, default, "This node's controller is not listening yet"));
         var served = endpoints.Find(api.Key);
         var version = served is null ? (short)-1 : Math.Min(served.Versions.Max, api.Versions.Max);
         if (served is null || !served.Versions.Contains(version))
-            return (null, new LinkError(LinkFailure.UnsupportedVersion, default, $"This node's controller does not serve {api.Key} ({api.Versions})"));
+            return (null, new LinkError(LinkFailure.UnsupportedVersion, default, $"This node's controller does not support {api.Key} ({api.Versions})"));
         using var writer = new MessageWriter();
         request(version).Write(writer, version);
         using var context = new RequestContext
@@ -42,7 +42,7 @@ internal sealed class LocalController(string listener, CancellationToken stoppin
         };
         // the request borrows the bytes until it is answered, so they are nobody else's meanwhile
         var response = await Run(served, writer.WrittenMemory, context).ConfigureAwait(false);
-        return ((TResponse?)response, response is null ? new LinkError(LinkFailure.ClosedHere, default, "This node's controller gave no answer") : null);
+        return ((TResponse?)response, response is null ? new LinkError(LinkFailure.ClosedHere, default, "This node's controller did not respond") : null);
     }
 
     private static ValueTask<IMessage?> Run(Endpoint endpoint, ReadOnlyMemory<byte> body, RequestContext context)

@@ -51,7 +51,7 @@ internal sealed class Forwarder(ControllerChannel channel)
         if (reply.Response is not { } sealedAnswer) return new(ControllerReply<TResponse>.Failed(reply.Error, reply.Why!), null);
         if (sealedAnswer.ErrorCode != ErrorCode.None || sealedAnswer.ResponseData is not { } data)
         {
-            var why = $"The controller refused the forwarded {TRequest.ApiKey}: {sealedAnswer.ErrorCode.ProtocolName()}";
+            var why = $"The controller rejected the forwarded {TRequest.ApiKey}: {sealedAnswer.ErrorCode.ProtocolName()}";
             return new(ControllerReply<TResponse>.Failed(sealedAnswer.ErrorCode == ErrorCode.None ? ErrorCode.UnknownServerError : sealedAnswer.ErrorCode, why), null);
         }
 
@@ -80,7 +80,7 @@ internal sealed class Forwarder(ControllerChannel channel)
         catch (MalformedMessageException malformed)
         {
             return ControllerReply<TResponse>.Failed(ErrorCode.UnknownServerError,
-                $"The controller's answer to the forwarded {TRequest.ApiKey} cannot be read: {malformed.Message}");
+                $"Cannot parse the controller's response to the forwarded {TRequest.ApiKey}: {malformed.Message}");
         }
     }
 }

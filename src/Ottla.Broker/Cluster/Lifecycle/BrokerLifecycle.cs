@@ -170,23 +170,23 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _isTold = false;
                 break;
             case ErrorCode.InconsistentClusterId:
-                End($"Broker {settings.Id} belongs to cluster {settings.Registration.ClusterId}, and the controller that it found to another. " +
+                End($"Broker {settings.Id} belongs to cluster {settings.Registration.ClusterId}, but the controller belongs to a different cluster. " +
                     "Correct controller.quorum.voters or controller.quorum.bootstrap.servers, or use data directories of that cluster.");
                 break;
             case ErrorCode.UnsupportedVersion:
-                End($"Broker {settings.Id} can't join: the cluster is at a level of metadata.version or of another feature that this version does not " +
-                    "support. Start a version that does; nothing was changed.");
+                End($"Broker {settings.Id} cannot join: the cluster uses a level of metadata.version or another feature that this version does not " +
+                    "support. Use a version that does; nothing was changed.");
                 break;
             case ErrorCode.InvalidRegistration:
-                End($"Broker {settings.Id} can't join: the controller takes its log directories or listeners for invalid. Two directories must not have " +
+                End($"Broker {settings.Id} cannot join: the controller rejected its log directories or listeners as invalid. Two directories must not have " +
                     "the same id in meta.properties.");
                 break;
             case ErrorCode.DuplicateBrokerRegistration:
-                Fail($"broker {settings.Id} is registered by an earlier run of it, whose session lasts {settings.SessionTimeoutMs} ms at most, or by another " +
+                Fail($"broker {settings.Id} is still registered by its previous run, whose session expires within {settings.SessionTimeoutMs} ms, or by another " +
                     $"process. If another node has node.id={settings.Id}, give one of them another id", now);
                 break;
             default:
-                Fail($"the controller answered {error.ProtocolName()}", now);
+                Fail($"the controller returned {error.ProtocolName()}", now);
                 break;
         }
     }
@@ -196,7 +196,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         if (_stage is not (Stage.Member or Stage.Stopping)) return;
         if (answered.Error is ErrorCode.StaleBrokerEpoch or ErrorCode.BrokerIdNotRegistered)
         {
-            _outputs.Add(new LifecycleOutput.Notice($"The controller does not know epoch {_epoch} of broker {settings.Id} any more; the broker registers anew."));
+            _outputs.Add(new LifecycleOutput.Notice($"The controller no longer recognizes epoch {_epoch} of broker {settings.Id}; registering again."));
             if (_stage == Stage.Stopping) Stop();
             else Reregister(now);
             return;
@@ -204,7 +204,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
         if (answered.Error != ErrorCode.None)
         {
-            Fail($"the controller answered {answered.Error.ProtocolName()}", now);
+            Fail($"the controller returned {answered.Error.ProtocolName()}", now);
             return;
         }
 
@@ -252,7 +252,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         {
             _isTold = true;
             _outputs.Add(new LifecycleOutput.Notice(
-                $"Broker {settings.Id} is not registered after {(now - _startedMs) / 1000} s: {why}. It serves nothing until it is; trying on."));
+                $"Broker {settings.Id} is not registered after {(now - _startedMs) / 1000} s: {why}. It serves no requests until then; retrying."));
         }
     }
 
@@ -262,15 +262,15 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         foreach (var (directory, until) in _unreported)
         {
             if (until > now) continue;
-            End($"Log directory {directory} failed, and no controller could be told of it within {settings.DirectoryFailureTimeoutMs} ms " +
-                "(log.dir.failure.timeout.ms). Others would go on to believe what this broker led there, so it ends.");
+            End($"Log directory {directory} failed, and the failure could not be reported to a controller within {settings.DirectoryFailureTimeoutMs} ms " +
+                "(log.dir.failure.timeout.ms). The broker is shutting down so that its partitions get new leaders.");
             return;
         }
 
         if (_stage == Stage.Stopping && (now - _stopWantedMs >= StopMsMax || now - _heardMs >= settings.SessionTimeoutMs))
         {
-            _outputs.Add(new LifecycleOutput.Notice($"Broker {settings.Id} stops without having been let go: " +
-                (now - _heardMs >= settings.SessionTimeoutMs ? "no controller answers." : $"some of its partitions have no other leader after {StopMsMax / 1000} s.")));
+            _outputs.Add(new LifecycleOutput.Notice($"Broker {settings.Id} is stopping without completing controlled shutdown: " +
+                (now - _heardMs >= settings.SessionTimeoutMs ? "no controller is responding." : $"some of its partitions have no other leader after {StopMsMax / 1000} s.")));
             Stop();
             return;
         }

@@ -137,7 +137,7 @@ internal sealed partial class BrokerMembership : IDisposable
             case LifecycleOutput.FencingChanged(var isFenced):
                 _isFenced = isFenced;
                 if (!isFenced) _unfenced.TrySetResult();
-                LogFencing(_log, isFenced ? "is fenced: it leads nothing until the controller hears from it again" : "is unfenced: it may lead", Epoch);
+                LogFencing(_log, isFenced ? "is fenced: it leads no partitions until the controller receives its heartbeats again" : "is unfenced: it can lead partitions", Epoch);
                 break;
             case LifecycleOutput.MayStop:
                 _mayStop.TrySetResult();

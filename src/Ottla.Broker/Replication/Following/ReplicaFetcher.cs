@@ -199,7 +199,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         }
         else
         {
-            var text = $"{Address} answers a fetch with {answer.Message.ErrorCode.ProtocolName()}";
+            var text = $"{Address} returned {answer.Message.ErrorCode.ProtocolName()} for a fetch";
             await Failed(new LinkError(LinkFailure.Malformed, Address, text)).ConfigureAwait(false);
         }
     }
@@ -335,23 +335,23 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         _partitions.TryGetValue(key, out var partition) ? _context.Throttles.Follower.HeldForMs(partition, _context.Self, _context.Self) : 0;
 
     [LoggerMessage(EventId = 1301, Level = LogLevel.Warning, Message =
-        "{Count} partitions can't be fetched from their leader, node {Leader}: {Why}. It is tried again until the cluster elects others")]
+        "Cannot fetch {Count} partitions from their leader, node {Leader}: {Why}. Retrying until new leaders are elected")]
     private static partial void LogUnreachable(ILogger logger, int count, int leader, string why);
 
-    [LoggerMessage(EventId = 1302, Level = LogLevel.Information, Message = "Node {Leader} ({Address}) answers fetches again")]
+    [LoggerMessage(EventId = 1302, Level = LogLevel.Information, Message = "Node {Leader} ({Address}) is responding to fetch requests again")]
     private static partial void LogHealed(ILogger logger, int leader, NodeAddress address);
 
     [LoggerMessage(EventId = 1303, Level = LogLevel.Error, Message =
-        "{Partition}: what its leader, node {Leader}, gives can't be taken ({Error}); the log stays as it is, up to offset {End}, and asks again. "
-        + "If it goes on, look at the disk of node {Leader}")]
+        "{Partition}: cannot append the records from its leader, node {Leader} ({Error}). The log is unchanged up to offset {End}; retrying. "
+        + "If this continues, check the disk of node {Leader}")]
     private static partial void LogRefused(ILogger logger, TopicPartition partition, int leader, string error, Offset end);
 
     [LoggerMessage(EventId = 1304, Level = LogLevel.Information, Message =
-        "{Partition} agrees with its leader up to offset {End}; if anything lay behind, it is cut off, since node {Leader} does not have it")]
+        "{Partition} matches its leader up to offset {End}; any later records were truncated because node {Leader} does not have them")]
     private static partial void LogTruncated(ILogger logger, TopicPartition partition, Offset end, int leader);
 
     [LoggerMessage(EventId = 1305, Level = LogLevel.Information, Message =
-        "{Partition} begins anew at offset {Start}: what it lacks is deleted at its leader, node {Leader}")]
+        "{Partition} restarts at offset {Start}: the missing records were already deleted on its leader, node {Leader}")]
     private static partial void LogStartedAnew(ILogger logger, TopicPartition partition, int leader, Offset start);
 
     [LoggerMessage(EventId = 1307, Level = LogLevel.Error, Message =
@@ -360,6 +360,6 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     private static partial void LogTiered(ILogger logger, TopicPartition partition, int leader);
 
     [LoggerMessage(EventId = 1306, Level = LogLevel.Warning, Message =
-        "{Partition} falls behind: its leader, node {Leader}, answers each fetch with {Error}. It is tried again; the log of node {Leader} may say why")]
+        "{Partition} is lagging: its leader, node {Leader}, returns {Error} for every fetch. Retrying; check the log of node {Leader}")]
     private static partial void LogNotGiven(ILogger logger, TopicPartition partition, int leader, string error);
 }

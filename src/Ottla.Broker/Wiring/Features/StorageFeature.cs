@@ -90,7 +90,7 @@ internal sealed class StorageFeature : BrokerFeature
     {
         if (failure.MustEnd)
         {
-            _node.Host.Fault(new IOException($"{failure.Directory.Path} is lost, and this node can't go on without it: {failure.Directory.Cause?.Message}"));
+            _node.Host.Fault(new IOException($"{failure.Directory.Path} failed, and this node cannot continue without it: {failure.Directory.Cause?.Message}"));
             return;
         }
 

@@ -92,7 +92,7 @@ internal sealed class AclsTool : OptionTool
     {
         context.Out.WriteLine(question);
         context.Flush();
-        var answer = await context.InputLines.ReadText(context.Cancelled) ?? throw new ToolException("nobody answers: say --force to remove without a question");
+        var answer = await context.InputLines.ReadText(context.Cancelled) ?? throw new ToolException("no input to confirm the removal: use --force to skip the prompt");
         return answer.Trim().Equals("y", StringComparison.OrdinalIgnoreCase);
     }
 

@@ -46,7 +46,7 @@ internal sealed class Doctor : OptionTool
         foreach (var finding in await reachability) isWell &= Print(finding, context);
         if (!isWell)
         {
-            context.Out.WriteLine("The rest can be looked at once a broker answers.");
+            context.Out.WriteLine("The remaining checks need a broker that responds.");
             return 1;
         }
 
@@ -67,8 +67,8 @@ internal sealed class Doctor : OptionTool
             }
             catch (BrokerException failed)
             {
-                isWell &= Print(Finding.Bad($"the cluster does not answer a question: {Failures.Message(failed)}",
-                    "look into the log of the broker; it may be overloaded, or have no controller"), context);
+                isWell &= Print(Finding.Bad($"a request to the cluster failed: {Failures.Message(failed)}",
+                    "check the broker's log; it may be overloaded or have no controller"), context);
             }
         }
 

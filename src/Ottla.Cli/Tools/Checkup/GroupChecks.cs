@@ -12,7 +12,7 @@ internal static class GroupChecks
         foreach (var group in groups.Where(g => g.State is "PreparingRebalance" or "CompletingRebalance" or "Reconciling" or "Assigning"))
         {
             findings.Add(Finding.Remark($"group {group.Id} is rebalancing ({group.State})",
-                "that passes by itself in seconds; if it does not, a member takes longer than max.poll.interval.ms for what one poll brings, or members come and go"));
+                "this normally takes seconds; if it persists, a member exceeds max.poll.interval.ms between polls, or members keep joining and leaving"));
         }
 
         var names = (await admin.ListTopics(includeInternal: false, context.Cancelled)).Select(t => t.Name).ToList();
@@ -20,11 +20,11 @@ internal static class GroupChecks
         var readers = await TopicReaders.Find(admin, topics, context.Cancelled);
         foreach (var (topic, reader) in readers.SelectMany(t => t.Value.Select(r => (t.Key, r))).Where(r => r.r.Lag > lagMax).OrderByDescending(r => r.r.Lag))
         {
-            findings.Add(Finding.Remark($"group {reader.Group} is {reader.Lag:N0} records behind in {topic}",
-                reader.State == GroupDescription.Empty ? "it has no members: start its consumers, or delete the group if nobody needs it"
-                    : "its consumers are slower than the producers: add some, up to the number of partitions, or make them faster"));
+            findings.Add(Finding.Remark($"group {reader.Group} has a lag of {reader.Lag:N0} records in {topic}",
+                reader.State == GroupDescription.Empty ? "it has no members: start its consumers, or delete the group if it is unused"
+                    : "its consumers are slower than the producers: add consumers, up to the number of partitions, or make them faster"));
         }
 
-        return findings.Count > 0 ? findings : [Finding.Good($"{groups.Count} group(s), none rebalances or is more than {lagMax:N0} records behind")];
+        return findings.Count > 0 ? findings : [Finding.Good($"{groups.Count} group(s), none rebalancing or with a lag above {lagMax:N0}")];
     }
 }

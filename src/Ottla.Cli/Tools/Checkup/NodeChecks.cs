@@ -21,12 +21,12 @@ internal static class NodeChecks
         {
             var address = new NodeAddress(node.Host, node.Port);
             if (await WayThere.Try(address, context) is not { } error) continue;
-            findings.Add(Finding.Bad($"broker {node.Id} tells clients to come to {address}, which this machine cannot reach: {error.Text}",
+            findings.Add(Finding.Bad($"broker {node.Id} advertises {address}, which this machine cannot reach: {error.Text}",
                 $"start broker {node.Id} if it is down. Otherwise "
-                + $"set advertised.listeners of broker {node.Id} to a name and port that clients reach; inside of containers and clouds that is not the name that it listens on"));
+                + $"set advertised.listeners of broker {node.Id} to a host and port that clients can reach; in containers and clouds this differs from the listen address"));
         }
 
-        return findings.Count > 0 ? findings : [Finding.Good($"{cluster.Nodes.Count} broker(s) of cluster {cluster.ClusterId}, all reached by the addresses that they advertise")];
+        return findings.Count > 0 ? findings : [Finding.Good($"{cluster.Nodes.Count} broker(s) of cluster {cluster.ClusterId}, all reachable at their advertised addresses")];
     }
 
     public static async Task<IReadOnlyList<Finding>> Quorum(AdminClient admin, CliContext context)
@@ -35,21 +35,21 @@ internal static class NodeChecks
         var quorum = await admin.Quorum.Describe(context.Cancelled);
         var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var leader = quorum.Voters.FirstOrDefault(v => v.Id == quorum.LeaderId);
-        findings.Add(leader is null ? Finding.Bad("the metadata quorum has no leader: topics cannot be made, and no new leaders elected",
-                "a majority of the voters has to run and to reach each other; ottla metadata-quorum describe --status names them")
+        findings.Add(leader is null ? Finding.Bad("the metadata quorum has no leader: topics cannot be created and no partition leaders elected",
+                "a majority of the voters must be running and able to reach each other; ottla metadata-quorum describe --status lists them")
             : Finding.Good($"controller {leader.Id} leads the metadata quorum of {quorum.Voters.Count} voter(s)"));
         if (leader is null) return findings;
         foreach (var late in quorum.Voters.Where(v => v.Id != leader.Id && v.LastFetchMs >= 0 && leader.LastFetchMs - v.LastFetchMs > VoterLagMs))
         {
             findings.Add(Finding.Bad($"controller {late.Id} has not fetched metadata for {(leader.LastFetchMs - late.LastFetchMs) / 1000} s",
-                "start it, or look why it does not reach the leader; without it the quorum bears less"));
+                "start it, or check why it cannot reach the leader; without it the quorum tolerates fewer failures"));
         }
 
         // the leader fetches from itself: what it tells is its own clock
         if (leader.LastFetchMs >= 0 && Math.Abs(now - leader.LastFetchMs) > ClockMs)
         {
             findings.Add(Finding.Remark($"the clocks of this machine and of controller {leader.Id} differ by {Math.Abs(now - leader.LastFetchMs) / 1000.0:F1} s",
-                "timestamps of records come from clients: retention by time and offsets by time go wrong by as much; let both follow a time server (NTP)"));
+                "clients set record timestamps, so time-based retention and offset lookups are off by that much; synchronize both clocks (NTP)"));
         }
 
         return findings;

@@ -11,8 +11,8 @@ internal static class PartitionChecks
 
     private static readonly (string Topic, string Factor, string For)[] _needed =
     [
-        ("__consumer_offsets", "offsets.topic.replication.factor", "consumer groups wait for ever for a coordinator"),
-        ("__transaction_state", "transaction.state.log.replication.factor", "transactional producers wait for ever for a coordinator"),
+        ("__consumer_offsets", "offsets.topic.replication.factor", "consumer groups wait forever for a coordinator"),
+        ("__transaction_state", "transaction.state.log.replication.factor", "transactional producers wait forever for a coordinator"),
     ];
 
     public static async Task<IReadOnlyList<Finding>> Partitions(AdminClient admin, CliContext context)
@@ -25,18 +25,18 @@ internal static class PartitionChecks
         var findings = new List<Finding>();
         if (offline.Count > 0)
         {
-            findings.Add(Finding.Bad($"{offline.Count} partition(s) have no leader, nobody can read or write them: {Some(offline)}",
-                "start the brokers that hold their replicas; if those are lost for good, ottla leader-election --election-type unclean takes any replica, and loses records"));
+            findings.Add(Finding.Bad($"{offline.Count} partition(s) have no leader and cannot be read or written: {Some(offline)}",
+                "start the brokers that hold their replicas; if those are permanently lost, ottla leader-election --election-type unclean elects any replica and loses records"));
         }
 
         if (behind.Count > 0)
         {
             var missing = behind.SelectMany(p => p.Partition.Replicas.Except(p.Partition.InSyncReplicas)).GroupBy(b => b).OrderByDescending(b => b.Count());
-            findings.Add(Finding.Bad($"{behind.Count} partition(s) have fewer copies in sync than they should: {Some([.. behind.Select(p => p.Name)])}",
-                $"look at {string.Join(", ", missing.Select(b => $"broker {b.Key} ({b.Count()})"))}: stopped, slow, or with a full disk"));
+            findings.Add(Finding.Bad($"{behind.Count} partition(s) are under-replicated: {Some([.. behind.Select(p => p.Name)])}",
+                $"check {string.Join(", ", missing.Select(b => $"broker {b.Key} ({b.Count()})"))}: stopped, slow, or out of disk space"));
         }
 
-        return findings.Count > 0 ? findings : [Finding.Good($"{partitions.Count} partition(s) of {topics.Count} topic(s), all with a leader and all copies in sync")];
+        return findings.Count > 0 ? findings : [Finding.Good($"{partitions.Count} partition(s) of {topics.Count} topic(s), all with a leader and all replicas in sync")];
     }
 
     public static async Task<IReadOnlyList<Finding>> InternalTopics(AdminClient admin, CliContext context)
@@ -49,8 +49,8 @@ internal static class PartitionChecks
         foreach (var (topic, factor, consequence) in _needed.Where(n => !topics.Contains(n.Topic)))
         {
             if (!int.TryParse(configs.FirstOrDefault(c => c.Name == factor)?.Value, CultureInfo.InvariantCulture, out var wanted) || wanted <= brokers.Count) continue;
-            findings.Add(Finding.Bad($"{topic} cannot be made: {factor} is {wanted}, and the cluster has {brokers.Count} broker(s); {consequence}",
-                $"set {factor}={brokers.Count} in the properties of the brokers and start them again, or add brokers"));
+            findings.Add(Finding.Bad($"{topic} cannot be created: {factor} is {wanted}, and the cluster has {brokers.Count} broker(s); {consequence}",
+                $"set {factor}={brokers.Count} in the brokers' properties and restart them, or add brokers"));
         }
 
         return findings;

@@ -27,7 +27,7 @@ internal static class WayThere
 
         var results = await Task.WhenAll(addresses.Select(async address => (Address: address, Error: await Try(address, context))));
         var isReached = results.Any(r => r.Error is null);
-        return [.. results.Select(r => r.Error is null ? Finding.Good($"{r.Address} answers as a broker does")
+        return [.. results.Select(r => r.Error is null ? Finding.Good($"{r.Address} responds as a Kafka broker")
             : new Finding(isReached ? Verdict.Remark : Verdict.Bad, r.Error.Text, Advice(r.Error.Failure, r.Address)))];
     }
 
@@ -42,12 +42,12 @@ internal static class WayThere
 
     public static string Advice(LinkFailure failure, NodeAddress address) => failure switch
     {
-        LinkFailure.UnknownName => $"this machine knows no address of {address.Host}: look for a typing error, or add the name to DNS or /etc/hosts",
-        LinkFailure.Refused => $"the machine is there, and nobody listens on port {address.Port}: is the broker running, and do its listeners name this port?",
-        LinkFailure.OtherProtocol => "look into the broker's `listeners` and `listener.security.protocol.map` for one of PLAINTEXT",
-        LinkFailure.TimedOut => "a firewall that drops packets looks like that, a wrong address, or a broker that is frozen or overloaded. "
+        LinkFailure.UnknownName => $"cannot resolve {address.Host}: check the spelling, or add the name to DNS or /etc/hosts",
+        LinkFailure.Refused => $"the host is reachable, but nothing listens on port {address.Port}: check that the broker is running and that its listeners include this port",
+        LinkFailure.OtherProtocol => "check the broker's `listeners` and `listener.security.protocol.map` for a PLAINTEXT listener",
+        LinkFailure.TimedOut => "likely causes: a firewall that drops packets, a wrong address, or a broker that is frozen or overloaded. "
             + "A broker that is starting also does not respond until a majority of the controllers is up: see its log",
-        LinkFailure.Unreachable => "there is no way there from this machine: look at routes, VPN and firewalls",
-        _ => "the connection is ended before an answer: a proxy without a backend does that, and a listener that wants TLS",
+        LinkFailure.Unreachable => "the host is unreachable from this machine: check routes, VPN and firewalls",
+        _ => "the connection was closed before a response: likely a proxy without a backend, or a listener that requires TLS",
     };
 }

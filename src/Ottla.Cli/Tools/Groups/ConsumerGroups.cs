@@ -78,7 +78,7 @@ internal sealed class ConsumerGroups : OptionTool
         const string Clear = "\e[H\e[J";
         const double SecondsByDefault = 2;
         var seconds = options.Number(_options.Watch) ?? SecondsByDefault;
-        if (seconds <= 0) throw new ToolException($"--watch {seconds} is no time to wait: say more than 0 seconds");
+        if (seconds <= 0) throw new ToolException($"--watch {seconds} is invalid: the interval must be more than 0 seconds");
         while (true)
         {
             if (context.IsTerminal) context.Out.Write(Clear);

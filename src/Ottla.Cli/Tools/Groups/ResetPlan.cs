@@ -82,7 +82,7 @@ internal sealed class ResetPlan(IResetOptions options, AdminClient admin, Parsed
         foreach (var (partition, offset) in wanted)
         {
             var kept = Math.Clamp(offset, first[partition].Value, Math.Max(first[partition].Value, last[partition].Value));
-            if (kept != offset) context.Error.WriteLine($"ottla: offset {offset} is outside of {partition}, whose nearest one is {kept}");
+            if (kept != offset) context.Error.WriteLine($"ottla: offset {offset} is out of range for {partition}; the nearest valid offset is {kept}");
             offsets[partition] = new Offset(kept);
         }
 

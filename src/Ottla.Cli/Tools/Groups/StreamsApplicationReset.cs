@@ -93,7 +93,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         var topics = (await admin.ListTopics(includeInternal: true, context.Cancelled)).Select(t => t.Name).ToHashSet();
         var userTopics = TopicScope.Parse([.. inputs, .. between]).Select(scope => scope.Topic).ToHashSet();
         if (userTopics.Where(t => !topics.Contains(t)).ToList() is { Count: > 0 } missing)
-            throw new ToolException($"ERROR: these topics are not there: {string.Join(", ", missing)}. Nothing was done.");
+            throw new ToolException($"ERROR: these topics do not exist: {string.Join(", ", missing)}. Nothing was done.");
         var internalTopics = ChooseInternalTopics(id, topics.Except(userTopics), options);
         if (inputs.Count > 0)
         {

@@ -131,9 +131,9 @@ internal sealed class EndToEndLatency : OptionTool
     private static void Check(ProducerRecord sent, IReadOnlyList<ConsumedRecord> received)
     {
         if (received.Count == 0) throw new ToolException($"poll() timed out before finding a result (timeout:[{PollMs}ms])");
-        if (received.Count > 1) throw new ToolException($"Only one result was expected during this test. We found [{received.Count}]: does somebody else write to the topic?");
+        if (received.Count > 1) throw new ToolException($"Only one result was expected during this test. We found [{received.Count}]: is another producer writing to the topic?");
         if (!Same(sent.Value, received[0].Value) || !Same(sent.Key, received[0].Key))
-            throw new ToolException($"The message read at offset {received[0].Offset} did not match the message sent: does somebody else write to the topic?");
+            throw new ToolException($"The message read at offset {received[0].Offset} did not match the message sent: is another producer writing to the topic?");
     }
 
     private static bool Same(ReadOnlyMemory<byte>? a, ReadOnlyMemory<byte>? b) => a.HasValue == b.HasValue && (a is null || a.Value.Span.SequenceEqual(b!.Value.Span));

@@ -24,7 +24,7 @@ internal abstract class Payloads
         context.Out.WriteLine($"Reading payloads from: {Path.GetFullPath(path)}");
         var separator = JavaSyntax.Separator(delimiter is @"\n" or "\n" ? @"\r\n|[\r\n]" : delimiter, "--payload-delimiter");
         var payloads = InputFile.Read(path, Parts.FileBytesMax, context, bytes => Split(bytes, separator, path, context));
-        if (Array.TrueForAll(payloads, payload => payload.Length == 0)) throw new InputFileException($"File {path} is empty: there is no payload in it");
+        if (Array.TrueForAll(payloads, payload => payload.Length == 0)) throw new InputFileException($"File {path} is empty: it contains no payloads");
         context.Out.WriteLine($"Number of records read: {payloads.Length}");
         return new Parts(payloads, context.Random);
     }

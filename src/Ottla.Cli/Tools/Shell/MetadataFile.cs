@@ -30,7 +30,7 @@ internal static class MetadataFile
             }
 
             if (batches.NextPosition < file.Length)
-                context.Error.WriteLine($"ottla: {path} is whole up to byte {batches.NextPosition:N0} of {file.Length:N0} ({batches.End}); this is what stands before");
+                context.Error.WriteLine($"ottla: {path} is valid only up to byte {batches.NextPosition:N0} of {file.Length:N0} ({batches.End}); showing the records before that");
             if (end == OffsetAndEpoch.Start) throw new ToolException($"Unexpected error: {path} holds no records: name a .checkpoint or a .log of __cluster_metadata-0");
             return delta.Apply(OfSnapshot(path) ?? end, timestamp);
         }
@@ -40,7 +40,7 @@ internal static class MetadataFile
         }
         catch (Exception unfit) when (unfit is MalformedMessageException or UnsupportedVersionException)
         {
-            throw new ToolException($"Unexpected error: {path} is no file of the cluster's metadata: {unfit.Message}");
+            throw new ToolException($"Unexpected error: {path} is not a cluster metadata file: {unfit.Message}");
         }
     }
 

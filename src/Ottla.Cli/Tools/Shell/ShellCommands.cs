@@ -6,9 +6,9 @@ internal sealed class ShellCommands(ShellFolder root, TextWriter output)
 
     private static readonly (string Name, string Does)[] _interactive =
     [
-        ("cat FILE...", "show what stands in files"), ("cd [FOLDER]", "go to another folder"), ("exit", "leave the shell, as quit and Ctrl-D do"),
-        ("find [PATH]...", "list all that is below a path"), ("help", "print this list"), ("ls [PATH]...", "list what is in folders"),
-        ("pwd", "print where you are"), ("tree [PATH]...", "show all that is below a path, with what stands in it"),
+        ("cat FILE...", "print the contents of files"), ("cd [FOLDER]", "change the directory"), ("exit", "exit the shell (also quit or Ctrl-D)"),
+        ("find [PATH]...", "list everything under a path"), ("help", "print this list"), ("ls [PATH]...", "list the contents of directories"),
+        ("pwd", "print the current directory"), ("tree [PATH]...", "print everything under a path, with contents"),
     ];
 
     private string _place = "";

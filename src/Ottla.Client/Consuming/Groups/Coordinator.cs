@@ -55,8 +55,8 @@ internal sealed class Coordinator(Cluster cluster, string key, CoordinatorKind k
         var (what, topic, factor) = kind == CoordinatorKind.Group ? ("Group", "__consumer_offsets", "offsets.topic.replication.factor")
             : ("Transactional id", "__transaction_state", "transaction.state.log.replication.factor");
         var brokers = cluster.Metadata.Brokers.Count;
-        return $"{what} {key} has no coordinator: {topic} is not there yet or has no leader"
-            + (brokers > 0 ? $" (the cluster has {brokers} broker(s); it can't be made if {factor} is more)" : "");
+        return $"{what} {key} has no coordinator: {topic} does not exist yet or has no leader"
+            + (brokers > 0 ? $" (the cluster has {brokers} broker(s); it cannot be created if {factor} is higher)" : "");
     }
 
     private async Task<BrokerNode> Find(CancellationToken cancellation)

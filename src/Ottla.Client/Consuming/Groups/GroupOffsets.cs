@@ -68,7 +68,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
         if (batched)
         {
             var group = answer.Groups.Count > 0 ? answer.Groups[0]
-                : throw new BrokerException(ErrorCode.UnknownServerError, "The answer leaves the group out");
+                : throw new BrokerException(ErrorCode.UnknownServerError, "The response does not include the group");
             Check(group.ErrorCode);
             foreach (var topic in group.Topics)
             {

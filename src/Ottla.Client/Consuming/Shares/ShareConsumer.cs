@@ -74,7 +74,7 @@ public sealed class ShareConsumer : IAsyncDisposable
     public void Acknowledge(ConsumedRecord record, AcknowledgeType type)
     {
         var key = (new TopicPartition(record.Topic, record.Partition), record.Offset.Value);
-        if (!_handed.ContainsKey(key)) throw new InvalidOperationException($"{key.Item1} at offset {record.Offset} is not of the last poll.");
+        if (!_handed.ContainsKey(key)) throw new InvalidOperationException($"{key.Item1} at offset {record.Offset} was not returned by the last poll.");
         _handed[key] = type;
     }
 

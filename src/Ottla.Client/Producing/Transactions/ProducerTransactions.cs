@@ -76,8 +76,8 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     {
         lock (_lock)
         {
-            if (_identity.IsNone) throw new InvalidOperationException("Call InitTransactions first: it takes the transactional id over.");
-            if (_isOpen) throw new InvalidOperationException("A transaction is open already: commit or abort it.");
+            if (_identity.IsNone) throw new InvalidOperationException("Call InitTransactions first to acquire the transactional id.");
+            if (_isOpen) throw new InvalidOperationException("A transaction is already open: commit or abort it.");
             if (_failure is { } broken) throw broken;
             _isOpen = true;
         }
@@ -90,7 +90,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     {
         lock (_lock)
         {
-            if (!_isOpen) throw new InvalidOperationException("A producer with a transactional id sends within transactions alone: call BeginTransaction.");
+            if (!_isOpen) throw new InvalidOperationException("A transactional producer can only send inside a transaction: call BeginTransaction.");
             if (_failure is { } failed) throw Spoilt(failed);
         }
     }
@@ -262,6 +262,6 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     private static TransactionFault Left(BrokerException failure) => failure.Code.EndsProducer() ? TransactionFault.Fatal : TransactionFault.Abortable;
 
     private static BrokerException Spoilt(BrokerException failure) => new(failure.Code,
-        failure.Code.EndsProducer() ? $"This producer can't go on, make another one: {failure.Message}"
+        failure.Code.EndsProducer() ? $"This producer had a fatal error; create a new one: {failure.Message}"
             : $"The transaction has failed and can only be aborted: {failure.Message}", failure) { InTransaction = Left(failure) };
 }

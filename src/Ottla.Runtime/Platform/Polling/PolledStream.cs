@@ -261,7 +261,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         if (_closed) throw ClosedHere();
     }
 
-    private static ConnectionLostException ClosedHere() => new("The connection was closed here");
+    private static ConnectionLostException ClosedHere() => new("The connection was closed locally");
 
     private static ConnectionLostException Broken(int error) => new($"The connection broke: {Marshal.GetPInvokeErrorMessage(error)}");
 }

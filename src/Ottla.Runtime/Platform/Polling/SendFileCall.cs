@@ -30,7 +30,7 @@ internal static partial class SendFileCall
         catch (ObjectDisposedException closed)
         {
             // a range is sent under a lease of its file, so it is the socket
-            throw new ConnectionLostException("The connection was closed here", closed);
+            throw new ConnectionLostException("The connection was closed locally", closed);
         }
     }
 
