@@ -44,7 +44,7 @@ internal sealed partial class PushWatch(HttpMessageHandler inner, ILogger log) :
     {
         if (!response.IsSuccessStatusCode)
         {
-            Failed(request, $"it answers {(int)response.StatusCode} {response.ReasonPhrase}");
+            Failed(request, $"it returned {(int)response.StatusCode} {response.ReasonPhrase}");
             return response;
         }
 

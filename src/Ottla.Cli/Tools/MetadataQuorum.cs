@@ -150,7 +150,7 @@ internal sealed class MetadataQuorum : CommandTool
         if (!PropertyList.ReadFile(path, context).ContainsKey("node.id"))
             throw new ToolException("node.id not found in configuration file. Is this a valid controller configuration file?");
         var node = NodeFile.Load(path, context).Node;
-        return node.IsController ? node : throw new ToolException("process.roles did not contain 'controller' in configuration file. It is no controller's.");
+        return node.IsController ? node : throw new ToolException("process.roles did not contain 'controller' in configuration file. Is this a controller's file?");
     }
 
     private static Uuid DirectoryId(NodeSettings node, CliContext context)

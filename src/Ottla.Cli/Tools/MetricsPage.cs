@@ -25,7 +25,7 @@ internal sealed class MetricsPage(string url, CliContext context)
         try
         {
             var page = await NodePage.Get(context.Transport, at, address.AbsolutePath == "/" ? "/metrics" : address.AbsolutePath, PageBytesMax, patience.Token);
-            return page.IsOk ? Samples(page) : throw new ToolException($"{url} answers {page.Status}");
+            return page.IsOk ? Samples(page) : throw new ToolException($"{url} returned {page.Status}");
         }
         catch (OperationCanceledException) when (!context.Cancelled.IsCancellationRequested)
         {

@@ -34,7 +34,7 @@ internal sealed class ReplicaComparison(IReadOnlyDictionary<TopicPartition, IRea
         {
             var answers = brokers.Select(b => (Broker: b, Read: reads[b].GetValueOrDefault(partition))).ToList();
             var unread = answers.Where(a => a.Read is not { Error: ErrorCode.None })
-                .Select(a => $"replica {a.Broker} cannot be read ({a.Read?.Error.ProtocolName() ?? "it was left out of the answer"})").FirstOrDefault();
+                .Select(a => $"replica {a.Broker} cannot be read ({a.Read?.Error.ProtocolName() ?? "missing from the response"})").FirstOrDefault();
             if (unread is not null)
             {
                 yield return $"partition {partition}: {unread}";

@@ -20,7 +20,7 @@ internal sealed class Complaints(Action<string>? tell, TimeProvider time)
             _told = failure.Message;
         }
 
-        tell($"{failure.Message.TrimEnd('.')}; trying on");
+        tell($"{failure.Message.TrimEnd('.')}; retrying");
     }
 
     /// <summary>It works again.</summary>

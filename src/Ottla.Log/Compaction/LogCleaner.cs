@@ -145,7 +145,7 @@ public sealed class LogCleaner
         catch (IOException fault)
         {
             // its files may go, or get other names, while they are looked at
-            if (IsItsPlace(hosted, log) && fault is not FileNotFoundException) directory.Report(fault, $"looking at {log.Partition}");
+            if (IsItsPlace(hosted, log) && fault is not FileNotFoundException) directory.Report(fault, $"checking {log.Partition}");
             return null;
         }
     }

@@ -24,7 +24,7 @@ internal sealed class LogClosing(HostedDirectories hosted, DirectoryCheckpoints 
                 {
                     if (log.Future is { } future) Close(future, flushedAtOnce, whole);
                     Close(log.Place, flushedAtOnce, whole);
-                    HostedDirectories.Try(log.Directory, $"looking at {log.Partition}", _ => closed[i] = ClosedFolder.Of(log.Log.State));
+                    HostedDirectories.Try(log.Directory, $"checking {log.Partition}", _ => closed[i] = ClosedFolder.Of(log.Log.State));
                 }
             });
             foreach (var directory in flushedAtOnce)

@@ -98,7 +98,7 @@ internal sealed class ConfigsOptions
         var names = new List<string?>();
         foreach (var option in options.Sequence.Where(o => o == EntityName || o == EntityDefault))
             names.Add(option == EntityDefault ? null : options.All(EntityName)[names.Count(n => n is not null)]);
-        if (names.Count > types.Count) throw new ToolException("--entity-name and --entity-default stand beside an --entity-type each");
+        if (names.Count > types.Count) throw new ToolException("Each --entity-name or --entity-default needs an --entity-type");
         var entities = types.Select((type, i) => new Entity(type, i < names.Count, i < names.Count ? names[i] : null)).ToList();
         foreach (var (named, defaults, type) in _short)
         {
