@@ -10,7 +10,7 @@ public sealed partial class MigrationTests
     private const string Config = "config/server.properties";
     private const string At = "--bootstrap-server 127.0.0.1:9092 --topic first";
 
-    private static readonly string Kafka = Environment.GetEnvironmentVariable("KAFKA_HOME") ?? Path.GetFullPath(Path.Combine(PagesTests.Folder, "../../shared/peers/kafka"));
+    internal static readonly string Kafka = Environment.GetEnvironmentVariable("KAFKA_HOME") ?? Path.GetFullPath(Path.Combine(PagesTests.Folder, "../../shared/peers/kafka"));
 
     [Fact]
     public async Task A_node_of_Kafka_is_replaced_in_place_and_back()

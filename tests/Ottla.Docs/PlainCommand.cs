@@ -30,8 +30,8 @@ internal sealed partial record PlainCommand(string Page, int Line, string Text)
             {
                 foreach (Match command in InSentence().Matches(line)) yield return new(page, at + 1, command.Groups[1].Value);
             }
-            // other tests type console blocks and compile C#; `ottla: ` begins what a tool says
-            else if (fence is not ("```console" or "```csharp") && line.Trim() != "" && !line.StartsWith("    ottla: ", StringComparison.Ordinal))
+            // other tests type console blocks and run source code; `ottla: ` begins what a tool says
+            else if (!ConsoleOrSource().IsMatch(fence) && line.Trim() != "" && !line.StartsWith("    ottla: ", StringComparison.Ordinal))
             {
                 yield return new(page, at + 1, Comment().Replace(line.Trim(), ""));
             }
@@ -43,6 +43,9 @@ internal sealed partial record PlainCommand(string Page, int Line, string Text)
     // a program with something behind it
     [GeneratedRegex(@"`((?:ottla|dotnet|dnx|podman|docker|apt|apt-get|chown|packaging/[\w/]+|[\w/-]+\.sh) (?!\.\.\.)[^`]+)`")]
     private static partial Regex InSentence();
+
+    [GeneratedRegex("^```(console|csharp|java|python|go|js|yaml)$")]
+    private static partial Regex ConsoleOrSource();
 
     [GeneratedRegex(" +# .*")]
     private static partial Regex Comment();

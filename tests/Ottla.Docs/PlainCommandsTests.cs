@@ -18,6 +18,11 @@ public sealed partial class PlainCommandsTests
         "packaging/image/build ottla:arm64 arm64",
         "kafka-server-start.sh server.properties",
         "kafka-storage.sh format -t ID -c server.properties",
+        "buildah push ottla:latest docker://registry.example.com/ottla:0.1.0",
+        "kubectl apply -f packaging/kubernetes/ottla.yaml",
+        "kubectl rollout status statefulset/ottla",
+        "kubectl exec ottla-0 -- ottla metadata-quorum --bootstrap-server ottla:9092 describe --status",
+        "kubectl exec ottla-0 -- ottla topics --bootstrap-server ottla:9092 --create --topic orders",
     ];
 
     public static TheoryData<string> OfProgram => [.. Texts(Program())];
@@ -102,7 +107,8 @@ public sealed partial class PlainCommandsTests
         Assert.All(PlainCommand.All, command => Assert.True(
             Program().IsMatch(command.Text) || RunsContainer().IsMatch(command.Text) || InContainer().IsMatch(command.Text) || MigrationTests.InPlace().IsMatch(command.Text)
             || PagesTests.OfTool().IsMatch(command.Text) || steps.Exists(step => step.Contains(command.Text, StringComparison.Ordinal))
-            || Untyped.Contains(command.Text) || integration.Contains(OutputFolder().Replace(command.Text, ""), StringComparison.Ordinal),
+            || command.Text == ConnectingTests.RunDotnet || Untyped.Contains(command.Text)
+            || integration.Contains(OutputFolder().Replace(command.Text, ""), StringComparison.Ordinal),
             $"No test types {command}"));
     }
 
