@@ -34,6 +34,7 @@ export default defineConfig({
           { text: 'Quick start', link: '/docs/quick-start' },
           { text: 'Installing', link: '/docs/install' },
           { text: 'Containers', link: '/docs/containers' },
+          { text: 'Connecting a client', link: '/docs/connecting' },
           { text: 'Migrating from Apache Kafka', link: '/docs/coming-from-kafka' },
           { text: 'Compatibility and limits', link: '/docs/compatibility' },
         ],
@@ -54,6 +55,7 @@ export default defineConfig({
         text: 'Running a cluster',
         items: [
           { text: 'A three-node cluster', link: '/docs/cluster' },
+          { text: 'Kubernetes', link: '/docs/kubernetes' },
           { text: 'Operations', link: '/docs/operation' },
           { text: 'Monitoring', link: '/docs/monitoring' },
           { text: 'Durability', link: '/docs/durability' },
