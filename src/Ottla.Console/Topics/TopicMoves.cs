@@ -47,7 +47,7 @@ internal sealed class TopicMoves(ConsoleCluster cluster)
         PlacementBroker[] places = [.. request.Brokers.Distinct().Select(id => metadata.Brokers.TryGetValue(id, out var node)
             ? new PlacementBroker(id, node.Rack) : throw new RefusedException($"Broker {id} is offline and cannot take replicas."))];
         if (request.Replicas < 1 || request.Replicas > places.Length)
-            throw new RefusedException($"Replication factor {request.Replicas} needs that many brokers, but only {(places.Length == 1 ? "one is" : $"{places.Length} are")} selected.");
+            throw new RefusedException($"Replication factor {request.Replicas} is larger than the number of selected brokers ({places.Length}).");
         var partitions = await Partitions(request.Name, cancellation).ConfigureAwait(false);
         var planned = ReplicaAssignor.Rebalance(partitions.Select(partition => partition.Replicas), places, request.Replicas);
         return

@@ -227,7 +227,7 @@ public sealed class FailoverTests : IAsyncDisposable
         Log.OnRead = _ => throw new IOException("sector 7 is gone");
         await First.OnElected(0, new LeaderEpoch(1));
         Assert.Equal(-(long)ErrorCode.NotCoordinator, await Committed(First, "g"));
-        Assert.Contains("__consumer_offsets-0 can't be replayed: sector 7 is gone", _scene.Logged.Text, StringComparison.Ordinal);
+        Assert.Contains("Cannot replay __consumer_offsets-0: sector 7 is gone", _scene.Logged.Text, StringComparison.Ordinal);
         Log.OnRead = null;
         await First.OnElected(0, new LeaderEpoch(2));
         Assert.Equal(5, await Committed(First, "g"));

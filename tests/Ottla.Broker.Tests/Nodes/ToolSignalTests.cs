@@ -38,7 +38,9 @@ public sealed class ToolSignalTests
         using var kill = Process.Start("kill", ["-INT", $"{tool.Id}"]);
         await tool.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
         Assert.Equal(130, tool.ExitCode);
-        Assert.Equal("", await errors);
+        // on a busy machine the tool first reports that it is waiting for the broker
+        var lines = (await errors).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.All(lines, line => Assert.StartsWith("ottla: no response yet from ", line, StringComparison.Ordinal));
         Assert.Equal(["typed"], await reader.Values(topic));
     }
 

@@ -62,10 +62,10 @@ public sealed class UsageTests
     public Task Console_consumer_says_what_does_not_fit(string part, params string[] args) => Says(part, "console-consumer", args);
 
     [Theory]
-    [InlineData("it has DefaultMessageFormatter, LoggingMessageFormatter, ", "console-consumer", "--formatter")]
-    [InlineData("it has StringDeserializer, IntegerDeserializer, ", "console-consumer", "--value-deserializer")]
-    [InlineData("it has LineMessageReader", "console-producer", "--line-reader")]
-    [InlineData("it has StringDecoder, IntegerDecoder, ", "dump-log", "--value-decoder-class")]
+    [InlineData("Available: DefaultMessageFormatter, LoggingMessageFormatter, ", "console-consumer", "--formatter")]
+    [InlineData("Available: StringDeserializer, IntegerDeserializer, ", "console-consumer", "--value-deserializer")]
+    [InlineData("Available: LineMessageReader", "console-producer", "--line-reader")]
+    [InlineData("Available: StringDecoder, IntegerDecoder, ", "dump-log", "--value-decoder-class")]
     public async Task A_class_that_nobody_knows_is_refused_with_those_that_are_there(string known, string verb, string option)
     {
         string[] rest = verb == "dump-log" ? ["--files", "/none.log"] : ["--bootstrap-server", "x:1", "--topic", "t"];

@@ -17,8 +17,8 @@ public sealed class ConsoleSettingsTests
 
     [Theory]
     [InlineData("ottla.console.users=alice:secret", "user 1 in the list has no hashed password; generate the entry with ottla console password")]
-    [InlineData("ottla.console.users=alice:pbkdf2-sha256:1:AAECAwQFBgcICQoLDA0ODw==:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "user 1 of the list has no hashed")]
-    [InlineData("ottla.console.users=alice:pbkdf2-sha256:600000:AAECAwQFBgcICQoLDA0ODw==:AAEC", "user 1 of the list has no hashed password")]
+    [InlineData("ottla.console.users=alice:pbkdf2-sha256:1:AAECAwQFBgcICQoLDA0ODw==:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "user 1 in the list has no hashed")]
+    [InlineData("ottla.console.users=alice:pbkdf2-sha256:600000:AAECAwQFBgcICQoLDA0ODw==:AAEC", "user 1 in the list has no hashed password")]
     [InlineData($"ottla.console.users={Alice},{Alice}", "alice is there twice")]
     public void What_is_no_user_is_refused_without_showing_it(string line, string why)
     {

@@ -26,7 +26,7 @@ public sealed class VoterSetTests
         Assert.Contains($"'{entry}'", VoterSet.TryParseStatic(["5@ok:1", entry], "C", out _));
 
     [Fact]
-    public void A_voter_is_named_once() => Assert.Contains("twice", VoterSet.TryParseStatic(["1@a:1", "1@b:2"], "C", out _));
+    public void A_voter_is_named_once() => Assert.Contains("duplicate id 1", VoterSet.TryParseStatic(["1@a:1", "1@b:2"], "C", out _));
 
     [Fact]
     public void Initial_controllers_carry_their_directories()
