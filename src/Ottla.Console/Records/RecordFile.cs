@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
@@ -8,7 +9,8 @@ using Ottla.Client.Consuming;
 
 namespace Ottla.Console.Records;
 
-/// <summary>Records as a file: a JSON object a line, or CSV (RFC 4180). Keys and values are whole, text as text and other bytes as hex.</summary>
+/// <summary>Records as a file: a JSON object a line, or CSV (RFC 4180). Keys and values are whole, text as text and other bytes as hex.
+/// JSON lines is exact. CSV is for spreadsheets: it has a byte order mark, and an apostrophe before text that would run as a formula.</summary>
 /// <remarks>They are written in parts, as fast as the other side takes them: a record of 100 MB takes no more memory for it.</remarks>
 internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken cancellation)
 {
@@ -17,6 +19,13 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
     private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private bool _hasHeader;
+
+    /// <summary>Ends the file. A CSV file without records still gets its column names.</summary>
+    public async Task Complete()
+    {
+        if (isCsv) PutColumnNames();
+        await file.FlushAsync(cancellation).ConfigureAwait(false);
+    }
 
     public async Task Write(ConsumedRecord record)
     {
@@ -33,7 +42,22 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
         json.WriteNumber("offset", record.Offset.Value);
         json.WriteNumber("timestamp", record.TimestampMs);
         if (RecordLine.NameOf(record.Transaction) is { } transaction) json.WriteString("transaction", transaction);
-        if (record.Headers.Length > 0) json.WriteStartArray("headers");
+        if (record.Headers.Length > 0)
+        {
+            json.WritePropertyName("headers");
+            await WriteHeaders(json, record).ConfigureAwait(false);
+        }
+
+        await WriteField(json, "key", record.Key).ConfigureAwait(false);
+        await WriteField(json, "value", record.Value).ConfigureAwait(false);
+        json.WriteEndObject();
+        json.Flush();
+        Put("\n"u8);
+    }
+
+    private async Task WriteHeaders(Utf8JsonWriter json, ConsumedRecord record)
+    {
+        json.WriteStartArray();
         foreach (var header in record.Headers)
         {
             json.WriteStartObject();
@@ -42,12 +66,7 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
             json.WriteEndObject();
         }
 
-        if (record.Headers.Length > 0) json.WriteEndArray();
-        await WriteField(json, "key", record.Key).ConfigureAwait(false);
-        await WriteField(json, "value", record.Value).ConfigureAwait(false);
-        json.WriteEndObject();
-        json.Flush();
-        Put("\n"u8);
+        json.WriteEndArray();
     }
 
     /// <summary>A string; what is no text as `{"hex":"00ff"}`.</summary>
@@ -82,13 +101,29 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
 
     private async Task WriteRow(ConsumedRecord record)
     {
-        if (!_hasHeader) Put("partition,offset,timestamp,key,value\r\n");
-        _hasHeader = true;
-        Put(string.Create(CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{record.TimestampMs},"));
+        PutColumnNames();
+        long? timestamp = record.TimestampMs < 0 ? null : record.TimestampMs;
+        Put(string.Create(CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{timestamp},"));
         await WriteCell(record.Key).ConfigureAwait(false);
         Put(",");
         await WriteCell(record.Value).ConfigureAwait(false);
+        Put($",{(timestamp is { } ms ? IsoTime.Timestamp(ms, digits: 3, "Z") : null)},");
+        if (record.Headers.Length > 0) await WriteHeadersCell(record).ConfigureAwait(false);
         Put("\r\n");
+    }
+
+    private void PutColumnNames()
+    {
+        if (!_hasHeader) Put("\uFEFFpartition,offset,timestamp,key,value,timestamp_iso,headers\r\n");
+        _hasHeader = true;
+    }
+
+    /// <summary>The same JSON array as in JSON lines, because header names may repeat and contain any character.</summary>
+    private async Task WriteHeadersCell(ConsumedRecord record)
+    {
+        var cell = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(cell, _readable)) await WriteHeaders(json, record).ConfigureAwait(false);
+        await WriteCell(cell.WrittenMemory).ConfigureAwait(false);
     }
 
     /// <summary>Nothing for none, quotes around all text; other bytes as `0x00ff`.</summary>
@@ -97,6 +132,7 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
         if (bytes is not { } whole) return;
         var isText = Utf8.IsValid(whole.Span);
         Put(isText ? "\"" : "0x");
+        if (isText && StartsLikeFormula(whole.Span)) Put("'");
         foreach (var part in Parts(whole))
         {
             if (isText) PutQuoted(part.Span);
@@ -106,6 +142,9 @@ internal sealed class RecordFile(PipeWriter file, bool isCsv, CancellationToken 
 
         if (isText) Put("\"");
     }
+
+    /// <summary>Spaces are skipped because some spreadsheets trim them on import.</summary>
+    private static bool StartsLikeFormula(ReadOnlySpan<byte> text) => text.TrimStart((byte)' ') is [var first, ..] && "=+-@\t\r\n"u8.Contains(first);
 
     private static IEnumerable<ReadOnlyMemory<byte>> Parts(ReadOnlyMemory<byte> whole)
     {

@@ -57,6 +57,21 @@ internal sealed record RecordLine
     /// <summary>The value is not of the schema that was given, and shown as it is.</summary>
     public bool? IsUnfit { get; init; }
 
+    /// <summary>The key does not match the key schema and is shown as it is.</summary>
+    public bool? IsKeyUnfit { get; init; }
+
+    /// <summary>The key or the value is shown as JSON that differs from the stored bytes.</summary>
+    public bool? IsDecoded { get; init; }
+
+    /// <summary>From the Schema Registry prefix of a decoded value.</summary>
+    public int? SchemaId { get; init; }
+
+    /// <summary>The <see cref="SortKey.Time"/> of the record, if it is not its timestamp.</summary>
+    public long? SortTime { get; init; }
+
+    /// <summary>In the last line of an ordered search: the `cursor` that repeats it.</summary>
+    public string? Cursor { get; init; }
+
     /// <summary>Records that were looked at so far.</summary>
     public long? Read { get; init; }
 
@@ -81,9 +96,17 @@ internal sealed record RecordLine
     };
 
     /// <summary>The record, cut to what is shown at first.</summary>
-    public static RecordLine Of(ConsumedRecord record, bool isUnfit) => new()
+    public static RecordLine Of(DecodedRecord decoded, long sortTime) => Of(decoded.Shown) with
     {
-        IsUnfit = isUnfit ? true : null,
+        IsUnfit = decoded.IsValueUnfit ? true : null,
+        IsKeyUnfit = decoded.IsKeyUnfit ? true : null,
+        IsDecoded = ReferenceEquals(decoded.Shown, decoded.Stored) ? null : true,
+        SchemaId = decoded.SchemaId,
+        SortTime = sortTime == decoded.Stored.TimestampMs ? null : sortTime,
+    };
+
+    private static RecordLine Of(ConsumedRecord record) => new()
+    {
         Partition = record.Partition,
         Offset = record.Offset.Value,
         Time = record.TimestampMs,

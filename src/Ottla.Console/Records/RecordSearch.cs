@@ -1,11 +1,10 @@
 using Ottla.Client.Consuming;
-using Ottla.Console.Records.Schemas;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Records;
 
 /// <summary>One search: reads partitions from some offset to another, writes what fits, and tells how far it is.</summary>
-internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWriter answer, RecordFilter filter, ValueSchema? schema, SearchRange range, TimeProvider time)
+internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWriter answer, RecordFilter filter, RecordDecoder decoder, SearchRange range, TimeProvider time)
 {
     private const int PollMs = 500;
 
@@ -21,6 +20,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(3);
 
     private long? _total = range.Parts.Values.Sum(part => part.To.Value - part.From.Value);
+    private readonly HashSet<TopicPartition> _finished = [];
     private long _read;
     private long _passed;
     private int _burst;
@@ -33,8 +33,31 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         await Read(range.Parts, isLive: false, async record =>
         {
             if (Fit(record) is not { } fit) return true;
-            await answer.Write(fit.Record, fit.IsUnfit).ConfigureAwait(false);
+            await answer.Write(fit).ConfigureAwait(false);
             return ++found < limit;
+        }, cancellation).ConfigureAwait(false);
+        await Tell(isDone: true).ConfigureAwait(false);
+    }
+
+    /// <summary>The oldest matches of all partitions. More than the limit may be written: the page keeps those with the lowest sort keys.</summary>
+    public async Task Oldest(int limit, CancellationToken cancellation)
+    {
+        var oldest = new PriorityQueue<SortKey, SortKey>(Comparer<SortKey>.Create(static (a, b) => SortKey.Order.Compare(b, a)));
+        var times = new Dictionary<int, long>();
+        await Read(range.Parts, isLive: false, async record =>
+        {
+            var key = SortKey.Next(record, times, long.MaxValue);
+            if (oldest.Count == limit && SortKey.Order.Compare(key, oldest.Peek()) > 0)
+            {
+                _finished.Add(new TopicPartition(record.Topic, record.Partition));
+            }
+            else if (Fit(record) is { } fit)
+            {
+                Keep(oldest, key, key, limit);
+                await answer.Write(fit, key.Time).ConfigureAwait(false);
+            }
+
+            return true;
         }, cancellation).ConfigureAwait(false);
         await Tell(isDone: true).ConfigureAwait(false);
     }
@@ -43,26 +66,32 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
     /// <remarks>A file may get more than the limit: its records are whole, and too large to be held back until a stretch has ended.</remarks>
     public async Task Last(int limit, CancellationToken cancellation)
     {
-        var newest = new PriorityQueue<long, long>();
+        var newest = new PriorityQueue<SortKey, SortKey>(SortKey.Order);
+        var floors = new Dictionary<int, SortKey>();
         var length = Math.Max(1L, Math.Min(limit, SearchRange.LimitMax / Math.Max(1, range.Parts.Count)));
         for (var left = range.Parts; left.Count > 0; length *= Longer)
         {
             var stretch = left.ToDictionary(part => part.Key, part => (From: new Offset(Math.Max(part.Value.From.Value, part.Value.To.Value - length)), part.Value.To));
-            var begins = new Dictionary<TopicPartition, long>();
-            var found = new PriorityQueue<RecordLine, long>();
+            var begins = new Dictionary<int, SortKey>();
+            var times = new Dictionary<int, long>();
+            var found = new PriorityQueue<RecordLine, SortKey>(SortKey.Order);
             await Read(stretch, isLive: false, async record =>
             {
-                begins.TryAdd(new TopicPartition(record.Topic, record.Partition), record.TimestampMs);
+                var key = SortKey.Next(record, times, floors.TryGetValue(record.Partition, out var floor) ? floor.Time : long.MaxValue);
+                begins.TryAdd(record.Partition, key);
                 if (Fit(record) is not { } fit) return true;
-                Keep(newest, record.TimestampMs, record.TimestampMs, limit);
-                if (answer.IsForPage) Keep(found, RecordLine.Of(fit.Record, fit.IsUnfit), record.TimestampMs, limit);
-                else await answer.Write(fit.Record, fit.IsUnfit).ConfigureAwait(false);
+                Keep(newest, key, key, limit);
+                if (answer.IsForPage) Keep(found, RecordLine.Of(fit, key.Time), key, limit);
+                else await answer.Write(fit).ConfigureAwait(false);
                 return true;
             }, cancellation).ConfigureAwait(false);
             while (found.TryDequeue(out var line, out _)) await answer.Write(line).ConfigureAwait(false);
 
+            foreach (var (partition, key) in begins) floors[partition] = key;
+
             // a partition is done when all before are older than enough others
-            left = left.Where(part => stretch[part.Key].From > part.Value.From && (newest.Count < limit || begins.GetValueOrDefault(part.Key, long.MaxValue) > newest.Peek()))
+            left = left.Where(part => stretch[part.Key].From > part.Value.From)
+                .Where(part => newest.Count < limit || !floors.TryGetValue(part.Key.Partition, out var floor) || SortKey.Order.Compare(floor, newest.Peek()) > 0)
                 .ToDictionary(part => part.Key, part => (part.Value.From, stretch[part.Key].From));
         }
 
@@ -79,14 +108,14 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         {
             if (Fit(record) is not { } fit) return true;
             if (++_burst > BurstMax) _passed++;
-            else await answer.Write(fit.Record, fit.IsUnfit).ConfigureAwait(false);
+            else await answer.Write(fit).ConfigureAwait(false);
             return true;
         }, cancellation).ConfigureAwait(false);
     }
 
-    private static void Keep<T>(PriorityQueue<T, long> newest, T one, long timestamp, int countMax)
+    private static void Keep<T>(PriorityQueue<T, SortKey> newest, T one, SortKey key, int countMax)
     {
-        newest.Enqueue(one, timestamp);
+        newest.Enqueue(one, key);
         if (newest.Count > countMax) newest.Dequeue();
     }
 
@@ -115,7 +144,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
             if (place != (place = places.Values.Sum())) heard = time.GetTimestamp();
             foreach (var (partition, at) in places)
             {
-                if (isLive || at < left[partition].To.Value) continue;
+                if (isLive || (at < left[partition].To.Value && !_finished.Contains(partition))) continue;
                 left.Remove(partition);
                 reader.Pause(partition, paused: true);
             }
@@ -126,14 +155,8 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         }
     }
 
-    /// <summary>Null where the record is passed over. A value that is not of the schema stays as it is.</summary>
-    private (ConsumedRecord Record, bool IsUnfit)? Fit(ConsumedRecord record)
-    {
-        var isValue = record.Value is not null && record.Transaction is not (TransactionMark.CommitMarker or TransactionMark.AbortMarker);
-        var json = schema is not null && isValue ? schema.ToJson(record.Value!.Value.Span) : null;
-        var shown = json is null ? record : record with { Value = json };
-        return filter.Matches(shown) ? (shown, schema is not null && isValue && json is null) : null;
-    }
+    /// <summary>Null if the record does not match the filter.</summary>
+    private DecodedRecord? Fit(ConsumedRecord record) => decoder.Decode(record) is var decoded && filter.Matches(decoded.Shown) ? decoded : null;
 
     private Task Tell(bool isDone = false, IReadOnlyCollection<TopicPartition>? silent = null)
     {
@@ -141,7 +164,8 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         return answer.Tell(new RecordLine
         {
             Read = _read, Total = _total, Passed = _passed == 0 ? null : _passed, IsDone = isDone ? true : null,
-            Problem = silent is { Count: > 0 } ? $"Nothing comes (Fetch) from {string.Join(", ", silent.Take(10))}. The leaders are asked again." : range.Missing,
+            Cursor = isDone ? range.Cursor : null,
+            Problem = silent is { Count: > 0 } ? $"No Fetch response for {string.Join(", ", silent.Take(10))}. Retrying." : range.Missing,
         });
     }
 }

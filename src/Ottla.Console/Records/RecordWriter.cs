@@ -10,8 +10,9 @@ internal sealed class RecordWriter
 {
     private readonly HttpContext _context;
     private readonly RecordFile? _file;
+    private readonly bool _isJsonLines;
 
-    private RecordWriter(HttpContext context, RecordFile? file) => (_context, _file) = (context, file);
+    private RecordWriter(HttpContext context, RecordFile? file, bool isJsonLines) => (_context, _file, _isJsonLines) = (context, file, isJsonLines);
 
     /// <summary>It takes sentences, too, not records alone.</summary>
     public bool IsForPage => _file is null;
@@ -20,18 +21,17 @@ internal sealed class RecordWriter
     public static RecordWriter For(HttpContext context, string topic)
     {
         var format = context.Request.Query["as"].ToString();
-        if (format is not ("" or "json" or "csv")) throw new RefusedException("Records are written as json or csv.");
+        if (format is not ("" or "json" or "csv")) throw new RefusedException($"Unknown export format '{format}'. Use as=json or as=csv.");
         var response = context.Response;
         response.ContentType = format == "csv" ? "text/csv; charset=utf-8" : "application/x-ndjson; charset=utf-8";
-        if (format.Length == 0) return new RecordWriter(context, null);
+        if (format.Length == 0) return new RecordWriter(context, null, isJsonLines: false);
         response.Headers.ContentDisposition = $"attachment; filename=\"{topic}.{(format == "csv" ? "csv" : "jsonl")}\"";
-        return new RecordWriter(context, new RecordFile(response.BodyWriter, isCsv: format == "csv", context.RequestAborted));
+        return new RecordWriter(context, new RecordFile(response.BodyWriter, isCsv: format == "csv", context.RequestAborted), format == "json");
     }
 
-    /// <param name="record">What was found.</param>
-    /// <param name="isUnfit">Its value is not of the schema that was given.</param>
-    public Task Write(ConsumedRecord record, bool isUnfit) =>
-        _file is not null ? _file.Write(record) : Write(RecordLine.Of(record, isUnfit));
+    public Task Write(DecodedRecord record, long? sortTime = null) => _file is null
+        ? Write(RecordLine.Of(record, sortTime ?? record.Stored.TimestampMs))
+        : _file.Write(_isJsonLines ? record.Exact : record.Shown);
 
     /// <summary>For the page alone.</summary>
     public async Task Write(RecordLine line)
@@ -44,6 +44,7 @@ internal sealed class RecordWriter
     public async Task Tell(RecordLine line)
     {
         if (IsForPage) await Write(line).ConfigureAwait(false);
+        else if (line.IsDone == true) await _file!.Complete().ConfigureAwait(false);
         await _context.Response.Body.FlushAsync(_context.RequestAborted).ConfigureAwait(false);
     }
 }

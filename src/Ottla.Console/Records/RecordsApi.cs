@@ -5,7 +5,6 @@ using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
-using Ottla.Console.Records.Schemas;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
@@ -22,37 +21,40 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
     private const int PollMs = 500;
     private const int ProduceMax = 1_000;
 
-    private readonly Places _searches = new(64, "64 others read records here now, as many as this console serves at a time. Stop one of them, or try again in a moment.");
+    private readonly Places _searches = new(64, "The console is at its limit of 64 concurrent searches. Stop one, or retry in a moment.");
 
     /// <summary>Each may hold several records of 100 MB.</summary>
-    private readonly Places _largeSearches = new(2, "The next records are very large, and 2 others read such here now. Stop one of them, or try again in a moment.");
+    private readonly Places _largeSearches = new(2, "The next messages are very large, and only 2 searches can read such messages at a time. Stop one, or retry in a moment.");
 
     /// <summary>Each may have 100 MB in memory while somebody takes it slowly.</summary>
-    private readonly Places _wholes = new(8, "8 whole records are being loaded from this console already. Try again in a moment.");
+    private readonly Places _wholes = new(8, "The console is at its limit of 8 concurrent message downloads. Retry in a moment.");
 
     /// <summary>`topic=`, `partition=` (-1 is all), `from=` earliest, latest (the last records), end (those that come, or that came since a time in `value=`), offset or time with
     /// `value=`, `limit=`, `filter=`; `committed=1`, or `committed=marked` to see aborted ones and markers, named so; `as=json` or `as=csv` for a file. A form may bring
-    /// a `schema` of the values.</summary>
+    /// the fields of <see cref="RecordDecoder"/>, and a `cursor` for paging (empty for the first page).</summary>
     public async Task Read(HttpContext context)
     {
         using var place = _searches.Take();
         var (request, cancellation) = (context.Request, context.RequestAborted);
         var limit = (int)Math.Clamp(request.Number("limit", 100), 1, SearchRange.LimitMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
-        var schema = await Schema(request, cancellation).ConfigureAwait(false);
+        var form = await Form(request, cancellation).ConfigureAwait(false);
+        var decoder = RecordDecoder.From(form);
         var committed = request.Query["committed"].ToString();
         var isolation = committed.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Find(cluster, request, isolation, cancellation).ConfigureAwait(false);
+        if (form.TryGetValue("cursor", out var cursor)) range = range.Page(cursor.ToString(), isBackward: request.Query["from"] == "latest");
         using var room = new ReaderRoom(_largeSearches);
         await using var reader = cluster.NewReader(isolation, showsAborted: committed == "marked", room.Admits);
         var answer = RecordWriter.For(context, request.Text("topic"));
-        var search = new RecordSearch(reader, room, answer, filter, schema, range, cluster.Time);
+        var search = new RecordSearch(reader, room, answer, filter, decoder, range, cluster.Time);
         try
         {
             await (request.Query["from"].ToString() switch
             {
                 "end" => search.Follow(cancellation),
                 "latest" => search.Last(limit, cancellation),
+                _ when range.Cursor is not null && answer.IsForPage => search.Oldest(limit, cancellation),
                 _ => search.First(limit, cancellation),
             }).ConfigureAwait(false);
         }
@@ -67,24 +69,25 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
     {
         var topic = request.Text("topic");
         var known = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
-        if (known is not [{ Partitions.Count: > 0 and var partitions }, ..]) throw new RefusedException($"There is no topic {topic}.");
+        if (known is not [{ Partitions.Count: > 0 and var partitions }, ..]) throw new RefusedException($"Topic {topic} does not exist.");
         return new PlaceAnswer((int)(Murmur2.Hash(Encoding.UTF8.GetBytes(request.Query["key"].ToString())) & int.MaxValue) % partitions);
     }
 
-    /// <summary>Key or value of one record, whole: `part=key` or the value. As it is, or by a `schema` that a form brings as JSON.</summary>
+    /// <summary>Key or value of one record, whole: `part=key` or the value. Decoded if a form has a schema; `decode=1` also removes the Schema Registry prefix from JSON.</summary>
     public async Task Download(HttpContext context)
     {
         using var place = _wholes.Take();
         var request = context.Request;
-        var schema = await Schema(request, context.RequestAborted).ConfigureAwait(false);
+        var decoder = RecordDecoder.From(await Form(request, context.RequestAborted).ConfigureAwait(false), request.Query["part"] == "key");
         var partition = new TopicPartition(request.Text("topic"), (int)request.Number("partition", 0));
         var offset = new Offset(request.Number("offset", 0));
         await using var reader = cluster.NewReader(IsolationLevel.ReadUncommitted, showsAborted: false);
         reader.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = StartAt.At(offset) });
         var records = await reader.Poll(10 * PollMs, context.RequestAborted).ConfigureAwait(false);
-        if (records.FirstOrDefault(record => record.Offset == offset) is not { } found) throw new RefusedException($"{partition} has no record at offset {offset}.");
-        var bytes = (request.Query["part"] == "key" ? found.Key : found.Value) ?? ReadOnlyMemory<byte>.Empty;
-        bytes = schema?.ToJson(bytes.Span) ?? bytes;
+        if (records.FirstOrDefault(record => record.Offset == offset) is not { } found) throw new RefusedException($"{partition} has no message at offset {offset}.");
+        var decoded = decoder.Decode(found);
+        var record = request.Query["decode"] == "1" ? decoded.Shown : decoded.Exact;
+        var bytes = (request.Query["part"] == "key" ? record.Key : record.Value) ?? ReadOnlyMemory<byte>.Empty;
         context.Response.ContentType = "application/octet-stream";
         context.Response.ContentLength = bytes.Length;
         context.Response.Headers.ContentDisposition = string.Create(CultureInfo.InvariantCulture, $"attachment; filename=\"record-{partition.Partition}-{offset.Value}\"");
@@ -93,9 +96,9 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
 
     public async Task<string> Produce(ProduceRequest request, CancellationToken cancellation)
     {
-        if (request.Records.Length is 0 or > ProduceMax) throw new RefusedException($"From 1 to {ProduceMax} records at once.");
+        if (request.Records.Length is 0 or > ProduceMax) throw new RefusedException($"Produce between 1 and {ProduceMax} messages at a time.");
         var known = await cluster.Admin.DescribeTopics([request.Topic], cancellation: cancellation).ConfigureAwait(false);
-        if (known.Count == 0 || known[0].Error != ErrorCode.None) throw new RefusedException($"There is no topic {request.Topic}.");
+        if (known.Count == 0 || known[0].Error != ErrorCode.None) throw new RefusedException($"Topic {request.Topic} does not exist.");
         await using var producer = cluster.NewProducer();
         var sent = await Task.WhenAll(request.Records.Select(record => producer.Send(
             new ProducerRecord(request.Topic)
@@ -106,13 +109,13 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
                 Headers = [.. (record.Headers ?? []).Select(header => new RecordHeader(header.Key, Bytes(header.Value)))],
             },
             cancellation))).ConfigureAwait(false);
-        if (sent.Length == 1) return $"Written to {request.Topic}, partition {sent[0].Partition}, offset {sent[0].Offset}.";
+        if (sent.Length == 1) return $"Produced to {request.Topic}, partition {sent[0].Partition}, offset {sent[0].Offset}.";
         var places = sent.GroupBy(record => record.Partition).OrderBy(group => group.Key).Select(group => $"{group.Count()} to partition {group.Key}");
-        return $"{sent.Length} records written to {request.Topic}: {string.Join(", ", places)}.";
+        return $"{sent.Length} messages produced to {request.Topic}: {string.Join(", ", places)}.";
     }
 
-    private static async Task<ValueSchema?> Schema(HttpRequest request, CancellationToken cancellation) =>
-        request.HasFormContentType ? ValueSchema.Parse((await request.ReadFormAsync(cancellation).ConfigureAwait(false))["schema"].ToString()) : null;
+    private static async Task<IFormCollection> Form(HttpRequest request, CancellationToken cancellation) =>
+        request.HasFormContentType ? await request.ReadFormAsync(cancellation).ConfigureAwait(false) : FormCollection.Empty;
 
     private static byte[]? Bytes(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);
 }

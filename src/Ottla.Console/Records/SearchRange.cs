@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Ottla.Client;
 using Ottla.Client.Admin;
@@ -19,6 +20,31 @@ internal sealed record SearchRange(Dictionary<TopicPartition, (Offset From, Offs
     /// <summary>For one leader to say where its partitions begin and end. A search by time makes it look into its indexes.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);
 
+    /// <summary>Where this page starts in each partition, in the format of <see cref="Page"/>. Null without paging.</summary>
+    public string? Cursor { get; private init; }
+
+    /// <summary>Narrows the range to a page. A cursor is `partition:offset,...`: the first offsets, or the end offsets when reading backward.</summary>
+    public SearchRange Page(string cursor, bool isBackward)
+    {
+        var offsets = new Dictionary<int, long>();
+        foreach (var entry in cursor.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (entry.Split(':') is not [var left, var right]
+                || !int.TryParse(left, CultureInfo.InvariantCulture, out var partition) || !long.TryParse(right, CultureInfo.InvariantCulture, out var offset))
+                throw new RefusedException("Invalid cursor. Expected partition:offset pairs separated by commas.");
+            offsets[partition] = offset;
+        }
+
+        var parts = Parts.ToDictionary(part => part.Key, part =>
+        {
+            if (!offsets.TryGetValue(part.Key.Partition, out var offset)) return part.Value;
+            var bound = new Offset(Math.Clamp(offset, part.Value.From.Value, part.Value.To.Value));
+            return isBackward ? (part.Value.From, To: bound) : (From: bound, part.Value.To);
+        });
+        var starts = parts.Select(part => $"{part.Key.Partition}:{(isBackward ? part.Value.To : part.Value.From).Value}");
+        return this with { Parts = parts, Cursor = string.Join(',', starts) };
+    }
+
     /// <summary>Finds the offsets by `topic=`, `partition=`, `from=` and `value=`. The end is that of now: who writes meanwhile keeps nobody reading.</summary>
     /// <param name="cluster">Whose leaders are asked, each by itself: one that is silent hides its own partitions alone.</param>
     /// <param name="request">Of the search.</param>
@@ -29,10 +55,10 @@ internal sealed record SearchRange(Dictionary<TopicPartition, (Offset From, Offs
         var topic = request.Text("topic");
         var one = request.Number("partition", -1);
         var (from, value) = (request.Query["from"].ToString(), request.Number("value", 0));
-        if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time")) throw new RefusedException("Records are read from earliest, latest, end, offset or time.");
+        if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time")) throw new RefusedException($"Invalid from='{from}'. Use earliest, latest, end, offset or time.");
         var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
         var wanted = described.SelectMany(found => found.Partitions).Where(partition => one < 0 || partition.Index == one).ToList();
-        if (wanted.Count == 0) throw new RefusedException(one < 0 ? $"There is no topic {topic}." : $"Topic {topic} has no partition {one}.");
+        if (wanted.Count == 0) throw new RefusedException(one < 0 ? $"Topic {topic} does not exist." : $"Topic {topic} has no partition {one}.");
 
         var led = wanted.Where(partition => partition.Leader >= 0).ToLookup(partition => partition.Leader, partition => new TopicPartition(topic, partition.Index));
         var isByTime = from == "time" || (from == "end" && value > 0);
@@ -80,8 +106,8 @@ internal sealed record SearchRange(Dictionary<TopicPartition, (Offset From, Offs
     private static string? Tell(IEnumerable<PartitionDescription> missing)
     {
         var reasons = missing.GroupBy(partition => partition.Leader).Select(some => some.Key < 0
-            ? $"{Name(some)} no leader" : $"{Name(some)} no answer (ListOffsets) from broker {some.Key}, which leads there").ToList();
-        return reasons.Count == 0 ? null : $"Records are missing: {string.Join("; ", reasons)}.";
+            ? $"{Name(some)} no leader" : $"{Name(some)} a leader (broker {some.Key}) that did not respond to ListOffsets").ToList();
+        return reasons.Count == 0 ? null : $"Some messages cannot be read: {string.Join("; ", reasons)}.";
 
         static string Name(IEnumerable<PartitionDescription> some)
         {

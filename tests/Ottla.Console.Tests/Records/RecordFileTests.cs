@@ -10,6 +10,8 @@ namespace Ottla.Console.Tests.Records;
 
 public sealed class RecordFileTests
 {
+    private const string Columns = "\uFEFFpartition,offset,timestamp,key,value,timestamp_iso,headers\r\n";
+
     /// <summary>Longer than what is written at once, with a letter of two bytes and a quote at every place where a part may end.</summary>
     private static readonly string _long = string.Concat(Enumerable.Repeat("ä\"x", 50_000));
 
@@ -39,7 +41,35 @@ public sealed class RecordFileTests
             isCsv: true,
             new ConsumedRecord("topic", 1, new Offset(2)) { Value = Encoding.UTF8.GetBytes(_long) },
             new ConsumedRecord("topic", 1, new Offset(3)) { Key = ""u8.ToArray() });
-        Assert.Equal($"partition,offset,timestamp,key,value\r\n1,2,0,,\"{_long.Replace("\"", "\"\"", StringComparison.Ordinal)}\"\r\n1,3,0,\"\",\r\n", rows);
+        var quoted = _long.Replace("\"", "\"\"", StringComparison.Ordinal);
+        Assert.Equal($"{Columns}1,2,0,,\"{quoted}\",1970-01-01T00:00:00.000Z,\r\n1,3,0,\"\",,1970-01-01T00:00:00.000Z,\r\n", rows);
+    }
+
+    [Theory]
+    [InlineData("=1+1")]
+    [InlineData("+1")]
+    [InlineData("-1")]
+    [InlineData("@SUM(A1)")]
+    [InlineData("\t=1")]
+    [InlineData("\r=1")]
+    [InlineData(" =1")]
+    public async Task A_formula_stays_text_in_csv_and_exact_in_json(string text)
+    {
+        var record = new ConsumedRecord("topic", 1, new Offset(2)) { Key = Encoding.UTF8.GetBytes(text), Value = Encoding.UTF8.GetBytes(text) };
+        Assert.Contains($",\"'{text}\",\"'{text}\",", await Write(isCsv: true, record), StringComparison.Ordinal);
+        using var json = JsonDocument.Parse(await Write(isCsv: false, record));
+        Assert.Equal(text, json.RootElement.GetProperty("value").GetString());
+    }
+
+    [Theory]
+    [InlineData(1_769_860_800_025, "1769860800025,,,2026-01-31T12:00:00.025Z")]
+    [InlineData(-1, ",,,")]
+    [InlineData(long.MaxValue, "9223372036854775807,,,")]
+    public async Task Csv_has_iso_timestamps_and_headers(long timestamp, string cells)
+    {
+        var record = new ConsumedRecord("topic", 1, new Offset(2)) { TimestampMs = timestamp, Headers = [new RecordHeader("=a", "b"u8.ToArray())] };
+        const string headers = "\"[{\"\"key\"\":\"\"=a\"\",\"\"value\"\":\"\"b\"\"}]\"";
+        Assert.Equal($"{Columns}1,2,{cells},{headers}\r\n", await Write(isCsv: true, record));
     }
 
     private static async Task<string> Write(bool isCsv, params ConsumedRecord[] records)

@@ -38,10 +38,11 @@ public sealed class ValueSchemaTests
 
     [Theory]
     [InlineData("0807" + "1203616e61" + "1a020102" + "1803" + "220c0a0161110000000000000440" + "2801" + "32040a020102" + "42020805",
-        """{"id":7,"who":"ana","counts":[1,2,3],"prices":{"a":2.5},"state":"PAID","card":{"digits":"AQI="},"at":{"seconds":5}}""")]
-    [InlineData("3803" + "7a0161", """{"points":-2}""")]
+        """{"id":7,"who":"ana","counts":[1,2,3],"prices":{"a":2.5},"state":"PAID","card":{"digits":"AQI="},"at":{"seconds":5,"nanos":0}}""")]
+    [InlineData("3803" + "7a0161", """{"id":0,"who":"","counts":[],"prices":{},"state":"NEW","points":-2}""")]
     [InlineData("0000000001" + "0202" + "0a0161", """{"name":"a"}""")]
-    [InlineData("0a0161", null)]
+    [InlineData("0a0161", """{"name":"a"}""")]
+    [InlineData("0d00000000", null)]
     [InlineData("12ff", null)]
     public void Protobuf_is_read_by_its_file(string value, string? json) => Assert.Equal(json, Decode(Order, value));
 
@@ -49,8 +50,8 @@ public sealed class ValueSchemaTests
     [InlineData("{\"type\":\"record\"}", "Avro")]
     [InlineData("{\"type\":\"array\",\"items\":\"Nobody\"}", "Nobody")]
     [InlineData("hello", "neither")]
-    [InlineData("message A { B b = 1; }", "what B is")]
-    [InlineData("message A { int32 b 1; }", "= belongs")]
+    [InlineData("message A { B b = 1; }", "unknown type B")]
+    [InlineData("message A { int32 b 1; }", "expected '='")]
     public void What_is_no_schema_says_why(string schema, string why) =>
         Assert.Contains(why, Assert.Throws<RefusedException>(() => ValueSchema.Parse(schema)).Message, StringComparison.Ordinal);
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -6,7 +5,7 @@ using Ottla.Console.Http;
 
 namespace Ottla.Console.Records.Schemas;
 
-/// <summary>Avro's binary encoding, by a schema in JSON (Avro 1.12). Values of logical types are shown as what they are made of.</summary>
+/// <summary>Avro's binary encoding, by a schema in JSON (Avro 1.12).</summary>
 internal sealed class AvroSchema : ValueSchema
 {
     private readonly Dictionary<string, AvroType> _named = new(StringComparer.Ordinal);
@@ -16,7 +15,7 @@ internal sealed class AvroSchema : ValueSchema
     {
     }
 
-    public static new AvroSchema Parse(string text)
+    public static AvroSchema Parse(string text)
     {
         try
         {
@@ -27,7 +26,7 @@ internal sealed class AvroSchema : ValueSchema
         }
         catch (Exception wrong) when (wrong is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw new RefusedException($"This is no schema of Avro: {wrong.Message}");
+            throw new RefusedException($"Invalid Avro schema: {wrong.Message}");
         }
     }
 
@@ -66,6 +65,7 @@ internal sealed class AvroSchema : ValueSchema
                 break;
             case "fixed":
                 type.Size = of.GetProperty("size").GetInt32();
+                type.Logical = AvroLogicalType.Of(of, type.Kind, type.Size);
                 break;
             case "array":
                 type.Parts = [("", Read(of.GetProperty("items"), space))];
@@ -74,7 +74,8 @@ internal sealed class AvroSchema : ValueSchema
                 type.Parts = [("", Read(of.GetProperty("values"), space))];
                 break;
             default:
-                return Named(type.Kind, space);
+                type.Logical = AvroLogicalType.Of(of, type.Kind, 0);
+                return type.Logical is null ? Named(type.Kind, space) : type;
         }
 
         return type;
@@ -83,7 +84,7 @@ internal sealed class AvroSchema : ValueSchema
     private AvroType Named(string name, string space)
     {
         if (name is "null" or "boolean" or "int" or "long" or "float" or "double" or "bytes" or "string") return new AvroType(name);
-        return _named.TryGetValue(FullName(name, space), out var type) || _named.TryGetValue(name, out type) ? type : throw new FormatException($"there is no type {name}");
+        return _named.TryGetValue(FullName(name, space), out var type) || _named.TryGetValue(name, out type) ? type : throw new FormatException($"unknown type {name}.");
     }
 
     private static string FullName(string name, string space) => space.Length == 0 || name.Contains('.', StringComparison.Ordinal) ? name : $"{space}.{name}";
@@ -94,14 +95,18 @@ internal sealed class AvroSchema : ValueSchema
         switch (type.Kind)
         {
             case "null": return null;
-            case "boolean": return JsonValue.Create(cursor.Take(1)[0] != 0);
-            case "int" or "long": return JsonValue.Create(cursor.ZigZag());
+            case "boolean": return JsonValue.Create(cursor.Take(1)[0] switch { 0 => false, 1 => true, _ => throw new InvalidDataException("Invalid boolean.") });
+            case "int" or "long":
+                var number = cursor.ZigZag();
+                if (type.Kind == "int" && number != (int)number) throw new InvalidDataException("An int has more than 32 bits.");
+                return type.Logical?.Decode(number) ?? JsonValue.Create(number);
             case "float": return Number(BitConverter.UInt32BitsToSingle(cursor.Fixed32()));
             case "double": return Number(BitConverter.UInt64BitsToDouble(cursor.Fixed64()));
-            case "string": return JsonValue.Create(Encoding.UTF8.GetString(cursor.Take(cursor.ZigZag())));
-            // as Avro's own JSON has them: a letter for each byte
-            case "bytes": return JsonValue.Create(Encoding.Latin1.GetString(cursor.Take(cursor.ZigZag())));
-            case "fixed": return JsonValue.Create(Encoding.Latin1.GetString(cursor.Take(type.Size)));
+            case "string": return JsonValue.Create(Text(cursor.Take(cursor.ZigZag())));
+            case "bytes" or "fixed":
+                var bytes = cursor.Take(type.Kind == "fixed" ? type.Size : cursor.ZigZag());
+                // Avro's JSON encoding has one character for each byte.
+                return type.Logical?.Decode(bytes) ?? JsonValue.Create(Encoding.Latin1.GetString(bytes));
             case "enum": return JsonValue.Create(At(type.Symbols, cursor.ZigZag()));
             case "union": return Decode(At(type.Parts, cursor.ZigZag()).Type, ref cursor, ref items, depth + 1);
             case "array":
@@ -116,7 +121,7 @@ internal sealed class AvroSchema : ValueSchema
                 var map = new JsonObject();
                 while (Block(ref cursor) is > 0 and var count)
                 {
-                    while (count-- > 0) map[Encoding.UTF8.GetString(cursor.Take(cursor.ZigZag()))] = Decode(type.Parts[0].Type, ref cursor, ref items, depth + 1);
+                    while (count-- > 0) map[Text(cursor.Take(cursor.ZigZag()))] = Decode(type.Parts[0].Type, ref cursor, ref items, depth + 1);
                 }
 
                 return map;
@@ -138,9 +143,6 @@ internal sealed class AvroSchema : ValueSchema
 
     private static T At<T>(IReadOnlyList<T> list, long index) => index >= 0 && index < list.Count ? list[(int)index] : throw new InvalidDataException("There is no such branch.");
 
-    /// <summary>JSON has no word for what is no number.</summary>
-    internal static JsonNode Number(double value) => double.IsFinite(value) ? JsonValue.Create(value) : JsonValue.Create(value.ToString(CultureInfo.InvariantCulture));
-
     /// <param name="kind">As schemas name it; `union` is none of them, but an array there.</param>
     private sealed class AvroType(string kind)
     {
@@ -152,5 +154,7 @@ internal sealed class AvroSchema : ValueSchema
         public IReadOnlyList<string> Symbols { get; set; } = [];
 
         public int Size { get; set; }
+
+        public AvroLogicalType? Logical { get; set; }
     }
 }

@@ -1,0 +1,145 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Ottla.Client.Consuming;
+
+namespace Ottla.Console.Records.Filters;
+
+/// <summary>One `field operator operand` of a filter. `!=` and `!~` are the exact negations of `=` and `~`, so they match a missing field.</summary>
+internal sealed class Comparison(string field, string[] path, string sign, string operand, bool isQuoted)
+{
+    private static readonly string[] _timeFormats =
+        ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFF K"];
+
+    private readonly byte[] _bytes = Encoding.UTF8.GetBytes(operand);
+    private readonly string _header = string.Join('.', path);
+    private readonly ExactNumber? _number = isQuoted && sign is "=" or "!=" ? null : ExactNumber.Parse(operand);
+    private readonly DateTimeOffset? _time = ParseTime(operand);
+
+    public static bool Contains(ReadOnlyMemory<byte>? bytes, byte[] wanted) => bytes is { } some && some.Span.IndexOf(wanted) >= 0;
+
+    /// <summary>An ISO 8601 date or time; UTC if it has no zone.</summary>
+    public static DateTimeOffset? ParseTime(string text) =>
+        text is [_, _, _, _, '-', ..] && DateTimeOffset.TryParseExact(text, _timeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+            ? time : null;
+
+    public bool Matches(ConsumedRecord record) => (sign[0] == '!') != field switch
+    {
+        "offset" => Test(record.Offset.Value.ToString(CultureInfo.InvariantCulture)),
+        "partition" => Test(record.Partition.ToString(CultureInfo.InvariantCulture)),
+        "timestamp" => Test(record.TimestampMs.ToString(CultureInfo.InvariantCulture)),
+        "headers" => TestHeaders(record),
+        "key" => TestBytes(record.Key),
+        _ => TestBytes(record.Value),
+    };
+
+    private bool TestBytes(ReadOnlyMemory<byte>? bytes) => path.Length == 0 && sign[^1] == '~' ? Contains(bytes, _bytes) : Test(Find(bytes));
+
+    /// <summary>A header name may occur several times; one match is enough.</summary>
+    private bool TestHeaders(ConsumedRecord record)
+    {
+        var isPresent = false;
+        foreach (var header in record.Headers)
+        {
+            if (header.Key != _header) continue;
+            if (Test(header.Value is null ? null : Text(header.Value))) return true;
+            isPresent = true;
+        }
+
+        return !isPresent && Test(null);
+    }
+
+    /// <summary>Applies the operator without its negation.</summary>
+    private bool Test(string? actual)
+    {
+        if (actual is null) return sign is "=" or "!=" && !isQuoted && operand == "null";
+        if (sign[^1] == '~') return actual.Contains(operand, StringComparison.OrdinalIgnoreCase);
+        var order = Order(actual);
+        return sign switch
+        {
+            ">" => order > 0,
+            "<" => order < 0,
+            ">=" => order >= 0,
+            "<=" => order <= 0,
+            _ => order == 0,
+        };
+    }
+
+    /// <summary>Null if the two cannot be compared: `value.celsius > 20` must not match "unknown" or null.</summary>
+    private int? Order(string actual)
+    {
+        if (_number is { } number)
+        {
+            if ((ExactNumber.Parse(actual) ?? EpochNumber(actual)) is { } other) return other.Compare(number);
+            if (!isQuoted) return null;
+        }
+
+        if (_time is { } time && ParseTime(actual) is { } actualTime) return actualTime.CompareTo(time);
+        return string.CompareOrdinal(actual, operand);
+    }
+
+    /// <summary>The number that Avro stores for a decoded date or timestamp: days, or the unit of its fraction digits, since 1970.</summary>
+    private static ExactNumber? EpochNumber(string text)
+    {
+        var point = text.IndexOf('.', StringComparison.Ordinal);
+        if (point < 0) return text.Length == 10 && ParseTime(text) is { } date ? ExactNumber.Parse($"{date.ToUnixTimeSeconds() / 86_400}") : null;
+        var fraction = text.AsSpan(point + 1).TrimEnd('Z');
+        if (fraction.Length > 9 || !int.TryParse(fraction, NumberStyles.None, CultureInfo.InvariantCulture, out var units)) return null;
+        if (ParseTime(text[..point]) is not { } time) return null;
+        return ExactNumber.Parse($"{((Int128)time.ToUnixTimeSeconds() * (long)Math.Pow(10, fraction.Length)) + units}");
+    }
+
+    private static string? Text(ReadOnlyMemory<byte>? bytes) => bytes is { } some ? Encoding.UTF8.GetString(some.Span) : null;
+
+    /// <summary>The JSON value at the path, read no further than needed. Null if it is missing or the bytes are not JSON.</summary>
+    private string? Find(ReadOnlyMemory<byte>? bytes)
+    {
+        if (bytes is not { } some || path.Length == 0) return Text(bytes);
+        try
+        {
+            var reader = new Utf8JsonReader(some.Span);
+            if (!reader.Read()) return null;
+            foreach (var name in path)
+            {
+                if (!Enter(ref reader, name)) return null;
+            }
+
+            if (reader.TokenType == JsonTokenType.String) return reader.GetString();
+            var from = (int)reader.TokenStartIndex;
+            reader.Skip();
+            return Encoding.UTF8.GetString(some.Span[from..(int)reader.BytesConsumed]);
+        }
+        catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
+        {
+            // Invalid JSON, or a string with an unpaired surrogate: `"\ud800"`
+            return null;
+        }
+    }
+
+    /// <summary>Moves to a property of the current object or an item of the current array.</summary>
+    private static bool Enter(ref Utf8JsonReader reader, string name)
+    {
+        if (reader.TokenType == JsonTokenType.StartArray)
+        {
+            if (!int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var left)) return false;
+            while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+            {
+                if (left-- == 0) return true;
+                reader.Skip();
+            }
+
+            return false;
+        }
+
+        if (reader.TokenType != JsonTokenType.StartObject) return false;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var isFound = reader.ValueTextEquals(name);
+            reader.Read();
+            if (isFound) return true;
+            reader.Skip();
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,251 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Client.Consuming;
+using Ottla.Console.Http;
+
+namespace Ottla.Console.Records.Filters;
+
+/// <summary>
+/// Parses one filter by recursive descent:
+/// <code>
+/// or        = and { ("or" | "||") and }
+/// and       = condition { ("and" | "&amp;&amp;") condition }
+/// condition = ("not" | "!") condition | "(" or ")" | field operator literal | literal
+/// </code>
+/// </summary>
+/// <remarks>There is no tokenizer, because an unquoted literal may contain spaces, quotes and operators (`New York`, `"id":7`). It ends at
+/// the next `and` or `or`, or at the end of its group.</remarks>
+internal sealed class FilterParser(string text)
+{
+    /// <summary>Parsing and matching recurse, and a stack overflow would end the broker.</summary>
+    private const int DepthMax = 32;
+
+    private const string QuoteHint = "To search for this as text, put it in quotes";
+
+    private static readonly string[] _operators = ["!=", "<>", ">=", "<=", "==", "!~", "=", ">", "<", "~"];
+
+    private int _at;
+    private int _openGroups;
+
+    public static RefusedException Error(int index, string problem) => new($"Invalid filter at position {index + 1}: {problem}.");
+
+    public Predicate<ConsumedRecord> Parse()
+    {
+        var filter = ParseOr(0);
+        if (_at == text.Length) return filter;
+        throw Error(_at, text[_at] == ')' ? "this ')' has no matching '('" : "expected 'and' or 'or'");
+    }
+
+    private Predicate<ConsumedRecord> ParseOr(int depth)
+    {
+        List<Predicate<ConsumedRecord>> parts = [ParseAnd(depth)];
+        while (Accept("or", "||")) parts.Add(ParseAnd(depth));
+        return parts.Count == 1 ? parts[0] : record => parts.Exists(part => part(record));
+    }
+
+    private Predicate<ConsumedRecord> ParseAnd(int depth)
+    {
+        List<Predicate<ConsumedRecord>> parts = [ParseCondition(depth)];
+        while (Accept("and", "&&")) parts.Add(ParseCondition(depth));
+        return parts.Count == 1 ? parts[0] : record => parts.TrueForAll(part => part(record));
+    }
+
+    private Predicate<ConsumedRecord> ParseCondition(int depth)
+    {
+        var start = _at = SkipSpaces(_at);
+        if (depth > DepthMax) throw Error(start, $"conditions can be nested at most {DepthMax} levels deep");
+        if (EndsCondition(start)) throw Error(start, "expected a condition, such as key = paris");
+        if (NegationLength(start) is > 0 and var length)
+        {
+            _at += length;
+            var negated = ParseCondition(depth + 1);
+            return record => !negated(record);
+        }
+
+        if (text[start] == '(') return ParseGroup(depth);
+        if (FieldAt(start) is not { } field) return ParseText();
+        if (OperatorAt(field.End) is { } sign) return ParseComparison(field, sign);
+        var hasUnknownOperator = field.Path.Length == 0
+            ? IsWord(field.End, "like") || (IsWord(field.End, "in") && CharAt(SkipSpaces(field.End + 2)) == '(')
+            : !EndsCondition(field.End) || text.AsSpan(start, field.End - start).Trim().Contains(' ');
+        if (hasUnknownOperator)
+        {
+            var space = text.IndexOf(' ', start, field.End - start);
+            throw Error(space < 0 ? field.End : SkipSpaces(space), $"expected one of the operators = != > >= < <= ~. {QuoteHint}");
+        }
+
+        return ParseText();
+    }
+
+    private Predicate<ConsumedRecord> ParseGroup(int depth)
+    {
+        var start = _at++;
+        _openGroups++;
+        var group = ParseOr(depth + 1);
+        if (_at == text.Length) throw Error(start, "this '(' is not closed");
+        if (text[_at] != ')') throw Error(_at, "expected 'and', 'or' or ')'");
+        _at++;
+        _openGroups--;
+        return group;
+    }
+
+    private Predicate<ConsumedRecord> ParseText()
+    {
+        // `level=error` is a common text in logs, but `city = Paris` is meant as a comparison.
+        var end = _at;
+        while (char.IsLetterOrDigit(CharAt(end)) || CharAt(end) is '.' or '_' or '-') end++;
+        if (SymbolAt(SkipSpaces(end)) is { } sign && char.IsWhiteSpace(CharAt(SkipSpaces(end) + sign.Length)))
+        {
+            var problem = end == _at ? $"expected a field before '{sign}'" : $"unknown field '{text[_at..end]}'";
+            throw Error(_at, $"{problem}. Use key, value, value.NAME, headers.NAME, offset, partition or timestamp. {QuoteHint}");
+        }
+
+        var bytes = Encoding.UTF8.GetBytes(ParseLiteral(isOperand: false).Text);
+        return record => Comparison.Contains(record.Key, bytes) || Comparison.Contains(record.Value, bytes);
+    }
+
+    private Predicate<ConsumedRecord> ParseComparison(Field field, string sign)
+    {
+        var isNumeric = field.Name is "offset" or "partition" or "timestamp";
+        if (field.Name == "headers" && field.Path.Length == 0) throw Error(field.End, "expected a header name, as in headers.source = web");
+        if (isNumeric && field.Path.Length > 0) throw Error(_at, $"{field.Name} has no fields");
+        if (Array.IndexOf(field.Path, "") >= 0) throw Error(field.End, "expected a field name after each '.'");
+        var afterSign = field.End + sign.Length;
+        var start = _at = SkipSpaces(afterSign);
+        if (SymbolAt(start) is { } second && (start == afterSign || char.IsWhiteSpace(CharAt(start + second.Length))))
+            throw Error(field.End, $"unknown operator '{text[field.End..(start + second.Length)]}'. Use = != > >= < <= or ~");
+
+        // A keyword with nothing after it is a value: value.state = OR.
+        var keyword = IsWord(start, "or") ? 2 : IsWord(start, "and") ? 3 : 0;
+        if (EndsCondition(start) && (keyword == 0 || !EndsCondition(SkipSpaces(start + keyword))))
+            throw Error(start, $"expected a value after '{sign}'");
+        var (operand, isQuoted) = ParseLiteral(isOperand: true);
+        sign = sign switch { "==" => "=", "<>" => "!=", "contains" => "~", _ => sign };
+        if (isNumeric && !sign.Contains('~', StringComparison.Ordinal) && ExactNumber.Parse(operand) is null)
+        {
+            if (field.Name != "timestamp") throw Error(start, $"{field.Name} must be compared with a number");
+            var time = Comparison.ParseTime(operand)
+                ?? throw Error(start, "expected milliseconds since 1970 or an ISO 8601 time, such as 2026-01-31T12:00:00Z");
+            operand = time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+        }
+
+        return new Comparison(field.Name, field.Path, sign, operand, isQuoted && !isNumeric).Matches;
+    }
+
+    private (string Text, bool IsQuoted) ParseLiteral(bool isOperand)
+    {
+        var start = _at;
+        if (text[start] is '"' or '\'')
+        {
+            var (content, end) = QuotedAt(start) ?? throw Error(start, "this quote is not closed");
+            // Otherwise the quotes are part of a longer text, such as "city":"Paris".
+            if (EndsCondition(SkipSpaces(end)) || char.IsWhiteSpace(text[end]))
+            {
+                _at = end;
+                return (content, true);
+            }
+        }
+
+        var (open, openedAt) = (0, 0);
+        for (; _at < text.Length; _at++)
+        {
+            var startsWord = _at > start && (char.IsWhiteSpace(text[_at - 1]) || text[_at - 1] == ')');
+            if (HasAt(_at, "&&") || HasAt(_at, "||") || (startsWord && (IsWord(_at, "and") || IsWord(_at, "or")))) break;
+            if (isOperand && startsWord && StartsComparison(_at)) throw Error(_at, "expected 'and' or 'or' before this condition");
+            if (text[_at] == '"' && QuotedAt(_at) is { } quoted) _at = quoted.End - 1;
+            else if (text[_at] == '(' && open++ == 0) openedAt = _at;
+            else if (text[_at] == ')' && open > 0) open--;
+            else if (text[_at] == ')' && (isOperand || _openGroups > 0)) break;
+        }
+
+        if (isOperand && open > 0) throw Error(openedAt, "this '(' is not closed. To use it in a value, put the value in quotes");
+        return (text[start.._at].TrimEnd(), false);
+    }
+
+    /// <summary>A backslash escapes the quote or another backslash. Null if the quote is not closed.</summary>
+    private (string Content, int End)? QuotedAt(int start)
+    {
+        var content = new StringBuilder();
+        for (var at = start + 1; at < text.Length; at++)
+        {
+            if (text[at] == text[start]) return (content.ToString(), at + 1);
+            if (text[at] == '\\' && (CharAt(at + 1) == text[start] || CharAt(at + 1) == '\\')) at++;
+            content.Append(text[at]);
+        }
+
+        return null;
+    }
+
+    /// <summary>Reads `value.a.0`, `value.a[0]` or `value['a.b']` and the spaces after it.</summary>
+    private Field? FieldAt(int start)
+    {
+        var at = start;
+        while (char.IsLetterOrDigit(CharAt(at))) at++;
+        var name = text[start..at].ToLowerInvariant() switch { "header" => "headers", "time" => "timestamp", var other => other };
+        if (name is not ("key" or "value" or "headers" or "offset" or "partition" or "timestamp")) return null;
+        List<string> path = [];
+        while (CharAt(at) is '.' or '[')
+        {
+            var isBracket = text[at++] == '[';
+            var from = at;
+            if (CharAt(at) is '"' or '\'' && QuotedAt(at) is { } quoted)
+            {
+                path.Add(quoted.Content);
+                at = quoted.End;
+            }
+            else
+            {
+                while (!EndsName(at)) at++;
+                path.Add(text[from..at].Trim());
+            }
+
+            if (isBracket && CharAt(at) != ']') return new Field(name, [.. path], from - 1);
+            if (isBracket) at++;
+        }
+
+        return new Field(name, [.. path], SkipSpaces(at));
+    }
+
+    private bool EndsName(int at) =>
+        at == text.Length || text[at] is '.' or '[' or ']' or '(' or ')' or '=' or '!' or '<' or '>' or '~' || HasAt(at, "&&") || HasAt(at, "||")
+        || (char.IsWhiteSpace(text[at]) && (IsWord(at + 1, "and") || IsWord(at + 1, "or") || IsWord(at + 1, "contains")));
+
+    private string? SymbolAt(int at) => Array.Find(_operators, sign => HasAt(at, sign));
+
+    private string? OperatorAt(int at) => IsWord(at, "contains") ? "contains" : SymbolAt(at);
+
+    private bool StartsComparison(int at) => FieldAt(at) is { } field && OperatorAt(field.End) is not null;
+
+    /// <summary>`!` directly before a word is text (`!important`), unless the word starts a comparison.</summary>
+    private int NegationLength(int at)
+    {
+        if (IsWord(at, "not")) return 3;
+        return text[at] == '!' && (CharAt(at + 1) is '(' or '"' or '\'' or ' ' || StartsComparison(at + 1)) ? 1 : 0;
+    }
+
+    private bool EndsCondition(int at) =>
+        at == text.Length || text[at] == ')' || HasAt(at, "&&") || HasAt(at, "||") || IsWord(at, "and") || IsWord(at, "or");
+
+    private bool Accept(string word, string symbol)
+    {
+        _at = SkipSpaces(_at);
+        var length = IsWord(_at, word) ? word.Length : HasAt(_at, symbol) ? symbol.Length : 0;
+        _at += length;
+        return length > 0;
+    }
+
+    private bool IsWord(int at, string word) =>
+        HasAt(at, word) && (CharAt(at + word.Length) is '\0' or '(' or ')' or '"' or '\'' || char.IsWhiteSpace(text[at + word.Length]));
+
+    private bool HasAt(int at, string wanted) => text.AsSpan(at).StartsWith(wanted, StringComparison.OrdinalIgnoreCase);
+
+    private char CharAt(int at) => at < text.Length ? text[at] : '\0';
+
+    private int SkipSpaces(int at)
+    {
+        while (char.IsWhiteSpace(CharAt(at))) at++;
+        return at;
+    }
+
+    private sealed record Field(string Name, string[] Path, int End);
+}
