@@ -11,7 +11,8 @@ namespace Ottla.Console.Records;
 /// <param name="Shown">What the page shows and filters see; the same object if nothing was decoded.</param>
 /// <param name="Exact">Decoded only by the schemas that the user gave.</param>
 internal readonly record struct DecodedRecord(
-    ConsumedRecord Stored, ConsumedRecord Shown, ConsumedRecord Exact, bool IsKeyUnfit = false, bool IsValueUnfit = false, int? SchemaId = null);
+    ConsumedRecord Stored, ConsumedRecord Shown, ConsumedRecord Exact,
+    bool IsKeyUnfit = false, bool IsValueUnfit = false, int? SchemaId = null);
 
 /// <summary>Turns keys and values into JSON: by a schema, or by removing the Schema Registry prefix from JSON. Other bytes stay as they are.</summary>
 /// <remarks>Belongs to one request; not thread-safe.</remarks>
@@ -57,7 +58,8 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
     private static (ReadOnlyMemory<byte>? Json, int? SchemaId) Decode(ReadOnlyMemory<byte>? field, ValueSchema? schema)
     {
         if (field is not { } bytes) return default;
-        if (schema is null) return IsRegisteredJson(bytes.Span) ? (bytes[ValueSchema.RegistryBytes..], SchemaId(bytes.Span)) : default((ReadOnlyMemory<byte>?, int?));
+        if (schema is null && !IsRegisteredJson(bytes.Span)) return default;
+        if (schema is null) return (bytes[ValueSchema.RegistryBytes..], SchemaId(bytes.Span));
         var json = schema.ToJson(bytes.Span, out var isRegistered);
         return (json, isRegistered ? SchemaId(bytes.Span) : null);
     }

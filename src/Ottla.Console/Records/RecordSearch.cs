@@ -91,7 +91,8 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
 
             // a partition is done when all before are older than enough others
             left = left.Where(part => stretch[part.Key].From > part.Value.From)
-                .Where(part => newest.Count < limit || !floors.TryGetValue(part.Key.Partition, out var floor) || SortKey.Order.Compare(floor, newest.Peek()) > 0)
+                .Where(part => newest.Count < limit || !floors.TryGetValue(part.Key.Partition, out var floor)
+                    || SortKey.Order.Compare(floor, newest.Peek()) > 0)
                 .ToDictionary(part => part.Key, part => (part.Value.From, stretch[part.Key].From));
         }
 
@@ -156,7 +157,8 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
     }
 
     /// <summary>Null if the record does not match the filter.</summary>
-    private DecodedRecord? Fit(ConsumedRecord record) => decoder.Decode(record) is var decoded && filter.Matches(decoded.Shown) ? decoded : null;
+    private DecodedRecord? Fit(ConsumedRecord record) =>
+        decoder.Decode(record) is var decoded && filter.Matches(decoded.Shown) ? decoded : null;
 
     private Task Tell(bool isDone = false, IReadOnlyCollection<TopicPartition>? silent = null)
     {

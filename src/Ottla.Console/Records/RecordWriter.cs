@@ -12,7 +12,8 @@ internal sealed class RecordWriter
     private readonly RecordFile? _file;
     private readonly bool _isJsonLines;
 
-    private RecordWriter(HttpContext context, RecordFile? file, bool isJsonLines) => (_context, _file, _isJsonLines) = (context, file, isJsonLines);
+    private RecordWriter(HttpContext context, RecordFile? file, bool isJsonLines) =>
+        (_context, _file, _isJsonLines) = (context, file, isJsonLines);
 
     /// <summary>It takes sentences, too, not records alone.</summary>
     public bool IsForPage => _file is null;

@@ -30,7 +30,8 @@ internal sealed record SearchRange(Dictionary<TopicPartition, (Offset From, Offs
         foreach (var entry in cursor.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             if (entry.Split(':') is not [var left, var right]
-                || !int.TryParse(left, CultureInfo.InvariantCulture, out var partition) || !long.TryParse(right, CultureInfo.InvariantCulture, out var offset))
+                || !int.TryParse(left, CultureInfo.InvariantCulture, out var partition)
+                || !long.TryParse(right, CultureInfo.InvariantCulture, out var offset))
                 throw new RefusedException("Invalid cursor. Expected partition:offset pairs separated by commas.");
             offsets[partition] = offset;
         }

@@ -14,7 +14,7 @@ public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture
     [InlineData("/")]
     [InlineData("/topics", "Create topic")]
     [InlineData("/topic/read/partitions", "Add partitions", "Clone", "Purge", "Delete", "Reassign partitions")]
-    [InlineData("/topic/read/records", "Write records", "Avro or Protobuf")]
+    [InlineData("/topic/read/records", "Produce", "Set schema", "Export")]
     [InlineData("/topic/read/groups")]
     [InlineData("/topic/read/segments")]
     [InlineData("/topic/read/configs", "Edit cleanup.policy")]
@@ -60,7 +60,8 @@ public sealed class AccessibilityTests(ConsoleInBrowser console) : IClassFixture
         }
 
         var (page, _) = await console.Visit("/topic/looked-at/records");
-        foreach (var record in await page.Locator(".records .line").AllAsync()) await record.ClickAsync();
+        await Expect(page.Locator(".message")).ToHaveCountAsync(2);
+        foreach (var record in await page.Locator(".message").AllAsync()) await record.ClickAsync();
         await Barriers.Judge(page);
     }
 

@@ -42,7 +42,7 @@ public sealed class KeyboardTests(ConsoleInBrowser console) : IClassFixture<Cons
         await using var producer = new Producer(console.Node.Options(), new ProducerOptions(), console.Node.Platform);
         await Task.WhenAll(Enumerable.Range(0, 40).Select(at => producer.Send(new ProducerRecord("walked") { Value = Encoding.UTF8.GetBytes($"{at}") })));
         var (page, _) = await console.Visit("/topic/walked/records");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(40);
+        await Expect(page.Locator(".message")).ToHaveCountAsync(40);
         foreach (var key in new[] { "Tab", "Shift+Tab" })
         {
             for (var at = 0; at < 60; at++)

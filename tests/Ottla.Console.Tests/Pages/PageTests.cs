@@ -39,18 +39,18 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("mytopic");
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Messages" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
-        await page.GetByLabel("What").SelectOptionAsync("lines");
-        await page.GetByLabel("Between key and value").FillAsync(":");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
+        await page.GetByLabel("Mode").SelectOptionAsync("lines");
+        await page.GetByLabel("Key separator").FillAsync(":");
         await page.Locator("textarea[name=value]").FillAsync("london:{\"rain\":true}\nlondon:<img src=x onerror=alert(1)>\nrome:{\"rain\":false}");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".toast")).ToContainTextAsync("3 records written to mytopic");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(3);
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
+        await Expect(page.Locator(".toast")).ToContainTextAsync("3 messages produced to mytopic");
+        await Expect(page.Locator(".message")).ToHaveCountAsync(3);
         await Expect(page.GetByText("<img src=x onerror=alert(1)>")).ToBeVisibleAsync();
 
         await page.GetByLabel("Filter").FillAsync("value.rain = true");
         await page.GetByLabel("Filter").PressAsync("Enter");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(1);
+        await Expect(page.Locator(".message")).ToHaveCountAsync(1);
         await Expect(page).ToHaveURLAsync(Filtered());
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();

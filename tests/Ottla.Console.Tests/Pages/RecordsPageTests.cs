@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Playwright;
 using Ottla.Client.Admin;
 using Ottla.Client.Producing;
+using Ottla.Protocol.Batches;
 using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
@@ -23,17 +24,15 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
             await producer.AbortTransaction();
         });
         var (page, complaints) = await console.Visit("/topic/transfers/records?from=earliest");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(2);
-        await page.GetByLabel("Transactions").SelectOptionAsync("Committed ones");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Read", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(1);
+        await Expect(page.Locator(".message")).ToHaveCountAsync(2);
+        await page.GetByLabel("Isolation level").SelectOptionAsync("Read committed");
+        await Expect(page.Locator(".message")).ToHaveCountAsync(1);
         await Expect(page.GetByText("regretted")).ToHaveCountAsync(0);
-        await page.GetByLabel("Transactions").SelectOptionAsync("With aborted ones marked");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Read", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(4);
-        await Expect(page.Locator(".records > li", new() { HasText = "regretted" })).ToContainTextAsync("aborted");
-        await Expect(page.GetByText("marker: commit")).ToBeVisibleAsync();
-        await Expect(page.GetByText("marker: abort")).ToBeVisibleAsync();
+        await page.GetByLabel("Isolation level").SelectOptionAsync("Show aborted");
+        await Expect(page.Locator(".message")).ToHaveCountAsync(4);
+        await Expect(page.Locator(".message", new() { HasText = "regretted" })).ToContainTextAsync("aborted");
+        await Expect(page.GetByText("commit marker")).ToBeVisibleAsync();
+        await Expect(page.GetByText("abort marker")).ToBeVisibleAsync();
         Assert.Empty(complaints);
     }
 
@@ -43,16 +42,17 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Make("binary", null, async producer =>
         {
             // {"city": "Oslo", "temp": 3} and {"city": "Rome", "temp": 30} in Avro
-            foreach (var value in (string[])["084f736c6f06", "08526f6d653c"]) await producer.Send(new ProducerRecord("binary") { Value = Convert.FromHexString(value) });
+            foreach (var value in (string[])["084f736c6f06", "08526f6d653c"]) await producer.Send(new ProducerRecord("binary") { Key = new byte[] { 14 }, Value = Convert.FromHexString(value) });
         });
         var (page, complaints) = await console.Visit("/topic/binary/records");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Avro or Protobuf" }).ClickAsync();
-        await page.GetByLabel("Schema").FillAsync("""{"type":"record","name":"W","fields":[{"name":"city","type":"string"},{"name":"temp","type":"int"}]}""");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Use it" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Set schema" }).ClickAsync();
+        await page.GetByLabel("Key schema").FillAsync("\"long\"");
+        await page.GetByLabel("Value schema").FillAsync("""{"type":"record","name":"W","fields":[{"name":"city","type":"string"},{"name":"temp","type":"int"}]}""");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Apply" }).ClickAsync();
         await Expect(page.GetByText("""{"city":"Oslo","temp":3}""")).ToBeVisibleAsync();
-        await page.GetByLabel("Filter").FillAsync("value.temp > 20");
+        await page.GetByLabel("Filter").FillAsync("value.temp > 20 and key = 7");
         await page.GetByLabel("Filter").PressAsync("Enter");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(1);
+        await Expect(page.Locator(".message")).ToHaveCountAsync(1);
         await Expect(page.GetByText("""{"city":"Rome","temp":30}""")).ToBeVisibleAsync();
         Assert.Empty(complaints);
     }
@@ -66,14 +66,18 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
             await producer.Send(new ProducerRecord("saved") { Value = new byte[] { 0xff, 0x00 }, Partition = 0 });
         });
         var (page, _) = await console.Visit("/topic/saved/records?from=earliest");
-        Assert.Matches("partition,offset,timestamp,key,value\r\n0,0,[0-9]+,\"a\",\"say \"\"hi\"\",\nthen go\"\r\n0,1,[0-9]+,,0xff00\r\n", await Save("Save as CSV"));
-        var lines = await Save("Save as JSON lines");
+        Assert.Matches(
+            "^partition,offset,timestamp,key,value,timestamp_iso,headers\r\n0,0,[0-9]+,\"a\",\"say \"\"hi\"\",\nthen go\",[-0-9T:.]+Z,\r\n0,1,[0-9]+,,0xff00,",
+            await Save("csv"));
+        var lines = await Save("json");
         Assert.Contains("\"key\":\"a\",\"value\":\"say \\\"hi\\\",\\nthen go\"}\n", lines, StringComparison.Ordinal);
         Assert.EndsWith("\"key\":null,\"value\":{\"hex\":\"ff00\"}}\n", lines, StringComparison.Ordinal);
 
-        async Task<string> Save(string button)
+        async Task<string> Save(string format)
         {
-            var file = await page.RunAndWaitForDownloadAsync(() => page.GetByRole(AriaRole.Button, new() { Name = button }).ClickAsync());
+            await page.GetByRole(AriaRole.Button, new() { Name = "Export" }).ClickAsync();
+            await page.GetByLabel("Format").SelectOptionAsync(format);
+            var file = await page.RunAndWaitForDownloadAsync(() => page.GetByRole(AriaRole.Button, new() { Name = "Download" }).ClickAsync());
             using var text = new StreamReader(await file.CreateReadStreamAsync());
             return await text.ReadToEndAsync();
         }
@@ -84,16 +88,16 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
     {
         await Make("bare", null, _ => Task.CompletedTask);
         var (page, _) = await console.Visit("/topic/bare/records");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
         await page.GetByLabel("Value").FillAsync("alone\u0007");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".records > li")).ToContainTextAsync("no key");
-        await Expect(page.Locator(".records > li")).ToContainTextAsync("alone\\u0007");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
-        await page.GetByLabel("What").SelectOptionAsync("tombstone");
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
+        await Expect(page.Locator(".message .key")).ToHaveTextAsync("null");
+        await Expect(page.Locator(".message")).ToContainTextAsync("alone\\u0007");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
+        await page.GetByLabel("Mode").SelectOptionAsync("tombstone");
         await page.GetByLabel("Key", new() { Exact = true }).FillAsync("gone");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".records > li").First).ToContainTextAsync("tombstone");
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
+        await Expect(page.Locator(".message").First).ToContainTextAsync("tombstone");
     }
 
     [Fact]
@@ -101,30 +105,34 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
     {
         await Make("keyed", null, _ => Task.CompletedTask, partitions: 7);
         var (page, _) = await console.Visit("/topic/keyed/records");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
         await page.GetByLabel("Key", new() { Exact = true }).FillAsync("london");
-        var place = page.GetByText("Goes to partition");
+        var place = page.GetByText("Maps to partition");
         await Expect(place).ToBeVisibleAsync();
         var partition = (await place.TextContentAsync())!.Split(' ')[^1];
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await Expect(page.Locator(".toast")).ToContainTextAsync($"partition {partition},");
     }
 
     [Fact]
     public async Task A_value_that_was_cut_is_shown_whole_and_with_the_numbers_that_were_written()
     {
-        var text = $$"""{"id":12345678901234567890,"text":"{{new string('x', 5_000)}}","last":[1,{}]}""";
+        var text = $$"""{"id":12345678901234567890,"text":"{{new string('x', 300_000)}}","last":[1,{}]}""";
         await Make("long", null, producer => producer.Send(new ProducerRecord("long") { Value = Encoding.UTF8.GetBytes(text) }));
         var (page, complaints) = await console.Visit("/topic/long/records");
-        await page.Locator(".records .line").ClickAsync();
+        await page.Locator(".message").ClickAsync();
         await Expect(page.GetByText("the first 4.0 KiB")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Load whole" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Load all" }).ClickAsync();
         await Expect(page.GetByText("the first")).ToHaveCountAsync(0);
-        var shown = await page.Locator("pre").TextContentAsync();
-        Assert.StartsWith("{\n  \"id\": 12345678901234567890,\n  \"text\": \"xx", shown, StringComparison.Ordinal);
-        Assert.EndsWith("\"last\": [\n    1,\n    {}\n  ]\n}", shown, StringComparison.Ordinal);
-        await page.GetByRole(AriaRole.Button, new() { Name = "As hex" }).ClickAsync();
-        await Expect(page.Locator("pre")).ToContainTextAsync("000000  7b 22 69 64 22 3a 31 32");
+        await Expect(page.Locator(".json-number").First).ToHaveTextAsync("12345678901234567890");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Collapse \"last\"" }).ClickAsync();
+        await Expect(page.Locator(".message-content")).ToContainTextAsync("\"last\": [ 2 items ]");
+        await page.Context.GrantPermissionsAsync(["clipboard-read", "clipboard-write"]);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Copy value" }).ClickAsync();
+        await Expect(page.Locator(".toast")).ToHaveTextAsync("Copied the value.");
+        Assert.Equal(text, await page.EvaluateAsync<string>("navigator.clipboard.readText()"));
+        await page.GetByRole(AriaRole.Button, new() { Name = "Hex" }).ClickAsync();
+        await Expect(page.Locator(".message-content")).ToContainTextAsync("000000  7b 22 69 64 22 3a 31 32");
         Assert.Empty(complaints);
     }
 
@@ -149,9 +157,9 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Shows("""{"n":2999,""", """{"n":2980,""");
         await Find("value.tens < 5");
         await Shows("""{"n":49,""", """{"n":30,""");
-        await page.GetByLabel("From where").SelectOptionAsync("From the beginning");
+        await page.GetByLabel("Start from").SelectOptionAsync("Oldest first");
         await Find("value.tens > 5");
-        await Shows("""{"n":60,""", "");
+        await Shows("""{"n":60,""", """{"n":79,""");
         Assert.Empty(complaints);
 
         async Task Find(string filter)
@@ -162,7 +170,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
 
         async Task Shows(string first, string last)
         {
-            var rows = page.Locator(".records > li");
+            var rows = page.Locator(".message");
             await Expect(rows.First).ToContainTextAsync(first);
             await Expect(rows).ToHaveCountAsync(20);
             await Expect(rows.Last).ToContainTextAsync(last);
@@ -174,17 +182,17 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
     {
         await Make("headed", null, _ => Task.CompletedTask);
         var (page, complaints) = await console.Visit("/topic/headed/records");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write records" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
         await page.GetByLabel("Value").FillAsync("first");
         await page.GetByLabel("Headers").FillAsync("trace=1\ntrace=2=3");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        await page.Locator(".records .line").ClickAsync();
-        await Expect(page.Locator(".headers")).ToHaveTextAsync("trace1trace2=3");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write one like it" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(2);
-        await page.Locator(".records .line").First.ClickAsync();
-        await Expect(page.Locator(".headers")).ToHaveTextAsync("trace1trace2=3");
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
+        await page.Locator(".message").ClickAsync();
+        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Produce a copy" }).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
+        await Expect(page.Locator(".message")).ToHaveCountAsync(2);
+        await page.Locator(".message").First.ClickAsync();
+        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3");
         Assert.Empty(complaints);
     }
 
@@ -194,7 +202,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Make("followed", null, _ => Task.CompletedTask);
         await using var producer = new Producer(console.Node.Options(), new ProducerOptions(), console.Node.Platform);
         var (page, _) = await console.Visit("/topic/followed/records?from=end");
-        await Expect(page.GetByText("waiting for more")).ToBeVisibleAsync();
+        await Expect(page.GetByText("waiting for new messages")).ToBeVisibleAsync();
         await Write("seen");
         await Expect(page.GetByText("seen")).ToBeVisibleAsync();
         await Look(isHidden: true);
@@ -204,12 +212,81 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Look(isHidden: false);
         await Expect(page.GetByText("missed")).ToBeVisibleAsync();
         await Write("new");
-        await Expect(page.Locator(".records > li")).ToHaveCountAsync(3);
+        await Expect(page.Locator(".message")).ToHaveCountAsync(3);
 
         Task Write(string value) => producer.Send(new ProducerRecord("followed") { Value = Encoding.UTF8.GetBytes(value) });
 
         Task Look(bool isHidden) => page.EvaluateAsync(
             "isHidden => { Object.defineProperty(document, 'hidden', { value: isHidden, configurable: true }); document.dispatchEvent(new Event('visibilitychange')); }", isHidden);
+    }
+
+    [Theory]
+    [InlineData("latest", 1)]
+    [InlineData("latest", 0)]
+    [InlineData("latest", 37)]
+    [InlineData("earliest", 1)]
+    [InlineData("earliest", 37)]
+    public async Task Paging_shows_each_message_once_whatever_the_order_of_timestamps(string from, int step)
+    {
+        var topic = $"paged-{from}-{step}";
+        var since = TimeProvider.System.GetUtcNow().AddMinutes(-1).ToUnixTimeMilliseconds();
+        await Make(topic, null, producer => Task.WhenAll(Enumerable.Range(0, 100).Select(at => producer.Send(new ProducerRecord(topic)
+        {
+            Partition = at % 4 % 3, TimestampMs = since + (at * step % 100), Value = Encoding.UTF8.GetBytes($"{at}"),
+        }))), partitions: 3);
+        var (page, complaints) = await console.Visit($"/topic/{topic}/records?limit=20&from={from}");
+        var (values, next) = (page.Locator(".message .value"), page.GetByRole(AriaRole.Button, new() { Name = "Next" }));
+        var seen = new List<string>();
+        for (var number = 1; number <= 5; number++)
+        {
+            if (number > 1) await next.ClickAsync();
+            if (number > 1) await Expect(values.GetByText(seen[^1], new() { Exact = true })).ToHaveCountAsync(0);
+            await Expect(values).ToHaveCountAsync(20);
+            await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Stop" })).ToHaveCountAsync(0);
+            seen.AddRange(await values.AllTextContentsAsync());
+        }
+
+        await Expect(next).ToBeDisabledAsync();
+        Assert.Equal(Enumerable.Range(0, 100), seen.Select(int.Parse).Order());
+        await page.GetByRole(AriaRole.Button, new() { Name = "Previous" }).ClickAsync();
+        await Expect(values).ToHaveTextAsync(seen[60..80]);
+        Assert.Empty(complaints);
+    }
+
+    [Fact]
+    public async Task The_table_is_filtered_and_an_invalid_filter_is_marked()
+    {
+        string[] cities = ["Paris", "Lyon", "Rome"];
+        await Make("weather", null, producer => Task.WhenAll(cities.Select(city => producer.Send(new ProducerRecord("weather")
+        {
+            Key = Encoding.UTF8.GetBytes(city.ToLowerInvariant()),
+            Value = Encoding.UTF8.GetBytes($$"""{"city":"{{city}}","celsius":20}"""),
+            Headers = [new RecordHeader("source", city == "Rome" ? "x"u8.ToArray() : "y"u8.ToArray())],
+        }))));
+        var (page, _) = await console.Visit("/topic/weather/records?from=earliest");
+        await Expect(page.GetByRole(AriaRole.Columnheader)).ToHaveTextAsync(["Offset", "Partition", "Timestamp", "Key", "Value", "Headers"]);
+        Assert.Matches(@"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} (UTC|[+-]\d\d:\d\d)$", await page.Locator(".message .timestamp").First.TextContentAsync());
+        await Find("key = paris or key = lyon", "paris", "lyon");
+        await Find("value.city = 'Paris'", "paris");
+        await Find("headers.source = x", "rome");
+        await Find("value.celsius >");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Invalid filter at position 16: expected a value after '>'.");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Help" }).ClickAsync();
+        await Expect(page.GetByText("headers.source = web")).ToBeVisibleAsync();
+
+        await Find("", "paris", "lyon", "rome");
+        await page.Locator(".message").First.ClickAsync();
+        Barriers.SkipWithoutAxe();
+        await Barriers.Judge(page);
+        await page.SetViewportSizeAsync(360, 800);
+        Assert.True(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"), "The page is wider than the screen.");
+
+        async Task Find(string filter, params string[] keys)
+        {
+            await page.GetByLabel("Filter").FillAsync(filter);
+            await page.GetByLabel("Filter").PressAsync("Enter");
+            await Expect(page.Locator(".message .key")).ToHaveTextAsync(keys);
+        }
     }
 
     private async Task Make(string topic, string? transactionalId, Func<Producer, Task> write, int partitions = 1)

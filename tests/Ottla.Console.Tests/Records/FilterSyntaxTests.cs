@@ -90,12 +90,17 @@ public sealed class FilterSyntaxTests
     [InlineData("value.serializer", false)]
     [InlineData("key is missing", false)]
     [InlineData("order", false)]
+    [InlineData("value.city and headers.source", true)]
+    [InlineData("not value.nothing", true)]
+    [InlineData("timestamp = 2026-01-31 12:00:00.000 UTC", true)]
+    [InlineData("timestamp = 2026-01-31 13:00:00.000 +01:00", true)]
     [InlineData("list contains x", false)]
     public void A_valid_filter_selects_the_record_or_not(string filter, bool matches) => Assert.Equal(matches, RecordFilter.Parse(filter).Matches(_record));
 
     [Theory]
     [InlineData("value.celsius >", 16)]
     [InlineData("key =", 6)]
+    [InlineData("key = a &", 9)]
     [InlineData("key = and offset = 1", 7)]
     [InlineData("key = a or", 11)]
     [InlineData("or key = a", 1)]

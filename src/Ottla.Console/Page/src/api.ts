@@ -32,6 +32,7 @@ export interface Field { text?: string; hex?: string; size: number }
 export interface RecordLine {
   partition?: number; offset?: number; time?: number; key?: Field; value?: Field; headers?: { key: string; value?: Field }[];
   transaction?: 'aborted' | 'commit' | 'abort'; isUnfit?: boolean;
+  isKeyUnfit?: boolean; isDecoded?: boolean; schemaId?: number; sortTime?: number; cursor?: string;
   read?: number; total?: number; passed?: number; problem?: string; isDone?: boolean;
 }
 export interface Transaction { id: string; state: string; producer: number; epoch: number; coordinator: number; timeoutMs: number; start?: number; partitions: string[]; left: number }

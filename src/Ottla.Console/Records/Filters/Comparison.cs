@@ -9,7 +9,10 @@ namespace Ottla.Console.Records.Filters;
 internal sealed class Comparison(string field, string[] path, string sign, string operand, bool isQuoted)
 {
     private static readonly string[] _timeFormats =
-        ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFF K"];
+    [
+        "yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFF K", "yyyy-MM-dd HH:mm:ss.FFFFFFF 'UTC'",
+    ];
 
     private readonly byte[] _bytes = Encoding.UTF8.GetBytes(operand);
     private readonly string _header = string.Join('.', path);
@@ -20,7 +23,8 @@ internal sealed class Comparison(string field, string[] path, string sign, strin
 
     /// <summary>An ISO 8601 date or time; UTC if it has no zone.</summary>
     public static DateTimeOffset? ParseTime(string text) =>
-        text is [_, _, _, _, '-', ..] && DateTimeOffset.TryParseExact(text, _timeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+        text is [_, _, _, _, '-', ..]
+        && DateTimeOffset.TryParseExact(text, _timeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? time : null;
 
     public bool Matches(ConsumedRecord record) => (sign[0] == '!') != field switch
@@ -33,7 +37,8 @@ internal sealed class Comparison(string field, string[] path, string sign, strin
         _ => TestBytes(record.Value),
     };
 
-    private bool TestBytes(ReadOnlyMemory<byte>? bytes) => path.Length == 0 && sign[^1] == '~' ? Contains(bytes, _bytes) : Test(Find(bytes));
+    private bool TestBytes(ReadOnlyMemory<byte>? bytes) =>
+        path.Length == 0 && sign[^1] == '~' ? Contains(bytes, _bytes) : Test(Find(bytes));
 
     /// <summary>A header name may occur several times; one match is enough.</summary>
     private bool TestHeaders(ConsumedRecord record)
@@ -82,7 +87,8 @@ internal sealed class Comparison(string field, string[] path, string sign, strin
     private static ExactNumber? EpochNumber(string text)
     {
         var point = text.IndexOf('.', StringComparison.Ordinal);
-        if (point < 0) return text.Length == 10 && ParseTime(text) is { } date ? ExactNumber.Parse($"{date.ToUnixTimeSeconds() / 86_400}") : null;
+        if (point < 0)
+            return text.Length == 10 && ParseTime(text) is { } date ? ExactNumber.Parse($"{date.ToUnixTimeSeconds() / 86_400}") : null;
         var fraction = text.AsSpan(point + 1).TrimEnd('Z');
         if (fraction.Length > 9 || !int.TryParse(fraction, NumberStyles.None, CultureInfo.InvariantCulture, out var units)) return null;
         if (ParseTime(text[..point]) is not { } time) return null;

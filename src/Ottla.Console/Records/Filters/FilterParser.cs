@@ -74,7 +74,13 @@ internal sealed class FilterParser(string text)
             throw Error(space < 0 ? field.End : SkipSpaces(space), $"expected one of the operators = != > >= < <= ~. {QuoteHint}");
         }
 
-        return ParseText();
+        var containsText = ParseText();
+        if (field.Path.Length == 0 || field.Name is not ("key" or "value" or "headers")) return containsText;
+
+        // `value.rain` asks whether a field is set, but `value.serializer` is a text to search for.
+        var isNull = new Comparison(field.Name, field.Path, "=", "null", isQuoted: false);
+        var isFalse = new Comparison(field.Name, field.Path, "=", "false", isQuoted: false);
+        return record => containsText(record) || !(isNull.Matches(record) || isFalse.Matches(record));
     }
 
     private Predicate<ConsumedRecord> ParseGroup(int depth)
@@ -152,6 +158,8 @@ internal sealed class FilterParser(string text)
             var startsWord = _at > start && (char.IsWhiteSpace(text[_at - 1]) || text[_at - 1] == ')');
             if (HasAt(_at, "&&") || HasAt(_at, "||") || (startsWord && (IsWord(_at, "and") || IsWord(_at, "or")))) break;
             if (isOperand && startsWord && StartsComparison(_at)) throw Error(_at, "expected 'and' or 'or' before this condition");
+            if (isOperand && startsWord && text[_at] is '&' or '|' && EndsCondition(SkipSpaces(_at + 1)))
+                throw Error(_at, "expected '&&' or '||' and another condition");
             if (text[_at] == '"' && QuotedAt(_at) is { } quoted) _at = quoted.End - 1;
             else if (text[_at] == '(' && open++ == 0) openedAt = _at;
             else if (text[_at] == ')' && open > 0) open--;
@@ -207,7 +215,8 @@ internal sealed class FilterParser(string text)
     }
 
     private bool EndsName(int at) =>
-        at == text.Length || text[at] is '.' or '[' or ']' or '(' or ')' or '=' or '!' or '<' or '>' or '~' || HasAt(at, "&&") || HasAt(at, "||")
+        at == text.Length || text[at] is '.' or '[' or ']' or '(' or ')' or '=' or '!' or '<' or '>' or '~'
+        || HasAt(at, "&&") || HasAt(at, "||")
         || (char.IsWhiteSpace(text[at]) && (IsWord(at + 1, "and") || IsWord(at + 1, "or") || IsWord(at + 1, "contains")));
 
     private string? SymbolAt(int at) => Array.Find(_operators, sign => HasAt(at, sign));

@@ -24,7 +24,11 @@ internal sealed class AvroSchema : ValueSchema
             schema._root = schema.Read(json.RootElement, "");
             return schema;
         }
-        catch (Exception wrong) when (wrong is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (KeyNotFoundException)
+        {
+            throw new RefusedException("Invalid Avro schema: a required attribute is missing (type, name, fields, symbols, size, items or values).");
+        }
+        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
         {
             throw new RefusedException($"Invalid Avro schema: {wrong.Message}");
         }
@@ -95,7 +99,9 @@ internal sealed class AvroSchema : ValueSchema
         switch (type.Kind)
         {
             case "null": return null;
-            case "boolean": return JsonValue.Create(cursor.Take(1)[0] switch { 0 => false, 1 => true, _ => throw new InvalidDataException("Invalid boolean.") });
+            case "boolean":
+                var flag = cursor.Take(1)[0];
+                return flag <= 1 ? JsonValue.Create(flag == 1) : throw new InvalidDataException("Invalid boolean.");
             case "int" or "long":
                 var number = cursor.ZigZag();
                 if (type.Kind == "int" && number != (int)number) throw new InvalidDataException("An int has more than 32 bits.");

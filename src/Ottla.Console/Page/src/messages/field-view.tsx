@@ -1,0 +1,71 @@
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { type Field, type RecordLine, url } from '../api';
+import { dump, fieldOf, loadedSize } from '../content';
+import { useDesk } from '../desk';
+import { bytes, printable } from '../format';
+import { CopyButton } from './copy-button';
+import { parseJson } from './json';
+import { JsonView } from './json-view';
+import { postForm } from './request';
+import type { Schemas } from './schemas';
+
+/** A truncated field up to this size is loaded as soon as it is shown. */
+const AutoLoadMax = 256 << 10;
+
+/** Larger fields can only be downloaded: a browser takes too long to lay them out. */
+const LoadMax = 4 << 20;
+
+/** The key or the value of an expanded message. */
+export function FieldView({ topic, record, part, schemas }: {
+  topic: string;
+  record: RecordLine;
+  part: 'key' | 'value';
+  schemas: Schemas;
+}) {
+  const { say } = useDesk();
+  const [field, setField] = useState<Field>(record[part]!);
+  const [view, setView] = useState<string>();
+  const [isLoading, setLoading] = useState(false);
+  const json = useMemo(() => field.text === undefined ? undefined : parseJson(field.text), [field]);
+  const loaded = useMemo(() => loadedSize(field), [field]);
+  const isTruncated = loaded < field.size;
+  const address = url('record', { topic, partition: record.partition, offset: record.offset, part });
+  const name = part === 'key' ? 'Key' : 'Value';
+  const views = [...json ? ['JSON'] : [], ...field.text === undefined ? [] : ['Text'], 'Hex'];
+  const current = view && views.includes(view) ? view : views[0];
+
+  const fetchAll = async () => fieldOf(new Uint8Array(await (await postForm(`${address}&decode=1`, schemas)).arrayBuffer()));
+  const load = async () => {
+    setLoading(true);
+    try {
+      setField(await fetchAll());
+    } catch (fault) {
+      say((fault as Error).message);
+    }
+    setLoading(false);
+  };
+  const fullText = async () => {
+    const all = isTruncated ? await fetchAll() : field;
+    return all.text ?? all.hex!;
+  };
+  useEffect(() => {
+    if (isTruncated && field.size <= AutoLoadMax) void load();
+  }, []);
+
+  return <>
+    <div class="message-part">
+      <strong>{name}</strong>
+      <span>{bytes(field.size)}{isTruncated && `, showing the first ${bytes(loaded)}`}</span>
+      {views.length > 1 && <span class="views">
+        {views.map(one =>
+          <button key={one} type="button" class="small" aria-pressed={one === current} onClick={() => setView(one)}>{one}</button>)}
+      </span>}
+      {isTruncated && field.size <= LoadMax && <button type="button" class="small" disabled={isLoading} onClick={load}>Load all</button>}
+      {field.size <= LoadMax && <CopyButton what={part} text={fullText} />}
+      <a href={address} download>Download</a>
+    </div>
+    <div class={`message-content ${current!.toLowerCase()}`} role="group" aria-label={name} tabIndex={0}>
+      {current === 'JSON' ? <JsonView node={json!} /> : current === 'Hex' ? dump(field) : printable(field.text!, true)}
+    </div>
+  </>;
+}

@@ -1,0 +1,33 @@
+import type { RecordLine } from '../api';
+import { idOf } from '../search';
+import { MessageRow } from './message-row';
+import type { Schemas } from './schemas';
+
+export function MessageTable({ topic, records, schemas, onProduce }: {
+  topic: string;
+  records: RecordLine[];
+  schemas: Schemas;
+  onProduce?: (template: RecordLine) => void;
+}) {
+  const digits = Math.max(6, ...records.map(record => String(record.offset).length));
+  return (
+    <div class="messages" style={{ '--offset-width': `calc(${digits}ch + 2.6rem)` }}>
+      <table aria-label="Messages">
+        <thead>
+          <tr>
+            <th scope="col" class="offset">Offset</th>
+            <th scope="col" class="partition">Partition</th>
+            <th scope="col" class="timestamp">Timestamp</th>
+            <th scope="col" class="key">Key</th>
+            <th scope="col" class="value">Value</th>
+            <th scope="col" class="header-count">Headers</th>
+          </tr>
+        </thead>
+        <tbody>
+          {records.map(record =>
+            <MessageRow key={idOf(record)} topic={topic} record={record} schemas={schemas} onProduce={onProduce} />)}
+        </tbody>
+      </table>
+    </div>
+  );
+}
