@@ -14,7 +14,7 @@ public sealed class SeedTests
         Assert.NotEqual(runs[0], others[1]);
     }
 
-    [Fact]
+    [Fact, Long]
     public async Task The_trace_is_the_same_with_other_processors_in_another_time_zone_and_language()
     {
         string[] seeds = ["--seeds", "7..8", "--seconds", "20"];

@@ -12,9 +12,12 @@ public sealed class RandomRunTests
 {
     private const int SeedsPerPart = 100;
 
-    public static TheoryData<int> Parts => [.. Enumerable.Range(0, 10)];
+    public static TheoryData<int> Parts => [.. Enumerable.Range(1, 9)];
 
-    [Theory, MemberData(nameof(Parts))]
+    [Fact]
+    public void Nothing_committed_is_lost_in_the_first_seeds() => Nothing_committed_is_lost_whatever_happens(0);
+
+    [Theory, Long, MemberData(nameof(Parts))]
     public void Nothing_committed_is_lost_whatever_happens(int part)
     {
         for (var seed = part * SeedsPerPart; seed < (part + 1) * SeedsPerPart; seed++)
@@ -31,7 +34,7 @@ public sealed class RandomRunTests
         }
     }
 
-    [Theory]
+    [Theory, Long]
     [InlineData("a vote is not persisted")]
     [InlineData("appends are not persisted")]
     [InlineData("a vote is granted twice")]
