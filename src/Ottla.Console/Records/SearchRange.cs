@@ -56,7 +56,8 @@ internal sealed record SearchRange(Dictionary<TopicPartition, (Offset From, Offs
         var topic = request.Text("topic");
         var one = request.Number("partition", -1);
         var (from, value) = (request.Query["from"].ToString(), request.Number("value", 0));
-        if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time")) throw new RefusedException($"Invalid from='{from}'. Use earliest, latest, end, offset or time.");
+        if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time"))
+            throw new RefusedException($"Invalid from='{from}'. Use earliest, latest, end, offset or time.");
         var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
         var wanted = described.SelectMany(found => found.Partitions).Where(partition => one < 0 || partition.Index == one).ToList();
         if (wanted.Count == 0) throw new RefusedException(one < 0 ? $"Topic {topic} does not exist." : $"Topic {topic} has no partition {one}.");

@@ -42,7 +42,8 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Make("binary", null, async producer =>
         {
             // {"city": "Oslo", "temp": 3} and {"city": "Rome", "temp": 30} in Avro
-            foreach (var value in (string[])["084f736c6f06", "08526f6d653c"]) await producer.Send(new ProducerRecord("binary") { Key = new byte[] { 14 }, Value = Convert.FromHexString(value) });
+            foreach (var value in (string[])["084f736c6f06", "08526f6d653c"])
+                await producer.Send(new ProducerRecord("binary") { Key = new byte[] { 14 }, Value = Convert.FromHexString(value) });
         });
         var (page, complaints) = await console.Visit("/topic/binary/records");
         await page.GetByRole(AriaRole.Button, new() { Name = "Set schema" }).ClickAsync();

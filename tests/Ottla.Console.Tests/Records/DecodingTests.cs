@@ -48,7 +48,8 @@ public sealed class DecodingTests
     [InlineData("""syntax="proto3"; message M { oneof x { int32 a = 1; int32 b = 2; } }""", "08011002", """{"b":2}""")]
     [InlineData("""syntax="proto3"; message M { M m = 1; int32 a = 2; int32 b = 3; }""", "0a0210010a021802", """{"m":{"a":1,"b":2},"a":0,"b":0}""")]
     [InlineData("""syntax="proto3"; message M { int32 n = 1; }""", "08ffffffff0f", """{"n":-1}""")]
-    [InlineData("""syntax="proto3"; message Address { string city = 1; } message Order { string id = 1; Address to = 2; }""", "0a026f3112060a04526f6d65", """{"id":"o1","to":{"city":"Rome"}}""")]
+    [InlineData("""syntax="proto3"; message Address { string city = 1; } message Order { string id = 1; Address to = 2; }""",
+        "0a026f3112060a04526f6d65", """{"id":"o1","to":{"city":"Rome"}}""")]
     [InlineData("""syntax="proto3"; message A { int32 a = 1; } message B { int32 a = 1; int32 b = 2; }""", "08011002", """{"a":1,"b":2}""")]
     [InlineData("""syntax="proto3"; message M { google.protobuf.Struct s = 1; }""", "0a120a070a0161120220010a070a016212020800", """{"s":{"a":true,"b":null}}""")]
     public void Protobuf_follows_the_rules_for_presence_and_merging(string schema, string hex, string json) =>

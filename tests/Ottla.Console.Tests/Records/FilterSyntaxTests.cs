@@ -147,7 +147,8 @@ public sealed class FilterSyntaxTests
     [Fact]
     public void Any_input_is_either_a_filter_or_rejected()
     {
-        string[] parts = ["key", "value", "headers", "time", ".", "a", "1", " ", " ", "(", ")", "[", "]", "'", "\"", "\\", "=", "!", "<", "~", "or", "and", "not", "&&", "in", "contains"];
+        string[] parts =
+            ["key", "value", "headers", "time", ".", "a", "1", " ", " ", "(", ")", "[", "]", "'", "\"", "\\", "=", "!", "<", "~", "or", "and", "not", "&&", "in", "contains"];
         var random = new Random(1);
         for (var round = 0; round < 20_000; round++)
         {
