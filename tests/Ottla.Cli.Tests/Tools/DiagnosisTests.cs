@@ -20,6 +20,25 @@ public sealed class DiagnosisTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task Doctor_names_an_offline_broker_and_does_not_advise_restarting_the_others()
+    {
+        var transport = new InterceptedNode(node.Address)
+            .On<DescribeClusterRequest>(request => new DescribeClusterResponse
+            {
+                Brokers = request.IncludeFencedBrokers ? [new() { BrokerId = 2, Host = "c", Port = 2, IsFenced = true }] : [],
+            })
+            .On<DescribeConfigsRequest>(_ => new DescribeConfigsResponse
+            {
+                Results = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = "transaction.state.log.replication.factor", Value = "2" }] }],
+            });
+        var run = await node.Run("doctor", "--lag 1", new ToolRunner { Transport = transport });
+        Assert.Equal(1, run.Status);
+        Assert.Contains("broker 2 is offline", run.Out);
+        Assert.Contains("start the offline brokers: 2", run.Out);
+        Assert.DoesNotContain("restart them", run.Out);
+    }
+
+    [Fact]
     public async Task Topics_describe_reports_a_missing_quorum_and_ends()
     {
         await node.CreateTopics("described");

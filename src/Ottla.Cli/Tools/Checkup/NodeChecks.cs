@@ -1,3 +1,4 @@
+using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Network;
 
@@ -17,6 +18,8 @@ internal static class NodeChecks
     {
         var cluster = await admin.Nodes.Describe(includeFenced: false, context.Cancelled);
         var findings = new List<Finding>();
+        foreach (var id in await OfflineBrokers(admin, context))
+            findings.Add(Finding.Bad($"broker {id} is offline", $"start broker {id}; if it is permanently lost, reassign its replicas and unregister it"));
         foreach (var node in cluster.Nodes)
         {
             var address = new NodeAddress(node.Host, node.Port);
@@ -27,6 +30,19 @@ internal static class NodeChecks
         }
 
         return findings.Count > 0 ? findings : [Finding.Good($"{cluster.Nodes.Count} broker(s) of cluster {cluster.ClusterId}, all reachable at their advertised addresses")];
+    }
+
+    /// <summary>Registered brokers that are fenced. Empty for clusters before Kafka 4.0, which do not list them.</summary>
+    public static async Task<IReadOnlyList<int>> OfflineBrokers(AdminClient admin, CliContext context)
+    {
+        try
+        {
+            return [.. (await admin.Nodes.Describe(includeFenced: true, context.Cancelled)).Nodes.Where(node => node.IsFenced).Select(node => node.Id)];
+        }
+        catch (BrokerException)
+        {
+            return [];
+        }
     }
 
     public static async Task<IReadOnlyList<Finding>> Quorum(AdminClient admin, CliContext context)

@@ -33,7 +33,7 @@ internal static class PartitionChecks
         {
             var missing = behind.SelectMany(p => p.Partition.Replicas.Except(p.Partition.InSyncReplicas)).GroupBy(b => b).OrderByDescending(b => b.Count());
             findings.Add(Finding.Bad($"{behind.Count} partition(s) are under-replicated: {Some([.. behind.Select(p => p.Name)])}",
-                $"check {string.Join(", ", missing.Select(b => $"broker {b.Key} ({b.Count()})"))}: stopped, slow, or out of disk space"));
+                $"check whether {string.Join(" or ", missing.Select(b => $"broker {b.Key} ({b.Count()} out of sync)"))} is stopped, slow, or out of disk space"));
         }
 
         return findings.Count > 0 ? findings : [Finding.Good($"{partitions.Count} partition(s) of {topics.Count} topic(s), all with a leader and all replicas in sync")];
@@ -45,12 +45,14 @@ internal static class PartitionChecks
         var brokers = (await admin.DescribeCluster(context.Cancelled)).Brokers.Keys.Order().ToList();
         var first = new ConfigResource(ConfigResourceType.Broker, brokers[0].ToString(CultureInfo.InvariantCulture));
         var configs = (await admin.DescribeConfigs([first], context.Cancelled))[0].Entries;
+        var offline = await NodeChecks.OfflineBrokers(admin, context);
         var findings = new List<Finding>();
         foreach (var (topic, factor, consequence) in _needed.Where(n => !topics.Contains(n.Topic)))
         {
             if (!int.TryParse(configs.FirstOrDefault(c => c.Name == factor)?.Value, CultureInfo.InvariantCulture, out var wanted) || wanted <= brokers.Count) continue;
             findings.Add(Finding.Bad($"{topic} cannot be created: {factor} is {wanted}, and the cluster has {brokers.Count} broker(s); {consequence}",
-                $"set {factor}={brokers.Count} in the brokers' properties and restart them, or add brokers"));
+                wanted <= brokers.Count + offline.Count ? $"start the offline brokers: {string.Join(", ", offline)}"
+                    : $"set {factor}={brokers.Count} in the brokers' properties and restart them, or add brokers"));
         }
 
         return findings;
