@@ -14,7 +14,7 @@ public sealed class ClusterProblemsTests
             new Problem(
                 "Broker 2 is offline.",
                 "1 partition is offline and cannot be read or written. 2 partitions are under-replicated. "
-                + "1 partition is below min.insync.replicas, so writes with acks=all fail. Start it again, or reassign the replicas and unregister it."),
+                + "1 partition is below min.insync.replicas, so writes with acks=all fail. Start the broker again, or reassign the replicas and unregister the broker."),
             Assert.Single(ClusterProblems.Of([2], partitions)));
     }
 

@@ -20,8 +20,9 @@ internal static class ClusterProblems
         var byOutage = partitions.ToLookup(entry => entry.Partition.Replicas.Any(offlineBrokers.Contains));
         if (offlineBrokers.Count > 0)
         {
-            var (subject, it) = offlineBrokers.Count == 1 ? ($"Broker {offlineBrokers[0]} is", "it") : ($"Brokers {string.Join(", ", offlineBrokers)} are", "them");
-            yield return Describe($"{subject} offline.", [.. byOutage[true]], $"Start {it} again, or reassign the replicas and unregister {it}.");
+            var (subject, them) = offlineBrokers.Count == 1 ? ($"Broker {offlineBrokers[0]} is", "the broker")
+                : ($"Brokers {string.Join(", ", offlineBrokers)} are", "the brokers");
+            yield return Describe($"{subject} offline.", [.. byOutage[true]], $"Start {them} again, or reassign the replicas and unregister {them}.");
         }
 
         List<UnhealthyPartition> leaderless = [.. byOutage[false].Where(entry => !entry.Partition.HasLeader)];

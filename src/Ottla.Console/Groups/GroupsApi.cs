@@ -83,7 +83,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
     public async Task<string> Reset(ResetRequest request, CancellationToken cancellation)
     {
         var moved = await _reset.Apply(request, cancellation).ConfigureAwait(false);
-        return $"Reset the offsets of group {request.Id} for {(moved == 1 ? "1 partition" : $"{moved} partitions")}.";
+        return $"The offsets of group {request.Id} were reset for {(moved == 1 ? "1 partition" : $"{moved} partitions")}.";
     }
 
     /// <summary>Forgets what was committed for one partition.</summary>

@@ -128,6 +128,8 @@ public sealed class FilterSyntaxTests
     [InlineData("offset > abc", 10)]
     [InlineData("timestamp > yesterday", 13)]
     [InlineData("offset.a = 1", 1)]
+    [InlineData("value.celsius > 20,5", 17)]
+    [InlineData("value.city = “Paris”", 14)]
     public void An_invalid_filter_is_rejected_with_its_position(string filter, int position)
     {
         var error = Assert.Throws<RefusedException>(() => RecordFilter.Parse(filter));

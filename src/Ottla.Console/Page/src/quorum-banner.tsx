@@ -8,7 +8,7 @@ export function QuorumBanner({ status: { data, at = Date.now() } }: { status: Lo
     <strong>{data.outage.summary}</strong>
     <p>{data.outage.details}</p>
     <p>
-      Leaders and ISRs are from before the quorum was lost.
+      Apart from the nodes that are down, leaders and ISRs are from before the quorum was lost.
       {data.ageMs !== undefined && <Age of={at - data.ageMs} />}
     </p>
   </section>;

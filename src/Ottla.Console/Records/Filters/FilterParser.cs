@@ -125,7 +125,11 @@ internal sealed class FilterParser(string text)
         var keyword = IsWord(start, "or") ? 2 : IsWord(start, "and") ? 3 : 0;
         if (EndsCondition(start) && (keyword == 0 || !EndsCondition(SkipSpaces(start + keyword))))
             throw Error(start, $"expected a value after '{sign}'");
+        if (text[start] is '“' or '‘' or '„') throw Error(start, "use straight quotes (\" or '), not typographic ones");
         var (operand, isQuoted) = ParseLiteral(isOperand: true);
+        var hasNumberWithComma = operand.Contains(',', StringComparison.Ordinal) && ExactNumber.Parse(operand.Replace(',', '.')) is not null;
+        if (!isQuoted && hasNumberWithComma && sign is "<" or "<=" or ">" or ">=")
+            throw Error(start, "write a number with a decimal point and no commas, as in 20.5");
         sign = sign switch { "==" => "=", "<>" => "!=", "contains" => "~", _ => sign };
         if (isNumeric && !sign.Contains('~', StringComparison.Ordinal) && ExactNumber.Parse(operand) is null)
         {

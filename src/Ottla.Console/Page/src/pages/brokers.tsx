@@ -8,6 +8,8 @@ import { Table } from '../table';
 import { Configs } from './configs';
 import { Quorum } from './quorum';
 
+const traffic = (broker: Broker) => broker.isFenced ? undefined : broker.traffic;
+
 export const BrokerTable = ({ brokers, controller }: { brokers: Broker[]; controller: number }) => (
   <Table<Broker> label="Brokers" rows={brokers} keyOf={broker => broker.id} sortedBy="Broker" empty="No broker responds." columns={[
     { title: 'Broker', by: broker => broker.id, cell: broker => <><Link to={`/broker/${broker.id}`}>{broker.id}</Link>{broker.id === controller && <Badge tone="quiet">controller</Badge>}</> },
@@ -17,9 +19,9 @@ export const BrokerTable = ({ brokers, controller }: { brokers: Broker[]; contro
     { title: 'Leaders', right: true, by: broker => broker.leads, cell: broker => number(broker.leads) },
     { title: 'Replicas', right: true, by: broker => broker.replicas, cell: broker => number(broker.replicas) },
     ...brokers.some(broker => broker.traffic) ? [
-      { title: 'Bytes in', right: true, wide: true, by: (broker: Broker) => broker.traffic?.in, cell: (broker: Broker) => perSecond(broker.traffic?.in) },
-      { title: 'Bytes out', right: true, wide: true, by: (broker: Broker) => broker.traffic?.out, cell: (broker: Broker) => perSecond(broker.traffic?.out) },
-      { title: 'Requests/s', right: true, wide: true, by: (broker: Broker) => broker.traffic?.requests, cell: (broker: Broker) => number(broker.traffic?.requests) },
+      { title: 'Bytes in', right: true, wide: true, by: (broker: Broker) => broker.traffic?.in, cell: (broker: Broker) => perSecond(traffic(broker)?.in) },
+      { title: 'Bytes out', right: true, wide: true, by: (broker: Broker) => broker.traffic?.out, cell: (broker: Broker) => perSecond(traffic(broker)?.out) },
+      { title: 'Requests/s', right: true, wide: true, by: (broker: Broker) => broker.traffic?.requests, cell: (broker: Broker) => number(traffic(broker)?.requests) },
     ] : [],
     { title: 'Out of sync', right: true, by: broker => broker.outOfSync, cell: broker => number(broker.outOfSync) },
   ]} />

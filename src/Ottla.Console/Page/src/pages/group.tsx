@@ -33,7 +33,7 @@ export function GroupPage({ id }: { id: string }) {
         {data.history[0] && <ChartCard caption={`Lag since ${when(data.history[0][0])}`} times={data.history.map(point => point[0])} lines={[data.history.map(point => point[1])]} format={number} />}
         {deleted && <Dialog danger title={`Delete the offset of ${deleted.topic}-${deleted.partition}?`} action="Delete" onClose={close}
           onSubmit={() => change('group/forget', { id, topic: deleted.topic, partition: deleted.partition })}>
-          <p>The committed offset is {number(deleted.committed)}. Without it, the group's next consumer starts where <code>auto.offset.reset</code> says, and may skip or repeat messages.</p>
+          <p>The committed offset is {number(deleted.committed)}. Without it, the group's next consumer starts according to <code>auto.offset.reset</code>, and may skip or repeat messages.</p>
         </Dialog>}
         {moved && <Dialog title={`Reset the offset of ${moved.topic}-${moved.partition}`} action="Reset" onClose={close}
           onSubmit={form => change('group/reset', { id, topic: moved.topic, partition: moved.partition, to: 'offset', value: Number(form.get('value')) })}>
@@ -46,10 +46,10 @@ export function GroupPage({ id }: { id: string }) {
           { title: 'Lag', right: true, by: row => row.lag, cell: row => number(row.lag) },
           { title: 'Committed offset', right: true, by: row => row.committed, cell: row => number(row.committed) },
           { title: 'End offset', right: true, by: row => row.end, cell: row => number(row.end) },
+          { title: 'Member', wide: true, by: row => row.member, cell: row => data.members.find(member => member.id === row.member)?.client ?? '–' },
           ...readOnly || data.members.length > 0 || data.kind === 'share' ? [] : [{ title: 'Actions', right: true, cell: (row: Lag) => row.committed !== undefined && <>
             <button class="small" aria-label={`Reset the offset of ${row.topic}-${row.partition}`} onClick={() => setMoved(row)}>Reset</button>{' '}
             <button class="small danger" aria-label={`Delete the offset of ${row.topic}-${row.partition}`} onClick={() => setDeleted(row)}>Delete</button></> }],
-          { title: 'Member', wide: true, by: row => row.member, cell: row => data.members.find(member => member.id === row.member)?.client ?? '–' },
         ]} />
         <h2>Members</h2>
         <Table<Member> label="Members" rows={data.members} keyOf={member => member.id} empty="The group has no active members." columns={[
@@ -93,7 +93,7 @@ function Actions({ group, reload }: { group: Group; reload: () => void }) {
         <tbody>{preview.map(row => <tr key={`${row.topic}-${row.partition}`}><td>{row.topic}-{row.partition}</td><td class="right">{number(row.from)}</td><td class="right">{number(row.to)}</td></tr>)}</tbody></table>}
     </Dialog>}
     {open === 'delete' && <Dialog danger title={`Delete ${group.id}?`} action="Delete" onClose={close} onSubmit={async () => { say(await change('group/delete', { name: group.id })); go('/groups'); return undefined; }}>
-      <p>Its committed offsets are deleted too. A new consumer in this group starts where <code>auto.offset.reset</code> says.</p>
+      <p>Its committed offsets are deleted too. A new consumer in this group starts according to <code>auto.offset.reset</code>.</p>
     </Dialog>}
   </div>;
 }

@@ -26,7 +26,7 @@ export function Partitions({ topic, partitions, reload }: { topic: string; parti
     {moving.length > 0 && <Progress of={moving} onCancel={readOnly ? undefined : () => act('topic/stay')} />}
     <div class="tools">
       {!readOnly && <button onClick={() => setPlanning(true)}>Reassign partitions</button>}
-      {!readOnly && astray.length > 0 && <button onClick={() => act('topic/elect')} title="The first replica of a partition is its preferred leader">Elect preferred leaders ({astray.length})</button>}
+      {!readOnly && !outage && astray.length > 0 && <button onClick={() => act('topic/elect')} title="The first replica of a partition is its preferred leader">Elect preferred leaders ({astray.length})</button>}
       <Link to={`/live?${new URLSearchParams({ topic })}`}>Show on the Live page</Link>
     </div>
     <Table<Partition> label="Partitions" rows={partitions} keyOf={partition => partition.index} empty="" columns={[

@@ -19,7 +19,7 @@ export function Quorum({ canChange = false }: { canChange?: boolean }) {
   return <>
     <h2>Metadata quorum</h2>
     {quorum ? <Table<Voter> label="Metadata quorum" rows={quorum} keyOf={voter => `${voter.id}-${voter.directory}`} empty="" columns={[
-      { title: 'Node', cell: voter => voter.id },
+      { title: 'Node', cell: voter => <>{voter.id}{overview.data?.brokers.some(broker => broker.id === voter.id && broker.isFenced) && <Badge tone="bad">offline</Badge>}</> },
       { title: 'Role', cell: voter => voter.leads ? <Badge tone="good">leader</Badge> : voter.votes ? 'voter' : 'observer' },
       { title: 'Lag', right: true, cell: voter => number(voter.lag) },
       ...canChange && quorum.some(action) ? [{ title: 'Action', right: true, cell: action }] : [],

@@ -39,7 +39,7 @@ export function TopicPage({ name, tab: requested }: { name: string; tab: string 
 function skew(partitions: Partition[]) {
   const counts = partitions.map(({ start, end }) => (end ?? 0) - (start ?? 0));
   const all = counts.reduce((sum, some) => sum + some, 0);
-  return all === 0 ? '–' : `${(Math.max(...counts) / all * counts.length).toFixed(1)} × mean`;
+  return all === 0 ? '–' : `${(Math.max(...counts) / all * counts.length).toFixed(1)} × average`;
 }
 
 function Readers({ topic }: { topic: string }) {
