@@ -9,7 +9,7 @@ internal static class NextSteps
         var nodes = string.Join('\n', plan.Nodes.Select(node => $"  node {node.Id}  {node.Address}  http://{LabPlan.Host}:{node.HttpPort}  {node.Directory}"));
         var which = plan.Nodes.Count > 1 ? "2" : "1";
         return $"""
-            {(plan.Nodes.Count == 1 ? "One node is up:" : $"{plan.Nodes.Count} nodes are up and one cluster:")}
+            {(plan.Nodes.Count == 1 ? "One node is up:" : $"A cluster of {plan.Nodes.Count} nodes is up:")}
             {nodes}
 
             In another terminal:
@@ -18,9 +18,9 @@ internal static class NextSteps
               ottla console-producer --bootstrap-server {plan.BootstrapServers} --topic orders
               ottla console-consumer --bootstrap-server {plan.BootstrapServers} --topic orders --from-beginning
 
-            Here, or as "ottla lab ..." elsewhere:
-              kill {which}     and describe the topic again: who leads now, who is in sync?
-              start {which}    and it catches up
+            Type these at this prompt, or after "ottla lab" in another terminal:
+              kill {which}     then describe the topic again to see the new leaders and ISRs
+              start {which}    the node catches up and rejoins the ISRs
               {LabCommand.Usage.ReplaceLineEndings("\n  ")}
 
             """;
