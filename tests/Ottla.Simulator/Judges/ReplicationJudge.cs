@@ -84,7 +84,10 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
             var isNews = Learn(registration.PartitionEpoch, registration.Isr) | (partition.InSync is { } inSync && Learn(inSync.PartitionEpoch, inSync.Isr));
             isChanged = isNews || replica.End != end || replica.SeenAt != look - 1 || partition.IsLeader;
             var (epoch, before) = replica.Led;
-            replica = new(look, end, default);
+            var minIsr = partition.Topic.Policy.MinInsyncReplicas;
+            // Nobody looks while a node stops. The high watermark that it starts with may have risen then, before min.insync.replicas was raised.
+            var minIsrAtCommit = replica.Run is { } run && run != node.Process!.Name ? Math.Min(minIsr, replica.MinIsr) : minIsr;
+            replica = new(look, end, default, node.Process!.Name, minIsr);
             if (!partition.IsLeader) return null;
             var mark = partition.HighWatermark.Value.Value;
             replica.Led = (registration.LeaderEpoch.Value, mark);
@@ -93,7 +96,7 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
                 return $"the high watermark of {name} at {node.Process!.Name} went back from {before} to {mark} in leader epoch {epoch}";
             if (mark <= _committed) return null;
             (_committed, _by, _hasRisen) = (mark, node.Process!.Name, true);
-            _copiesWanted = Math.Min(partition.Topic.Policy.MinInsyncReplicas, registration.Replicas.Length);
+            _copiesWanted = Math.Min(minIsrAtCommit, registration.Replicas.Length);
             return null;
         }
 
@@ -130,5 +133,6 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
     /// <param name="SeenAt">The look that saw it last.</param>
     /// <param name="End">Of its log.</param>
     /// <param name="Led">Epoch and high watermark where it leads; an epoch of 0 with nothing committed where it does not.</param>
-    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led);
+    /// <param name="Run">The process in which it was seen, and <paramref name="MinIsr"/> its min.insync.replicas then.</param>
+    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led, string? Run, int MinIsr);
 }
