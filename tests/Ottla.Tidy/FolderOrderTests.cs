@@ -9,6 +9,7 @@ public sealed class FolderOrderTests
     /// </summary>
     private static readonly Dictionary<string, string[]> Orders = new()
     {
+        ["Ottla.Security"] = ["Principal.cs", "Settings/", "Authorization/", "Principals/", "KeyStores/", "Tls/", "Jaas/", "OAuth/", "Sasl/", "ClientSecurity.cs"],
         ["Ottla.Coordination"] =
         [
             "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",
@@ -18,7 +19,7 @@ public sealed class FolderOrderTests
         ["Ottla.Broker"] =
         [
             "TypeForwards.cs", "Metrics/Exposition/", "Metrics/Node", "NodeStatus.cs", "BrokerHost.cs", "Metrics/Recording/", "Security/", "Quotas/", "Net/",
-            "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/", "Handlers/", "Metrics/Sources/", "Wiring/",
+            "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/", "Handlers/", "Access/", "Metrics/Sources/", "Wiring/",
             "BrokerServer.",
         ],
     };

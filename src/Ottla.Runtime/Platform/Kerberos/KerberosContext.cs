@@ -1,0 +1,125 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Ottla.Runtime.Platform.Kerberos;
+
+/// <summary>Where the Kerberos credentials of a server or a client are. What is null takes the library's default.</summary>
+/// <param name="Principal">The own principal.</param>
+/// <param name="Keytab">The file with its keys.</param>
+/// <param name="TicketCache">A client's tickets from `kinit`, used if there is no keytab.</param>
+public sealed record KerberosIdentity(string? Principal, string? Keytab, string? TicketCache);
+
+/// <summary>One side of one Kerberos authentication.</summary>
+/// <remarks>One thread at a time. Calls may block on files and on the KDC. Every failure is a <see cref="KerberosException"/>.</remarks>
+public sealed unsafe class KerberosContext : IDisposable
+{
+    private nint _credential;
+    private nint _target;
+    private nint _context;
+
+    private KerberosContext(nint credential) => _credential = credential;
+
+    ~KerberosContext() => Release();
+
+    public bool IsEstablished { get; private set; }
+
+    /// <summary>On a server, the client's principal once it is authenticated.</summary>
+    public string? PeerName { get; private set; }
+
+    /// <summary>The keytab is read for each context, so new keys are used without a restart.</summary>
+    public static KerberosContext ForAcceptor(KerberosIdentity identity) =>
+        new(Acquire(identity.Principal, GssCalls.AcceptUsage, identity.Keytab is { } keytab ? ["keytab", keytab] : []));
+
+    /// <summary>With a keytab, the library keeps the tickets in memory and renews them when they age.</summary>
+    public static KerberosContext ForInitiator(KerberosIdentity identity, string service, string host)
+    {
+        string[] store = identity.Keytab is { } keytab ? ["client_keytab", keytab, "ccache", $"MEMORY:ottla {identity.Principal} {keytab}"]
+            : identity.TicketCache is { } cache ? ["ccache", cache]
+            : [];
+        return new(Acquire(identity.Principal, GssCalls.InitiateUsage, store)) { _target = GssCalls.Import($"{service}@{host}", GssCalls.ServiceName) };
+    }
+
+    /// <summary>Takes the peer's token, and returns the token for the peer, which may be empty.</summary>
+    public byte[] Step(ReadOnlySpan<byte> token)
+    {
+        fixed (byte* value = token, mechanism = GssCalls.KerberosMechanism)
+        {
+            var input = new GssCalls.Buffer(token.Length, value);
+            nint peer = 0;
+            var major = _target == 0
+                ? GssCalls.AcceptContext(out var minor, ref _context, _credential, input, 0, out peer, 0, out var output, 0, 0, 0)
+                : GssCalls.InitContext(out minor, _credential, ref _context, _target, new(GssCalls.KerberosMechanism.Length, mechanism),
+                    GssCalls.InitiatorFlags, 0, 0, input, 0, out output, 0, 0);
+            var reply = GssCalls.Take(ref output);
+            var name = peer == 0 ? null : TakeName(peer);
+            IsEstablished = (GssCalls.Check(major, minor) & GssCalls.ContinueNeeded) == 0;
+            if (IsEstablished) PeerName = name;
+            return reply;
+        }
+    }
+
+    /// <summary>Signs a message.</summary>
+    public byte[] Wrap(ReadOnlySpan<byte> message)
+    {
+        fixed (byte* value = message)
+        {
+            GssCalls.Check(GssCalls.Wrap(out var minor, _context, 0, 0, new(message.Length, value), 0, out var output), minor);
+            return GssCalls.Take(ref output);
+        }
+    }
+
+    /// <summary>Verifies a signed message and returns its content.</summary>
+    public byte[] Unwrap(ReadOnlySpan<byte> token)
+    {
+        fixed (byte* value = token)
+        {
+            GssCalls.Check(GssCalls.Unwrap(out var minor, _context, new(token.Length, value), out var output, 0, 0), minor);
+            return GssCalls.Take(ref output);
+        }
+    }
+
+    public void Dispose()
+    {
+        Release();
+        GC.SuppressFinalize(this);
+    }
+
+    /// <param name="principal">Null for the default.</param>
+    /// <param name="usage">To accept or to initiate.</param>
+    /// <param name="store">Keys and values, alternating.</param>
+    private static nint Acquire(string? principal, int usage, string[] store)
+    {
+        var name = principal is null ? 0 : GssCalls.Import(principal, GssCalls.PrincipalName);
+        var texts = Array.ConvertAll(store, Marshal.StringToCoTaskMemUTF8);
+        try
+        {
+            fixed (nint* elements = texts)
+            fixed (byte* mechanism = GssCalls.KerberosMechanism)
+            {
+                var oid = new GssCalls.Oid(GssCalls.KerberosMechanism.Length, mechanism);
+                GssCalls.Check(GssCalls.AcquireCredential(out var minor, name, 0, new(&oid), usage, new(store.Length / 2, elements), out var credential, 0, 0), minor);
+                return credential;
+            }
+        }
+        finally
+        {
+            foreach (var text in texts) Marshal.FreeCoTaskMem(text);
+            if (name != 0) _ = GssCalls.ReleaseName(out _, ref name);
+        }
+    }
+
+    private static string TakeName(nint name)
+    {
+        var major = GssCalls.DisplayName(out var minor, name, out var text, 0);
+        _ = GssCalls.ReleaseName(out _, ref name);
+        GssCalls.Check(major, minor);
+        return Encoding.UTF8.GetString(GssCalls.Take(ref text));
+    }
+
+    private void Release()
+    {
+        if (_context != 0) _ = GssCalls.DeleteContext(out _, ref _context, 0);
+        if (_target != 0) _ = GssCalls.ReleaseName(out _, ref _target);
+        if (_credential != 0) _ = GssCalls.ReleaseCredential(out _, ref _credential);
+    }
+}

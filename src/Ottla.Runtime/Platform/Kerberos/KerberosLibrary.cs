@@ -1,0 +1,63 @@
+using System.Runtime.InteropServices;
+
+namespace Ottla.Runtime.Platform.Kerberos;
+
+/// <summary>A call of the Kerberos library failed. The message is the library's.</summary>
+public sealed class KerberosException(string message) : Exception(message);
+
+/// <summary>MIT Kerberos, as installed on the system. It is loaded at first use.</summary>
+/// <remarks>.NET's NegotiateAuthentication takes a keytab only from a process-wide variable, but each listener and client names its own.</remarks>
+public static partial class KerberosLibrary
+{
+    internal const string Gss = "libgssapi_krb5.so.2";
+    private const string Krb5 = "libkrb5.so.3";
+
+    private static readonly Lock _gate = new();
+    private static string? _configFile;
+
+    /// <summary>Null if Kerberos can be used.</summary>
+    public static string? WhyUnavailable => !OperatingSystem.IsLinux() ? "GSSAPI is supported on Linux only"
+        : NativeLibrary.TryLoad(Gss, out _) ? null
+        : $"GSSAPI needs {Gss}, which is not installed (Debian: apt-get install libgssapi-krb5-2)";
+
+    /// <summary>Selects krb5.conf for the whole process, as Java's system property does.</summary>
+    public static void UseConfigFile(string path)
+    {
+        lock (_gate)
+        {
+            if (path != _configFile && SetVariable("KRB5_CONFIG", path, overwrite: 1) == 0) _configFile = path;
+        }
+    }
+
+    /// <summary>The `default_realm` of krb5.conf; null if there is none.</summary>
+    public static string? DefaultRealm()
+    {
+        if (InitContext(out var context) != 0) return null;
+        try
+        {
+            if (GetDefaultRealm(context, out var realm) != 0) return null;
+            var name = Marshal.PtrToStringUTF8(realm);
+            FreeDefaultRealm(context, realm);
+            return name;
+        }
+        finally
+        {
+            FreeContext(context);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "setenv", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int SetVariable(string name, string value, int overwrite);
+
+    [LibraryImport(Krb5, EntryPoint = "krb5_init_context")]
+    private static partial int InitContext(out nint context);
+
+    [LibraryImport(Krb5, EntryPoint = "krb5_free_context")]
+    private static partial void FreeContext(nint context);
+
+    [LibraryImport(Krb5, EntryPoint = "krb5_get_default_realm")]
+    private static partial int GetDefaultRealm(nint context, out nint realm);
+
+    [LibraryImport(Krb5, EntryPoint = "krb5_free_default_realm")]
+    private static partial void FreeDefaultRealm(nint context, nint realm);
+}

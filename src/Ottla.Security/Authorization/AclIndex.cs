@@ -1,0 +1,120 @@
+using Ottla.Runtime;
+
+namespace Ottla.Security.Authorization;
+
+/// <summary>The ACLs that apply to one request: the first deny and the first allow that were found.</summary>
+internal struct AclMatches
+{
+    public AclRule? Deny;
+    public AclRule? Allow;
+
+    /// <summary>The resource has an ACL, for whichever principal, host and operation.</summary>
+    public bool HasAnyAcl;
+}
+
+/// <summary>The ACLs of one resource type, indexed so that a lookup does not depend on how many there are.</summary>
+/// <remarks>
+/// A lookup is a hash lookup for the name, for `*`, and for each prefix length in use; each hit adds one for each principal and host
+/// shape. It allocates nothing. One thread at a time may write while others read; <see cref="Authorizer"/> makes the reads consistent.
+/// </remarks>
+internal sealed class AclIndex
+{
+    private const string AnyUser = "User:*";
+
+    private readonly SharedTable<string, Resource> _literal = new(StringComparer.Ordinal);
+    private readonly SharedTable<string, Resource> _prefixed = new(StringComparer.Ordinal);
+    private readonly SharedTable<Key, AclRule[]> _rules = new();
+    private readonly Dictionary<int, int> _prefixesByLength = [];
+    private volatile int[] _prefixLengths = [];
+
+    public void Add(AclRule rule)
+    {
+        var table = TableOf(rule);
+        if (!table.TryGetValue(rule.Name, out var resource))
+        {
+            table[rule.Name] = resource = new();
+            CountPrefix(rule, 1);
+        }
+
+        resource.RuleCount++;
+        if (HostPattern.Parse(rule.Host) is not { } host) return;
+        if (!resource.Shapes.Contains(host.Shape)) resource.Shapes = [.. resource.Shapes, host.Shape];
+        var key = new Key(resource, rule.Principal, host);
+        _rules[key] = [.. _rules.GetValueOrDefault(key) ?? [], rule];
+    }
+
+    /// <summary>The rule must have been added.</summary>
+    public void Remove(AclRule rule)
+    {
+        var table = TableOf(rule);
+        var resource = table[rule.Name];
+        if (HostPattern.Parse(rule.Host) is { } host)
+        {
+            var key = new Key(resource, rule.Principal, host);
+            List<AclRule> rest = [.. _rules[key]];
+            rest.Remove(rule);
+            if (rest.Count > 0) _rules[key] = [.. rest];
+            else _rules.TryRemove(key, out _);
+        }
+
+        if (--resource.RuleCount > 0) return;
+        table.TryRemove(rule.Name, out _);
+        CountPrefix(rule, -1);
+    }
+
+    public AclMatches Find(string principal, HostPattern address, Operation operation, string name)
+    {
+        var matches = default(AclMatches);
+        if (_literal.TryGetValue(name, out var resource)) Collect(resource, principal, address, operation, ref matches);
+        if (_literal.TryGetValue(AclRule.Wildcard, out resource)) Collect(resource, principal, address, operation, ref matches);
+        foreach (var length in _prefixLengths)
+        {
+            if (length > name.Length) break;
+            if (_prefixed.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name.AsSpan(0, length), out resource))
+                Collect(resource, principal, address, operation, ref matches);
+        }
+
+        return matches;
+    }
+
+    private void Collect(Resource resource, string principal, HostPattern address, Operation operation, ref AclMatches matches)
+    {
+        matches.HasAnyAcl = true;
+        foreach (var shape in resource.Shapes)
+        {
+            if (address.NetworkOf(shape) is not { } network) continue;
+            Collect(new(resource, principal, network), operation, ref matches);
+            Collect(new(resource, AnyUser, network), operation, ref matches);
+        }
+    }
+
+    private void Collect(Key key, Operation operation, ref AclMatches matches)
+    {
+        if (!_rules.TryGetValue(key, out var rules)) return;
+        foreach (var rule in rules)
+        {
+            if (!rule.Decides(operation)) continue;
+            if (rule.Effect == Effect.Deny) matches.Deny ??= rule;
+            else matches.Allow ??= rule;
+        }
+    }
+
+    private SharedTable<string, Resource> TableOf(AclRule rule) => rule.Pattern == PatternType.Prefixed ? _prefixed : _literal;
+
+    private void CountPrefix(AclRule rule, int change)
+    {
+        if (rule.Pattern != PatternType.Prefixed) return;
+        var count = _prefixesByLength[rule.Name.Length] = _prefixesByLength.GetValueOrDefault(rule.Name.Length) + change;
+        if (count == 0) _prefixesByLength.Remove(rule.Name.Length);
+        if (_prefixesByLength.Count != _prefixLengths.Length) _prefixLengths = [.. _prefixesByLength.Keys.Order()];
+    }
+
+    /// <summary>A resource pattern that has ACLs. It is compared by reference.</summary>
+    private sealed class Resource
+    {
+        public int RuleCount;
+        public volatile NetworkShape[] Shapes = [];
+    }
+
+    private readonly record struct Key(Resource Resource, string Principal, HostPattern Host);
+}

@@ -1,0 +1,134 @@
+namespace Ottla.Security.Authorization;
+
+/// <summary>What decided an authorization.</summary>
+public enum DecisionBasis
+{
+    SuperUser,
+    MatchingAcl,
+
+    /// <summary>The resource has no ACLs at all, so `allow.everyone.if.no.acl.found` decides.</summary>
+    NoAcls,
+
+    /// <summary>The resource has ACLs, but none for this principal, host and operation.</summary>
+    NoMatchingAcl,
+}
+
+/// <param name="IsAllowed">The result.</param>
+/// <param name="Basis">What decided it.</param>
+/// <param name="Rule">The ACL, if one decided.</param>
+public readonly record struct AccessDecision(bool IsAllowed, DecisionBasis Basis, AclRule? Rule = null)
+{
+    /// <summary>A clause that says what decided.</summary>
+    public string Explanation => Basis switch
+    {
+        DecisionBasis.SuperUser => "the principal is in super.users",
+        DecisionBasis.MatchingAcl => $"the ACL {Rule} matches",
+        DecisionBasis.NoAcls => $"the resource has no ACLs, and allow.everyone.if.no.acl.found is {(IsAllowed ? "true" : "false")}",
+        _ => "no ACL of the resource matches this principal, host and operation",
+    };
+}
+
+/// <summary>A principal at an address, prepared for repeated checks by one <see cref="Authorizer"/>. Immutable.</summary>
+public sealed class Requester
+{
+    internal Requester(string principal, string host, bool isSuperUser)
+    {
+        (Principal, Host, IsSuperUser) = (principal, host, isSuperUser);
+        Address = HostPattern.Parse(host) ?? default;
+    }
+
+    public string Principal { get; }
+
+    public string Host { get; }
+
+    public bool IsSuperUser { get; }
+
+    internal HostPattern Address { get; }
+}
+
+/// <summary>Decides as Kafka's StandardAuthorizer does: a super user may do everything, then any deny wins, then any allow.</summary>
+/// <remarks>
+/// Any thread. A check takes no lock and allocates nothing. It never sees a part of an update (KAFKA-14214): if the version changed while
+/// it read, it repeats the lookup under the writer's lock. An update costs as much as the ACLs that it changes.
+/// </remarks>
+/// <param name="superUsers">The value of `super.users`: principals separated by semicolons.</param>
+/// <param name="allowsIfNoAcls">`allow.everyone.if.no.acl.found`.</param>
+public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
+{
+    /// <summary>No resource name contains it, so a name with it is covered only by the wildcard and by prefixes of what precedes it.</summary>
+    private const string UnusedSuffix = "\0";
+
+    private readonly HashSet<string> _superUsers = [.. SplitSuperUsers(superUsers)];
+    private readonly AclIndex[] _byType = [.. Enum.GetValues<ResourceType>().Select(_ => new AclIndex())];
+
+    /// <summary>By principal, the ACLs that allow writing to topics, each with its number of copies.</summary>
+    private readonly Dictionary<string, Dictionary<AclRule, int>> _topicWrites = [];
+    private readonly Lock _gate = new();
+    private int _version;
+
+    /// <summary>Changes with each update. It is odd during one.</summary>
+    public int Version => Volatile.Read(ref _version);
+
+    public static string[] SplitSuperUsers(string? superUsers) =>
+        (superUsers ?? "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    public Requester RequesterOf(Principal principal, string host) => new(principal.ToString(), host, _superUsers.Contains(principal.ToString()));
+
+    /// <summary>Applies changes as one step. ACLs with numbers that this version does not know are ignored.</summary>
+    public void Update(IEnumerable<AclRule> removed, IEnumerable<AclRule> added)
+    {
+        lock (_gate)
+        {
+            Interlocked.Increment(ref _version);
+            foreach (var rule in removed.Where(rule => rule.IsConcrete))
+            {
+                _byType[(int)rule.Type].Remove(rule);
+                CountTopicWrite(rule, -1);
+            }
+
+            foreach (var rule in added.Where(rule => rule.IsConcrete))
+            {
+                _byType[(int)rule.Type].Add(rule);
+                CountTopicWrite(rule, 1);
+            }
+
+            Interlocked.Increment(ref _version);
+        }
+    }
+
+    public AccessDecision Authorize(Requester requester, Operation operation, ResourceType type, string name)
+    {
+        if (requester.IsSuperUser) return new(true, DecisionBasis.SuperUser);
+        var index = _byType[(int)type];
+        var version = Version;
+        var matches = index.Find(requester.Principal, requester.Address, operation, name);
+        Volatile.ReadBarrier();
+        if ((version & 1) != 0 || version != Version)
+        {
+            lock (_gate) matches = index.Find(requester.Principal, requester.Address, operation, name);
+        }
+
+        return (matches.Deny ?? matches.Allow) is { } rule ? new(rule.Effect == Effect.Allow, DecisionBasis.MatchingAcl, rule)
+            : matches.HasAnyAcl ? new(false, DecisionBasis.NoMatchingAcl)
+            : new(allowsIfNoAcls, DecisionBasis.NoAcls);
+    }
+
+    /// <summary>Whether there is any topic that the requester may write to, which entitles it to a producer id (KIP-679).</summary>
+    public bool MayWriteAnyTopic(Requester requester)
+    {
+        lock (_gate) return MayWrite(UnusedSuffix) || IsAllowedBy(requester.Principal) || IsAllowedBy("User:*");
+
+        bool IsAllowedBy(string principal) => _topicWrites.TryGetValue(principal, out var rules)
+            && rules.Keys.Any(rule => MayWrite(rule.Pattern == PatternType.Prefixed ? rule.Name + UnusedSuffix : rule.Name));
+
+        bool MayWrite(string topic) => Authorize(requester, Operation.Write, ResourceType.Topic, topic).IsAllowed;
+    }
+
+    private void CountTopicWrite(AclRule rule, int change)
+    {
+        if (rule is not { Type: ResourceType.Topic, Effect: Effect.Allow } || !rule.Decides(Operation.Write)) return;
+        if (!_topicWrites.TryGetValue(rule.Principal, out var rules)) _topicWrites[rule.Principal] = rules = [];
+        if ((rules[rule] = rules.GetValueOrDefault(rule) + change) == 0) rules.Remove(rule);
+        if (rules.Count == 0) _topicWrites.Remove(rule.Principal);
+    }
+}

@@ -1,0 +1,38 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Ottla.Security.Authorization;
+
+/// <summary>The shape of a network: the size of its addresses in bits, and how many of them are fixed. The default is `*`.</summary>
+internal readonly record struct NetworkShape(byte AddressBits, byte PrefixBits);
+
+/// <summary>The host of an ACL: `*`, an address or a network. Addresses are compared by value, not by spelling.</summary>
+/// <param name="Shape">Its shape.</param>
+/// <param name="Prefix">The fixed bits, as a number.</param>
+internal readonly record struct HostPattern(NetworkShape Shape, UInt128 Prefix)
+{
+    /// <summary>Null for a host name, which never matches a client, and for an invalid network.</summary>
+    public static HostPattern? Parse(string text)
+    {
+        if (text == AclRule.Wildcard) return default(HostPattern);
+        var parts = text.Split('/');
+        if (parts.Length > 2 || !IPAddress.TryParse(parts[0], out var address)) return null;
+
+        // The platform also reads "10" and "010.0.0.1" as addresses.
+        if (address.AddressFamily == AddressFamily.InterNetwork && address.ToString() != parts[0]) return null;
+        if (address.IsIPv4MappedToIPv6 && parts.Length == 1) address = address.MapToIPv4();
+
+        var bytes = address.GetAddressBytes();
+        var bits = (byte)(bytes.Length * 8);
+        var host = new HostPattern(new(bits, bits), bits == 32 ? BinaryPrimitives.ReadUInt32BigEndian(bytes) : BinaryPrimitives.ReadUInt128BigEndian(bytes));
+        if (parts.Length == 1) return host;
+        return byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) && prefix <= bits ? host.NetworkOf(new(bits, prefix)) : null;
+    }
+
+    /// <summary>The network of that shape which contains this address; null if the shape is for the other address family.</summary>
+    public HostPattern? NetworkOf(NetworkShape shape) => shape == default ? default(HostPattern)
+        : shape.AddressBits != Shape.AddressBits ? null
+        : new HostPattern(shape, shape.PrefixBits == 0 ? 0 : Prefix >> (shape.AddressBits - shape.PrefixBits));
+}

@@ -1,0 +1,91 @@
+using Ottla.Runtime.Text;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Jaas;
+
+/// <summary>The login module that configures one SASL mechanism, and where it was found.</summary>
+/// <param name="Module">The module.</param>
+/// <param name="Source">The property or file section, for messages.</param>
+public sealed record JaasLogin(JaasModule Module, string Source)
+{
+    private const string Property = "sasl.jaas.config";
+
+    private static readonly string[] _builtIn = [JaasModule.Plain, JaasModule.Scram, JaasModule.OAuthBearer, JaasModule.Kerberos];
+
+    /// <summary>`sasl.jaas.config`, or else the section KafkaClient of the JAAS file.</summary>
+    /// <exception cref="SecurityConfigException">There is no valid module for the mechanism.</exception>
+    public static JaasLogin OfClient(SecurityProperties properties, string mechanism) => Find(properties, mechanism, ["KafkaClient"]);
+
+    /// <summary>`listener.name.LISTENER.MECHANISM.sasl.jaas.config`, or else the section listener.KafkaServer or KafkaServer.</summary>
+    /// <param name="properties">The properties of the listener's mechanism.</param>
+    /// <param name="mechanism">Its name.</param>
+    /// <param name="listener">The listener's name.</param>
+    /// <exception cref="SecurityConfigException">There is no valid module for the mechanism.</exception>
+    public static JaasLogin OfServer(SecurityProperties properties, string mechanism, string listener) =>
+        Find(properties, mechanism, [$"{listener.ToLowerInvariant()}.KafkaServer", "KafkaServer"]);
+
+    /// <exception cref="SecurityConfigException">The option is not set.</exception>
+    public string Require(string option) => Module[option] ?? throw Invalid($"the option {option} is missing");
+
+    public SecurityConfigException Invalid(string reason) => new(Source, reason);
+
+    private static JaasLogin Find(SecurityProperties properties, string mechanism, string[] sections)
+    {
+        var source = properties.PrefixedName(Property);
+        var modules = properties.PrefixedText(Property) is { } text ? Parse(source, () => JaasParser.ParseModules(text))
+            : FromFile(properties, mechanism, sections, ref source);
+        foreach (var module in modules) CheckAllowed(module.ClassName, source, properties.Environment);
+
+        // In Kafka, any module of a section serves SCRAM, whose users are in the metadata, and PLAIN and SCRAM share their options.
+        var wanted = mechanism switch { "PLAIN" => JaasModule.Plain, "OAUTHBEARER" => JaasModule.OAuthBearer, "GSSAPI" => JaasModule.Kerberos, _ => JaasModule.Scram };
+        var found = modules.Find(module => module.ClassName == wanted)
+            ?? (wanted is JaasModule.Plain or JaasModule.Scram ? modules.Find(module => module.ClassName is JaasModule.Plain or JaasModule.Scram) : null);
+        return new(found ?? throw new SecurityConfigException(source, $"the mechanism {mechanism} needs the login module {wanted}"), source);
+    }
+
+    private static List<JaasModule> FromFile(SecurityProperties properties, string mechanism, string[] sections, ref string source)
+    {
+        var environment = properties.Environment;
+        var missing = $"the mechanism {mechanism} has no JAAS configuration. Set this property, or define the section {sections[^1]} in ";
+
+        // Java accepts a URL here, and a leading = that means "only this file".
+        if (environment.SystemProperties.GetValueOrDefault(SystemProperties.JaasFile)?.TrimStart('=') is not { Length: > 0 } path)
+            throw new SecurityConfigException(source, $"{missing}a file named by {SystemProperties.Variable}=-D{SystemProperties.JaasFile}=FILE");
+        if (path.StartsWith("file:", StringComparison.Ordinal) && Uri.TryCreate(path, UriKind.Absolute, out var url)) path = url.LocalPath;
+
+        var bytes = new SecurityProperties(_ => path, environment).ReadFile(SystemProperties.JaasFile);
+        var file = Parse(path, () => JaasParser.ParseFile(TextDecoder.Decode(bytes)));
+        var section = Array.Find(sections, file.ContainsKey) ?? throw new SecurityConfigException(source, missing + path);
+        source = $"{section} in {path}";
+        return file[section].ConvertAll(module =>
+            new JaasModule(module.ClassName, module.Options.ToDictionary(option => option.Key, option => Expand(option.Value, environment))));
+    }
+
+    /// <summary>Java replaces `${name}` in a JAAS file by a system property.</summary>
+    private static string Expand(string value, SecurityEnvironment environment) =>
+        environment.SystemProperties.Aggregate(value, (text, property) => text.Replace($"${{{property.Key}}}", property.Value, StringComparison.Ordinal));
+
+    private static T Parse<T>(string source, Func<T> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (Exception invalid) when (invalid is FormatException or TextFormatException)
+        {
+            throw new SecurityConfigException(source, invalid.Message, invalid);
+        }
+    }
+
+    private static void CheckAllowed(string module, string source, SecurityEnvironment environment)
+    {
+        // A misplaced semicolon can turn a password into a class name.
+        var shown = module.EndsWith("Module", StringComparison.Ordinal) ? $"the login module {module}" : "a login module";
+        if (environment.SystemList(SystemProperties.AllowedLoginModules) is { } allowed && !allowed.Contains(module))
+            throw new SecurityConfigException(source, $"{shown} is not in {SystemProperties.AllowedLoginModules}");
+        if (environment.SystemList(SystemProperties.DisallowedLoginModules)?.Contains(module) == true)
+            throw new SecurityConfigException(source, $"{shown} is in {SystemProperties.DisallowedLoginModules}");
+        if (!_builtIn.Contains(module))
+            throw new SecurityConfigException(source, $"{shown} is a Java class that Ottla cannot run. Use one of {string.Join(", ", _builtIn)}");
+    }
+}

@@ -1,0 +1,117 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Formats.Asn1;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Ottla.Security.KeyStores;
+
+/// <summary>An entry of a JKS file: a trusted certificate, or an encrypted private key with its certificate chain.</summary>
+internal sealed record JksEntry(byte[]? ProtectedKey, List<byte[]> Certificates);
+
+/// <summary>Reads Java's original key store format, which .NET does not support.</summary>
+/// <remarks>
+/// A file is the magic number, a version, a count, the entries, and a SHA-1 digest over the password, a fixed phrase and all that
+/// precedes the digest. Numbers are big-endian, and passwords are hashed as UTF-16.
+/// </remarks>
+[SuppressMessage("Security", "CA5350", Justification = "The file format prescribes SHA-1.")]
+internal ref struct JksReader(ReadOnlySpan<byte> file)
+{
+    private const uint Magic = 0xFEEDFEED;
+    private const uint JceksMagic = 0xCECECECE;
+    private const int PrivateKeyTag = 1;
+    private const int TrustedCertificateTag = 2;
+    private const string KeyProtectorOid = "1.3.6.1.4.1.42.2.17.1.1";
+    private const int DigestBytes = SHA1.HashSizeInBytes;
+
+    private ReadOnlySpan<byte> _rest = file;
+
+    public static bool IsJks(ReadOnlySpan<byte> file) => file.Length >= 4 && BinaryPrimitives.ReadUInt32BigEndian(file) is Magic or JceksMagic;
+
+    /// <param name="file">The whole file.</param>
+    /// <param name="password">Null skips the integrity check, as in Java.</param>
+    /// <exception cref="KeyStoreException">The file is damaged, or the password is wrong.</exception>
+    public static List<JksEntry> Read(ReadOnlySpan<byte> file, string? password)
+    {
+        var reader = new JksReader(file);
+        if ((uint)reader.ReadInt32() != Magic)
+            throw new KeyStoreException("it is not a JKS file. Convert JCEKS with: keytool -importkeystore -deststoretype PKCS12");
+        var version = reader.ReadInt32();
+        if (version is not (1 or 2)) throw new KeyStoreException($"JKS version {version} is unknown");
+
+        var entries = new List<JksEntry>();
+        for (var count = reader.ReadInt32(); count > 0; count--) entries.Add(reader.ReadEntry(version));
+        var content = file[..^reader._rest.Length];
+        var digest = reader.Take(DigestBytes);
+        if (password is not null && !CryptographicOperations.FixedTimeEquals(digest, Hash(password, [.. "Mighty Aphrodite"u8, .. content])))
+            throw new KeyStoreException("the password is incorrect, or the file is damaged");
+        return entries;
+    }
+
+    /// <summary>Returns the key in PKCS#8 form.</summary>
+    /// <remarks>The protected key is a salt, the key XORed with a chain of digests that starts at the salt, and a digest of the key.</remarks>
+    /// <exception cref="KeyStoreException">The password is wrong, or the entry is damaged.</exception>
+    public static byte[] DecryptKey(byte[] protectedKey, string password)
+    {
+        var data = EncryptedData(protectedKey);
+        if (data.Length <= 2 * DigestBytes) throw Damaged();
+        var key = data[DigestBytes..^DigestBytes];
+        var block = data[..DigestBytes];
+        for (var at = 0; at < key.Length; at++)
+        {
+            if (at % DigestBytes == 0) block = Hash(password, block);
+            key[at] ^= block[at % DigestBytes];
+        }
+
+        return CryptographicOperations.FixedTimeEquals(Hash(password, key), data.AsSpan(^DigestBytes)) ? key
+            : throw new KeyStoreException("the password of the private key is incorrect (ssl.key.password)");
+    }
+
+    private static byte[] EncryptedData(byte[] protectedKey)
+    {
+        try
+        {
+            var info = new AsnReader(protectedKey, AsnEncodingRules.BER).ReadSequence();
+            return info.ReadSequence().ReadObjectIdentifier() == KeyProtectorOid ? info.ReadOctetString() : throw Damaged();
+        }
+        catch (AsnContentException)
+        {
+            throw Damaged();
+        }
+    }
+
+    private static byte[] Hash(string password, ReadOnlySpan<byte> data) => SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. data]);
+
+    private static KeyStoreException Damaged() => new("the JKS file is truncated or damaged");
+
+    private JksEntry ReadEntry(int version)
+    {
+        var tag = ReadInt32();
+        SkipText();
+        Take(sizeof(long));
+        if (tag == TrustedCertificateTag) return new(null, [ReadCertificate(version)]);
+        if (tag != PrivateKeyTag) throw Damaged();
+
+        var entry = new JksEntry(Take(ReadInt32()).ToArray(), []);
+        for (var count = ReadInt32(); count > 0; count--) entry.Certificates.Add(ReadCertificate(version));
+        return entry;
+    }
+
+    private byte[] ReadCertificate(int version)
+    {
+        if (version == 2) SkipText();
+        return Take(ReadInt32()).ToArray();
+    }
+
+    private void SkipText() => Take(BinaryPrimitives.ReadUInt16BigEndian(Take(sizeof(ushort))));
+
+    private int ReadInt32() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
+
+    private ReadOnlySpan<byte> Take(int count)
+    {
+        if ((uint)count > (uint)_rest.Length) throw Damaged();
+        var taken = _rest[..count];
+        _rest = _rest[count..];
+        return taken;
+    }
+}

@@ -1,0 +1,143 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Ottla.Runtime.Text;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.KeyStores;
+
+/// <summary>Loads the key store and the trust store that `ssl.*` properties name.</summary>
+/// <remarks>The format of a file is recognized by its content, because keytool writes PKCS12 into files that are configured as JKS.</remarks>
+internal static class KeyStoreLoader
+{
+    public const string KeyStoreLocation = "ssl.keystore.location";
+    public const string TrustStoreLocation = "ssl.truststore.location";
+    private const string InlineKey = "ssl.keystore.key";
+    private const string InlineChain = "ssl.keystore.certificate.chain";
+    private const string InlineTrusted = "ssl.truststore.certificates";
+
+    /// <summary>The platform's default of 200 certificates is too few for a copy of Java's cacerts with additions.</summary>
+    private static readonly Pkcs12LoaderLimits _limits = new() { MaxCertificates = 10_000 };
+
+    /// <summary>Returns the own certificate with its key, followed by its issuers; empty if no key store is configured.</summary>
+    /// <exception cref="SecurityConfigException">The store cannot be loaded.</exception>
+    public static List<X509Certificate2> LoadKeyStore(SecurityProperties properties)
+    {
+        CheckType(properties, "ssl.keystore.type");
+        var (key, chain) = (properties.Text(InlineKey), properties.Text(InlineChain));
+        var (password, keyPassword) = (properties.Text("ssl.keystore.password"), properties.Text("ssl.key.password"));
+        if (key is null != chain is null)
+            throw properties.Invalid(key is null ? InlineChain : InlineKey, $"{InlineKey} and {InlineChain} must be set together");
+        if (key is not null)
+        {
+            RefuseBoth(properties, InlineKey, KeyStoreLocation);
+            var certificates = Load(properties, InlineChain, () => Certificates(PemReader.Read(chain!)));
+            return Load(properties, InlineKey, () => WithKey(PrivateKeys.Single(PemReader.Read(key)), keyPassword, certificates));
+        }
+
+        if (properties.Text(KeyStoreLocation) is null) return [];
+        var file = properties.ReadFile(KeyStoreLocation);
+        return Load(properties, KeyStoreLocation, () => KeyEntry(file, password, keyPassword));
+    }
+
+    /// <summary>Returns the trusted certificates; empty if the operating system's authorities are to be trusted.</summary>
+    /// <exception cref="SecurityConfigException">The store cannot be loaded.</exception>
+    public static List<X509Certificate2> LoadTrustStore(SecurityProperties properties)
+    {
+        CheckType(properties, "ssl.truststore.type");
+        if (properties.Text(InlineTrusted) is { } text)
+        {
+            RefuseBoth(properties, InlineTrusted, TrustStoreLocation);
+            return Load(properties, InlineTrusted, () => Certificates(PemReader.Read(text)));
+        }
+
+        if (properties.Text(TrustStoreLocation) is not null) return TrustFile(properties, TrustStoreLocation, "ssl.truststore.password");
+        var system = new SecurityProperties(properties.Environment.SystemProperties.GetValueOrDefault, properties.Environment);
+        return system.Text(SystemProperties.TrustStore) is null ? [] : TrustFile(system, SystemProperties.TrustStore, SystemProperties.TrustStorePassword);
+    }
+
+    private static List<X509Certificate2> TrustFile(SecurityProperties properties, string location, string password)
+    {
+        var file = properties.ReadFile(location);
+        return Load(properties, location, () => TrustedEntries(file, properties.Text(password)));
+    }
+
+    private static List<X509Certificate2> KeyEntry(byte[] file, string? password, string? keyPassword)
+    {
+        if (JksReader.IsJks(file))
+        {
+            var entry = JksReader.Read(file, password).Find(entry => entry.ProtectedKey is not null) ?? throw NoKey();
+            var key = JksReader.DecryptKey(
+                entry.ProtectedKey!, keyPassword ?? password ?? throw new KeyStoreException("ssl.keystore.password is not set"));
+            return WithKey(new(PrivateKeys.Pkcs8, key), null, entry.Certificates.ConvertAll(X509CertificateLoader.LoadCertificate));
+        }
+
+        if (PemBlocks(file) is { } blocks) return WithKey(PrivateKeys.Single(blocks), keyPassword, Certificates(blocks));
+        var all = Pkcs12(file, password ?? keyPassword);
+        var own = all.Find(certificate => certificate.HasPrivateKey) ?? throw NoKey();
+        return [own, .. all.Where(certificate => !certificate.HasPrivateKey)];
+
+        static KeyStoreException NoKey() => new("it contains no private key; it may be a trust store");
+    }
+
+    private static List<X509Certificate2> TrustedEntries(byte[] file, string? password)
+    {
+        var certificates = JksReader.IsJks(file)
+            ? [.. JksReader.Read(file, password).SelectMany(entry => entry.Certificates.Take(1)).Select(X509CertificateLoader.LoadCertificate)]
+            : PemBlocks(file) is { } blocks ? Certificates(blocks) : Pkcs12(file, password);
+        return certificates.Count > 0 ? certificates : throw new KeyStoreException("it contains no certificate");
+    }
+
+    private static List<X509Certificate2> WithKey(PemBlock block, string? password, List<X509Certificate2> certificates)
+    {
+        using var key = PrivateKeys.Import(block, password);
+        return PrivateKeys.Attach(key, certificates);
+    }
+
+    private static List<X509Certificate2> Certificates(List<PemBlock> blocks)
+    {
+        List<X509Certificate2> certificates =
+            [.. blocks.Where(block => block.Label == "CERTIFICATE").Select(block => X509CertificateLoader.LoadCertificate(block.Data))];
+        return certificates.Count > 0 ? certificates : throw new KeyStoreException("it contains no BEGIN CERTIFICATE block");
+    }
+
+    /// <summary>Null if the file is PKCS12, which starts with an ASN.1 sequence of more than 127 bytes.</summary>
+    private static List<PemBlock>? PemBlocks(byte[] file) => file is [0x30, >= 0x80, ..] ? null
+        : PemReader.Read(TextDecoder.Decode(file)) is { Count: > 0 } blocks ? blocks
+        : throw new KeyStoreException("it is not a PEM, PKCS12 or JKS file");
+
+    private static List<X509Certificate2> Pkcs12(byte[] file, string? password)
+    {
+        try
+        {
+            return [.. X509CertificateLoader.LoadPkcs12Collection(file, password, loaderLimits: _limits)];
+        }
+        catch (CryptographicException failure)
+        {
+            throw new KeyStoreException($"the password is {(password is null ? "missing" : "incorrect")}, or it is not a valid PKCS12 file", failure);
+        }
+    }
+
+    private static List<X509Certificate2> Load(SecurityProperties properties, string name, Func<List<X509Certificate2>> load)
+    {
+        try
+        {
+            return load();
+        }
+        catch (Exception failure) when (failure is KeyStoreException or CryptographicException or TextFormatException)
+        {
+            var source = name is InlineKey or InlineChain or InlineTrusted ? "the value" : properties[name];
+            throw properties.Invalid(name, $"cannot load {source}: {failure.Message}", failure);
+        }
+    }
+
+    private static void CheckType(SecurityProperties properties, string name)
+    {
+        if (properties.Text(name) is { } type && type.ToUpperInvariant() is not ("JKS" or "PKCS12" or "PEM"))
+            throw properties.Invalid(name, $"{type} is not supported; use PEM, PKCS12 or JKS");
+    }
+
+    private static void RefuseBoth(SecurityProperties properties, string inline, string location)
+    {
+        if (properties.Text(location) is not null) throw properties.Invalid(inline, $"it cannot be set together with {properties.NameOf(location)}");
+    }
+}

@@ -1,0 +1,118 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Ottla.Security.Jaas;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.OAuth;
+
+/// <summary>Gets a client's OAuth access token, and shares it among the client's connections until it is due for renewal.</summary>
+/// <remarks>Any thread. One request to the provider runs at a time. If a renewal fails, the old token is used until it expires.</remarks>
+internal sealed class AccessTokens
+{
+    private const string Url = "sasl.oauthbearer.token.endpoint.url";
+    private const string Credentials = "sasl.oauthbearer.client.credentials.client.";
+    private const string UnsignedClaim = "unsecuredLoginStringClaim_";
+
+    /// <summary>Less than the share of a session after which a connection re-authenticates, so that it then gets a new token.</summary>
+    private const double RenewalShare = 0.8;
+
+    private readonly SecurityEnvironment _environment;
+    private readonly Func<Task<(string Token, double? LifetimeSeconds)>> _request;
+    private readonly Lock _gate = new();
+    private Task<string>? _renewal;
+    private (string Token, long RenewAtMs, long ExpiresAtMs)? _current;
+
+    /// <exception cref="SecurityConfigException">The properties do not say how to get a token.</exception>
+    public AccessTokens(SecurityProperties properties, JaasLogin login)
+    {
+        _environment = properties.Environment;
+        properties.BuiltInClass("sasl.login.callback.handler.class", "OAuthBearerLoginCallbackHandler", "OAuthBearerUnsecuredLoginCallbackHandler");
+        var retriever = properties.BuiltInClass(
+            "sasl.oauthbearer.jwt.retriever.class", "DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "JwtBearerJwtRetriever", "FileJwtRetriever");
+        if (properties.Text(Url) is null && login.Module.Options.Keys.Any(option => option.StartsWith(UnsignedClaim, StringComparison.Ordinal)))
+        {
+            _request = () => Task.FromResult<(string, double?)>((Unsigned(login.Module), null));
+            return;
+        }
+
+        var endpoint = new OAuthEndpoint(properties, Url, "sasl.login.retry.", login.Module);
+        _request = endpoint.Url.IsFile
+            ? async () => (await endpoint.Request(null, null, CancellationToken.None).ConfigureAwait(false), 0)
+            : Grant(endpoint, properties, login, usesJwtBearer: retriever == "JwtBearerJwtRetriever");
+    }
+
+    /// <exception cref="IOException">The provider gave no token.</exception>
+    public Task<string> Get()
+    {
+        lock (_gate)
+        {
+            if (_current is { } current && _environment.UnixMs < current.RenewAtMs) return Task.FromResult(current.Token);
+            return _renewal is { IsCompleted: false } ? _renewal : _renewal = Renew();
+        }
+    }
+
+    private async Task<string> Renew()
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            var (token, lifetimeSeconds) = await _request().ConfigureAwait(false);
+            var now = _environment.UnixMs;
+            var lifetimeMs = (long)Math.Clamp(JwtText.ExpiryOf(token) * 1000 - now ?? lifetimeSeconds * 1000 ?? 0, 0, int.MaxValue);
+            lock (_gate) _current = (token, now + (long)(lifetimeMs * RenewalShare), now + lifetimeMs);
+            return token;
+        }
+        catch (IOException) when (_current is { } old && _environment.UnixMs < old.ExpiresAtMs)
+        {
+            return old.Token;
+        }
+    }
+
+    private static Func<Task<(string, double?)>> Grant(OAuthEndpoint endpoint, SecurityProperties properties, JaasLogin login, bool usesJwtBearer)
+    {
+        var assertion = JwtAssertion.Of(properties);
+        var clientId = properties.Text(Credentials + "id") ?? login.Module["clientId"];
+        var secret = properties.Text(Credentials + "secret") ?? login.Module["clientSecret"];
+        var scope = properties.Text("sasl.oauthbearer.scope") ?? login.Module["scope"];
+        if (assertion is null && (usesJwtBearer || clientId is null || secret is null))
+        {
+            throw properties.Invalid(clientId is null ? Credentials + "id" : Credentials + "secret",
+                "it is required, unless the login module has the options clientId and clientSecret or an assertion is configured");
+        }
+
+        if (properties.Bool("sasl.oauthbearer.header.urlencode")) (clientId, secret) = (WebUtility.UrlEncode(clientId), WebUtility.UrlEncode(secret));
+        var basic = assertion is null ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{clientId}:{secret}"))) : null;
+        return async () =>
+        {
+            var form = new Dictionary<string, string> { ["grant_type"] = usesJwtBearer ? "urn:ietf:params:oauth:grant-type:jwt-bearer" : "client_credentials" };
+            if (scope is not null) form["scope"] = scope;
+            if (assertion is not null) form[usesJwtBearer ? "assertion" : "client_assertion"] = assertion.Create();
+            if (assertion is not null && !usesJwtBearer)
+            {
+                form["client_assertion_type"] = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
+                if (clientId is not null) form["client_id"] = clientId;
+            }
+
+            var response = JwtText.ParseObject(await endpoint.Request(form, basic, CancellationToken.None).ConfigureAwait(false));
+            var token = JwtText.Text(response?["access_token"]) ?? JwtText.Text(response?["id_token"]);
+            return (token ?? throw new IOException("the response of the token endpoint has no access_token"), JwtText.Number(response!["expires_in"]));
+        };
+    }
+
+    /// <summary>A token for development, from the options of Kafka's unsecured login handler.</summary>
+    private string Unsigned(JaasModule module)
+    {
+        var now = _environment.UnixMs / 1000;
+        var lifetime = int.TryParse(module["unsecuredLoginLifetimeSeconds"], CultureInfo.InvariantCulture, out var seconds) ? seconds : 3600;
+        var claims = new JsonObject { ["iat"] = now, ["exp"] = now + lifetime };
+        foreach (var (option, value) in module.Options)
+        {
+            if (option.StartsWith(UnsignedClaim, StringComparison.Ordinal)) claims[option[UnsignedClaim.Length..]] = value;
+        }
+
+        return JwtText.Write(new() { ["alg"] = "none" }, claims, _ => []);
+    }
+}

@@ -1,0 +1,83 @@
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Ottla.Security.KeyStores;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.OAuth;
+
+/// <summary>The assertion that a client exchanges for a token (RFC 7523): read from a file, or signed with a private key.</summary>
+/// <remarks>Files are read for each request, because platforms rotate them.</remarks>
+internal sealed class JwtAssertion
+{
+    private const string Prefix = "sasl.oauthbearer.assertion.";
+    private const string File = Prefix + "file";
+    private const string KeyFile = Prefix + "private.key.file";
+    private const string TemplateFile = Prefix + "template.file";
+
+    private readonly SecurityProperties _properties;
+
+    private JwtAssertion(SecurityProperties properties) => _properties = properties;
+
+    /// <summary>Null if the properties configure no assertion.</summary>
+    /// <exception cref="SecurityConfigException">A file is not allowed, or cannot be used.</exception>
+    public static JwtAssertion? Of(SecurityProperties properties)
+    {
+        if (properties.Text(File) is null && properties.Text(KeyFile) is null) return null;
+        foreach (var name in new[] { File, KeyFile, TemplateFile }.Where(name => properties.Text(name) is not null))
+            OAuthEndpoint.RequireAllowed(properties, name, SystemProperties.AllowedFiles);
+        var assertion = new JwtAssertion(properties);
+        try
+        {
+            assertion.Create();
+            return assertion;
+        }
+        catch (IOException failure)
+        {
+            throw properties.Invalid(properties.Text(File) is null ? KeyFile : File, failure.Message, failure);
+        }
+    }
+
+    /// <exception cref="IOException">A file cannot be read or used.</exception>
+    public string Create()
+    {
+        if (_properties.Text(File) is not null) return Read(File);
+        using var key = ImportKey();
+        var template = _properties.Text(TemplateFile) is null ? []
+            : JwtText.ParseObject(Read(TemplateFile)) ?? throw new IOException($"{_properties[TemplateFile]} is not a JSON object");
+        var header = template["header"]?.DeepClone() as JsonObject ?? [];
+        header["alg"] = key is RSA ? "RS256" : "ES256";
+        header["typ"] = "JWT";
+        return JwtText.Write(header, Claims(template["payload"]?.DeepClone() as JsonObject ?? []), data => key is RSA rsa
+            ? rsa.SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            : ((ECDsa)key).SignData(data, HashAlgorithmName.SHA256));
+    }
+
+    private JsonObject Claims(JsonObject claims)
+    {
+        foreach (var claim in (ReadOnlySpan<string>)["iss", "sub", "aud"])
+        {
+            if (_properties.Text($"{Prefix}claim.{claim}") is { } value) claims[claim] = value;
+        }
+
+        var now = _properties.Environment.UnixMs / 1000;
+        claims["iat"] = now;
+        claims["exp"] = now + _properties.Number(Prefix + "claim.exp.seconds", 300);
+        claims["nbf"] = now - _properties.Number(Prefix + "claim.nbf.seconds", 60);
+        if (_properties.Bool(Prefix + "claim.jti.include")) claims["jti"] = new Guid(_properties.Environment.RandomBytes(16)).ToString();
+        return claims;
+    }
+
+    private AsymmetricAlgorithm ImportKey()
+    {
+        try
+        {
+            return PrivateKeys.Import(PrivateKeys.Single(PemReader.Read(Read(KeyFile))), _properties.Text(Prefix + "private.key.passphrase"));
+        }
+        catch (KeyStoreException invalid)
+        {
+            throw new IOException($"cannot load {_properties[KeyFile]}: {invalid.Message}", invalid);
+        }
+    }
+
+    private string Read(string name) => OAuthEndpoint.ReadText(_properties.Environment, _properties[name]!);
+}

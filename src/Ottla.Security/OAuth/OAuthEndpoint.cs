@@ -1,0 +1,120 @@
+using System.Net;
+using System.Net.Http.Headers;
+using Ottla.Runtime.Text;
+using Ottla.Security.Jaas;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
+
+namespace Ottla.Security.OAuth;
+
+/// <summary>A URL of an identity provider: its keys or its token endpoint. A `file:` URL names a file with the same content.</summary>
+/// <remarks>Any thread. The URL must be on the allow-list, and redirects are not followed (CVE-2025-27817).</remarks>
+public sealed class OAuthEndpoint
+{
+    /// <summary>Key sets and tokens have a few kilobytes.</summary>
+    private const int ResponseBytesMax = 1 << 20;
+
+    private readonly SecurityEnvironment _environment;
+    private readonly TlsContext? _tls;
+    private readonly TimeSpan _timeout;
+    private readonly TimeSpan _backoff;
+    private readonly TimeSpan _backoffMax;
+
+    /// <param name="properties">The properties of the mechanism.</param>
+    /// <param name="name">The property with the URL.</param>
+    /// <param name="backoffPrefix">The start of the two properties that end in `backoff.ms` and `backoff.max.ms`.</param>
+    /// <param name="module">Its `ssl.*` options configure HTTPS.</param>
+    /// <exception cref="SecurityConfigException">The URL is invalid or not allowed.</exception>
+    public OAuthEndpoint(SecurityProperties properties, string name, string backoffPrefix, JaasModule module)
+    {
+        _environment = properties.Environment;
+        var text = properties.Text(name) ?? throw properties.Invalid(name, "it is required");
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || !text.Contains(':', StringComparison.Ordinal) || url.Scheme is not ("http" or "https" or "file"))
+            throw properties.Invalid(name, "it must be an http, https or file URL");
+        Url = url;
+        RequireAllowed(properties, name, SystemProperties.AllowedUrls);
+        if (url.Scheme == "https") _tls = new(new(option => module[option], _environment));
+        _timeout = properties.Duration("sasl.login.read.timeout.ms", 10_000);
+        _backoff = properties.Duration(backoffPrefix + "backoff.ms", 100);
+        _backoffMax = properties.Duration(backoffPrefix + "backoff.max.ms", 10_000);
+    }
+
+    public Uri Url { get; }
+
+    /// <summary>The URL without credentials and query, for messages.</summary>
+    private string Shown => Url.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+
+    /// <summary>Sends a GET, or a POST if there is a form. Retries with backoff until the maximum backoff has passed.</summary>
+    /// <exception cref="IOException">There was no successful response. The message contains no secret.</exception>
+    public async Task<string> Request(Dictionary<string, string>? form, AuthenticationHeaderValue? authorization, CancellationToken cancellationToken)
+    {
+        if (Url.IsFile) return ReadText(_environment, Url.LocalPath);
+        var started = _environment.Time.GetTimestamp();
+        for (var pause = _backoff; ; pause *= 2)
+        {
+            var (body, failure, isRetriable) = await Send(form, authorization, cancellationToken).ConfigureAwait(false);
+            if (body is not null) return body;
+            if (!isRetriable || _environment.Time.GetElapsedTime(started) + pause > _backoffMax) throw new IOException($"{Shown} {failure}");
+            await Task.Delay(pause, _environment.Time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    internal static string ReadText(SecurityEnvironment environment, string path)
+    {
+        try
+        {
+            return TextDecoder.Decode(environment.Files.ReadAll(path, ResponseBytesMax)).Trim();
+        }
+        catch (TextFormatException invalid)
+        {
+            throw new IOException($"{path}: {invalid.Message}", invalid);
+        }
+    }
+
+    internal static void RequireAllowed(SecurityProperties properties, string name, string allowList)
+    {
+        var allowed = properties.Environment.SystemList(allowList);
+        if (allowed?.Contains(properties[name]) ?? !properties.Environment.RequiresAllowedUrls) return;
+        throw properties.Invalid(name, $"its value is not allowed. Add it to the list in {SystemProperties.Variable}=-D{allowList}=VALUE,...");
+    }
+
+    private async Task<(string? Body, string? Failure, bool IsRetriable)> Send(
+        Dictionary<string, string>? form, AuthenticationHeaderValue? authorization, CancellationToken cancellationToken)
+    {
+        TlsException? rejection = null;
+        using var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, Proxy = Proxy(), UseProxy = Proxy() is not null };
+        if (_tls is not null) handler.SslOptions = _tls.ClientOptions(Url.IdnHost, reason => rejection = reason);
+        using var client = new HttpClient(handler) { Timeout = _timeout, MaxResponseContentBufferSize = ResponseBytesMax };
+        using var request = new HttpRequestMessage(form is null ? HttpMethod.Get : HttpMethod.Post, Url);
+        request.Headers.Accept.ParseAdd("application/json");
+        request.Headers.Authorization = authorization;
+        if (form is not null) request.Content = new FormUrlEncodedContent(form);
+        try
+        {
+            using var response = await client.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            var status = (int)response.StatusCode;
+            if (!response.IsSuccessStatusCode) return (null, $"returned HTTP {status}", status >= 500 || status is 408 or 429);
+            var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+            return (System.Text.Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF'), null, false);
+        }
+        catch (HttpRequestException failure)
+        {
+            return (null, $"cannot be reached: {(rejection ?? failure.GetBaseException()).Message}", rejection is null);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return (null, $"did not respond within {_timeout.TotalMilliseconds} ms", true);
+        }
+    }
+
+    /// <summary>The proxy of Java's system properties.</summary>
+    private WebProxy? Proxy()
+    {
+        var system = _environment.SystemProperties;
+        return system.TryGetValue($"{Url.Scheme}.proxyHost", out var host)
+            && Uri.TryCreate($"http://{host}:{system.GetValueOrDefault($"{Url.Scheme}.proxyPort", "80")}", UriKind.Absolute, out var proxy)
+            ? new(proxy, BypassOnLocal: true)
+            : null;
+    }
+}

@@ -1,0 +1,20 @@
+namespace Ottla.Security;
+
+/// <summary>An authenticated identity (KIP-11). It is `User:ANONYMOUS` on a connection without authentication.</summary>
+public sealed record Principal(string Type, string Name)
+{
+    public const string UserType = "User";
+
+    public static readonly Principal Anonymous = User("ANONYMOUS");
+
+    /// <summary>The client authenticated with a delegation token of this principal, so it may not create or renew tokens.</summary>
+    public bool IsTokenAuthenticated { get; init; }
+
+    public static Principal User(string name) => new(UserType, name);
+
+    /// <summary>Parses `Type:name`; null if there is no colon.</summary>
+    public static Principal? Parse(string text) =>
+        text.IndexOf(':', StringComparison.Ordinal) is >= 0 and var colon ? new(text[..colon], text[(colon + 1)..]) : null;
+
+    public override string ToString() => $"{Type}:{Name}";
+}

@@ -1,0 +1,109 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Ottla.Security.Principals;
+
+/// <summary>
+/// `sasl.kerberos.principal.to.local.rules`: `RULE:[n:format](pattern)s/from/to/[g]/[L|U]` and `DEFAULT`. The first match wins.
+/// </summary>
+public sealed class KerberosNameRules
+{
+    public const string Name = "sasl.kerberos.principal.to.local.rules";
+    private const string RulePrefix = "RULE:[";
+
+    private readonly string? _defaultRealm;
+
+    /// <summary>Null stands for DEFAULT.</summary>
+    private readonly List<Rule?> _rules;
+
+    /// <exception cref="FormatException">A rule is invalid.</exception>
+    public KerberosNameRules(IEnumerable<string> rules, string? defaultRealm, PatternTranslator translate)
+    {
+        _defaultRealm = defaultRealm;
+        _rules = [.. rules.Select(rule => rule == "DEFAULT" ? null : Parse(rule, translate))];
+    }
+
+    /// <summary>The user name for `primary[/instance]@REALM`; null if no rule gives a name without `/` and `@`.</summary>
+    public string? Map(string principal)
+    {
+        if (principal.Split('@') is not [var name, var realm] || name.Split('/') is not { Length: <= 2 } components) return null;
+        try
+        {
+            foreach (var rule in _rules)
+            {
+                var mapped = rule is null ? (realm == _defaultRealm ? components[0] : null) : rule.Apply([realm, .. components]);
+                if (mapped is not null) return mapped.AsSpan().ContainsAny('/', '@') ? null : mapped;
+            }
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            // No name is safer than the name of a later rule.
+        }
+
+        return null;
+    }
+
+    private static Rule Parse(string text, PatternTranslator translate)
+    {
+        var rest = text.StartsWith(RulePrefix, StringComparison.Ordinal) ? text[RulePrefix.Length..] : throw Malformed();
+        if (!int.TryParse(ReadTo(':'), NumberStyles.None, CultureInfo.InvariantCulture, out var components)) throw Malformed();
+        var rule = new Rule(components, ReadTo(']'));
+        if (Skip("(")) rule = rule with { Filter = new(ReadTo(')'), translate) };
+        if (Skip("s/")) rule = rule with { From = new(ReadTo('/'), translate), To = ReadTo('/'), IsGlobal = Skip("g") };
+        Skip("/");
+        if (rest is not ("" or "L" or "U") || Format(rule.Template, new string[Math.Min(components, 2) + 1]) is null) throw Malformed();
+        return rule with { Case = rest.FirstOrDefault() };
+
+        string ReadTo(char end)
+        {
+            var at = rest.IndexOf(end, StringComparison.Ordinal);
+            if (at < 0) throw Malformed();
+            var part = rest[..at];
+            rest = rest[(at + 1)..];
+            return part;
+        }
+
+        bool Skip(string start)
+        {
+            if (!rest.StartsWith(start, StringComparison.Ordinal)) return false;
+            rest = rest[start.Length..];
+            return true;
+        }
+
+        FormatException Malformed() => new($"{text} is neither DEFAULT nor RULE:[n:format](pattern)s/from/to/[g]/[L|U]");
+    }
+
+    /// <summary>Replaces `$0` by the realm and `$1`, `$2` by the components; null if the template refers to anything else.</summary>
+    private static string? Format(string template, string[] parts)
+    {
+        var result = new StringBuilder();
+        for (var at = 0; at < template.Length; at++)
+        {
+            if (template[at] != '$') result.Append(template[at]);
+            else if (++at < template.Length && (uint)(template[at] - '0') < parts.Length) result.Append(parts[template[at] - '0']);
+            else return null;
+        }
+
+        return result.ToString();
+    }
+
+    private sealed record Rule(int Components, string Template)
+    {
+        public RulePattern? Filter { get; init; }
+
+        public RulePattern? From { get; init; }
+
+        public string To { get; init; } = "";
+
+        public bool IsGlobal { get; init; }
+
+        public char Case { get; init; }
+
+        public string? Apply(string[] parts)
+        {
+            if (parts.Length - 1 != Components || Format(Template, parts) is not { } name || Filter?.Matches(name) == false) return null;
+            return RulePattern.ChangeCase(From?.Replace(name, To, IsGlobal) ?? name, Case);
+        }
+    }
+}

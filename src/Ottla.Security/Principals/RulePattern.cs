@@ -1,0 +1,77 @@
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Ottla.Security.Principals;
+
+/// <summary>Translates a pattern of java.util.regex to .NET's syntax.</summary>
+/// <exception cref="ArgumentException">The pattern is invalid.</exception>
+public delegate string PatternTranslator(string javaPattern);
+
+/// <summary>A regular expression in a principal mapping rule, with Java's syntax for replacements.</summary>
+/// <remarks>Any thread. A match that takes too long throws <see cref="RegexMatchTimeoutException"/>.</remarks>
+internal sealed class RulePattern
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+
+    private readonly Regex _anywhere;
+    private readonly Regex _whole;
+
+    /// <exception cref="FormatException">The pattern is invalid.</exception>
+    public RulePattern(string pattern, PatternTranslator translate)
+    {
+        try
+        {
+            var translated = translate(pattern);
+            _anywhere = new(translated, RegexOptions.CultureInvariant, _timeout);
+            _whole = new($@"\A(?:{translated})\z", RegexOptions.CultureInvariant, _timeout);
+        }
+        catch (ArgumentException invalid)
+        {
+            throw new FormatException($"{pattern} is not a valid regular expression: {invalid.Message}", invalid);
+        }
+    }
+
+    public static string ChangeCase(string name, char flag) => flag switch
+    {
+        'L' => name.ToLowerInvariant(),
+        'U' => name.ToUpperInvariant(),
+        _ => name,
+    };
+
+    public bool Matches(string text) => _whole.IsMatch(text);
+
+    public string Replace(string text, string replacement, bool all) => _anywhere.Replace(text, match => Expand(match, replacement), all ? -1 : 1);
+
+    /// <summary>`$1` and `${name}` insert a group, a backslash escapes, and a reference to a missing group stays text.</summary>
+    private static string Expand(Match match, string replacement)
+    {
+        var result = new StringBuilder();
+        for (var at = 0; at < replacement.Length; at++)
+        {
+            var rest = replacement.AsSpan(at);
+            if (rest is ['\\', var escaped, ..])
+            {
+                result.Append(escaped);
+                at++;
+            }
+            else if (rest is ['$', '{', ..] && rest.IndexOf('}') is > 2 and var close)
+            {
+                result.Append(match.Groups[rest[2..close].ToString()].Value);
+                at += close;
+            }
+            else if (rest is ['$', >= '0' and <= '9', ..] && rest[1] - '0' < match.Groups.Count)
+            {
+                var group = replacement[++at] - '0';
+                while (at + 1 < replacement.Length && char.IsAsciiDigit(replacement[at + 1]) && group * 10 + replacement[at + 1] - '0' < match.Groups.Count)
+                    group = group * 10 + replacement[++at] - '0';
+                result.Append(match.Groups[group].Value);
+            }
+            else
+            {
+                result.Append(rest[0]);
+            }
+        }
+
+        return result.ToString();
+    }
+}

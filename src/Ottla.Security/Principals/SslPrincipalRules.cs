@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+
+namespace Ottla.Security.Principals;
+
+/// <summary>`ssl.principal.mapping.rules`: a list of `RULE:pattern/replacement/[L|U]` and `DEFAULT`. The first match wins.</summary>
+public sealed class SslPrincipalRules
+{
+    public const string Name = "ssl.principal.mapping.rules";
+    private const string Default = "DEFAULT";
+    private const string RulePrefix = "RULE:";
+
+    private readonly List<Rule> _rules = [];
+
+    /// <exception cref="FormatException">A rule is invalid.</exception>
+    public SslPrincipalRules(string text, PatternTranslator translate)
+    {
+        var rest = text.AsSpan();
+        while (!(rest = rest.TrimStart(", \t\r\n")).IsEmpty)
+        {
+            if (rest.StartsWith(Default))
+            {
+                _rules.Add(new(null, "", default));
+                rest = rest[Default.Length..];
+            }
+            else if (rest.StartsWith(RulePrefix))
+            {
+                rest = rest[RulePrefix.Length..];
+                var pattern = new RulePattern(ReadToSlash(ref rest), translate);
+                var replacement = ReadToSlash(ref rest);
+                _rules.Add(new(pattern, replacement, rest is ['L' or 'U', ..] ? rest[0] : default));
+
+                // Kafka ignores whatever else precedes the comma.
+                rest = rest.IndexOf(',') is >= 0 and var comma ? rest[comma..] : [];
+            }
+            else
+            {
+                throw Malformed(_rules.Count + 1);
+            }
+
+            if (rest.TrimStart() is not ([] or [',', ..])) throw Malformed(_rules.Count);
+        }
+
+        if (_rules.Count == 0) _rules.Add(new(null, "", default));
+    }
+
+    /// <summary>The user name for a subject; null if no rule matches, or matching takes too long.</summary>
+    public string? Map(string subject)
+    {
+        try
+        {
+            var rule = _rules.Find(rule => rule.Pattern?.Matches(subject) ?? true);
+            return rule is null ? null
+                : rule.Pattern is null ? subject
+                : RulePattern.ChangeCase(rule.Pattern.Replace(subject, rule.Replacement, all: true), rule.Case);
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private static FormatException Malformed(int number) => new($"rule {number} is neither DEFAULT nor RULE:pattern/replacement/[L|U]");
+
+    private string ReadToSlash(ref ReadOnlySpan<char> rest)
+    {
+        var at = 0;
+        while (at < rest.Length && rest[at] != '/') at += rest[at] == '\\' ? 2 : 1;
+        if (at >= rest.Length) throw Malformed(_rules.Count + 1);
+        var part = rest[..at].ToString();
+        rest = rest[(at + 1)..];
+        return part;
+    }
+
+    private sealed record Rule(RulePattern? Pattern, string Replacement, char Case);
+}

@@ -1,0 +1,27 @@
+namespace Ottla.Security.Sasl;
+
+/// <summary>The start of the first message of SCRAM and OAUTHBEARER (RFC 5801): `n,[a=authorization id],`.</summary>
+/// <param name="Length">Its length in the message.</param>
+/// <param name="AuthorizationId">Null if the client names none.</param>
+internal readonly record struct Gs2Header(int Length, string? AuthorizationId)
+{
+    /// <summary>No channel binding and no authorization id.</summary>
+    public const string Empty = "n,,";
+
+    /// <summary>Null if the header is malformed or asks for channel binding, which Kafka does not have.</summary>
+    public static Gs2Header? Parse(string message)
+    {
+        var end = message.StartsWith("n,", StringComparison.Ordinal) ? message.IndexOf(',', 2) : -1;
+        if (end == 2) return new(Empty.Length, null);
+        return end > 2 && message.AsSpan(2).StartsWith("a=") && DecodeName(message[4..end]) is { } id ? new(end + 1, id.Length > 0 ? id : null) : null;
+    }
+
+    public static string EncodeName(string name) => name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
+
+    /// <summary>Null if an equals sign starts no escape.</summary>
+    public static string? DecodeName(string encoded)
+    {
+        var name = encoded.Replace("=2C", ",", StringComparison.Ordinal).Replace("=3D", "=", StringComparison.Ordinal);
+        return EncodeName(name) == encoded ? name : null;
+    }
+}

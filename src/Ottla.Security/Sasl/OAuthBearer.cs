@@ -1,0 +1,80 @@
+using System.Text;
+using Ottla.Security.Jaas;
+using Ottla.Security.OAuth;
+
+namespace Ottla.Security.Sasl;
+
+/// <summary>What a valid access token says, or why it is invalid.</summary>
+/// <param name="Subject">The user name; null if the token is invalid.</param>
+/// <param name="ExpiresAtMs">When the token expires, in milliseconds since 1970.</param>
+/// <param name="Problem">For the server's log. It contains no part of the token.</param>
+public readonly record struct TokenVerdict(string? Subject, long ExpiresAtMs, string? Problem)
+{
+    public static TokenVerdict Invalid(string problem) => new(null, 0, problem);
+}
+
+/// <summary>Verifies OAuth access tokens. Any thread.</summary>
+public interface ITokenValidator
+{
+    ValueTask<TokenVerdict> Validate(string token);
+}
+
+/// <summary>The server's side of one OAUTHBEARER exchange (RFC 7628).</summary>
+/// <remarks>An invalid token is first answered with a JSON status. The exchange fails when the client has acknowledged that.</remarks>
+internal sealed class OAuthBearerServer(ITokenValidator validator) : ISaslServer
+{
+    private const string InvalidToken = """{"status":"invalid_token"}""";
+    private const string TokenField = "auth=Bearer ";
+
+    private string? _problem;
+
+    public async ValueTask<SaslStep> Evaluate(byte[] message)
+    {
+        if (_problem is not null) throw new SaslException(InvalidToken) { Detail = _problem };
+        var text = Encoding.UTF8.GetString(message);
+        if (Gs2Header.Parse(text) is not { } header || text[header.Length..].Split('\u0001') is not ["", .. var fields, "", ""]
+            || Array.Find(fields, field => field.StartsWith(TokenField, StringComparison.OrdinalIgnoreCase)) is not { } field)
+            throw new SaslException("Authentication failed: Invalid OAUTHBEARER client first message") { Detail = "malformed first message" };
+
+        var (subject, expiresAtMs, problem) = await validator.Validate(field[TokenField.Length..].Trim()).ConfigureAwait(false);
+        if (subject is null)
+        {
+            _problem = problem;
+            return new(Encoding.UTF8.GetBytes(InvalidToken));
+        }
+
+        const string other = "Client requested an authorization id that is different from the token principal";
+        return header.AuthorizationId is null || header.AuthorizationId == subject ? new([], Principal.User(subject), expiresAtMs)
+            : throw new SaslException($"Authentication failed: {other}") { User = subject, Detail = other };
+    }
+}
+
+/// <summary>The client's side of OAUTHBEARER. The `extension_NAME` options of the login module are sent with the token.</summary>
+internal sealed class OAuthBearerClient(AccessTokens tokens, JaasModule module) : ISaslClient
+{
+    private const string ExtensionOption = "extension_";
+
+    private readonly string _extensions = string.Concat(module.Options
+        .Where(option => option.Key.StartsWith(ExtensionOption, StringComparison.Ordinal))
+        .Select(option => $"{option.Key[ExtensionOption.Length..]}={option.Value}\u0001"));
+
+    public string Mechanism => "OAUTHBEARER";
+
+    public async Task Authenticate(string host, SaslExchange exchange)
+    {
+        string token;
+        try
+        {
+            token = await tokens.Get().ConfigureAwait(false);
+        }
+        catch (IOException failure)
+        {
+            throw new SaslException($"cannot get an access token: {failure.Message}", failure);
+        }
+
+        var status = await exchange(Encoding.UTF8.GetBytes($"{Gs2Header.Empty}\u0001auth=Bearer {token}\u0001{_extensions}\u0001")).ConfigureAwait(false);
+        if (status.Length == 0) return;
+        await exchange([1]).ConfigureAwait(false);
+        throw new SaslException("the server rejected the access token");
+    }
+}

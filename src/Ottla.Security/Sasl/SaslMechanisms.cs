@@ -1,0 +1,95 @@
+using Ottla.Runtime.Platform.Kerberos;
+using Ottla.Security.Jaas;
+using Ottla.Security.OAuth;
+using Ottla.Security.Principals;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Sasl;
+
+/// <summary>What a server's mechanisms need from their node.</summary>
+/// <param name="ScramAccounts">SCRAM users and delegation tokens.</param>
+/// <param name="CreateTokenValidator">Is given the properties and the login module of a listener's OAUTHBEARER.</param>
+/// <param name="Translate">For the patterns of Kerberos name rules.</param>
+public sealed record SaslServerParts(
+    IScramAccounts ScramAccounts, Func<SecurityProperties, JaasModule, ITokenValidator> CreateTokenValidator, PatternTranslator Translate);
+
+/// <summary>Creates the built-in SASL mechanisms from their properties and login modules.</summary>
+public static class SaslMechanisms
+{
+    public const string Default = "GSSAPI";
+
+    private static readonly string[] _names = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", Default];
+
+    /// <param name="properties">The properties that contain <paramref name="property"/>.</param>
+    /// <param name="property">The property that names the mechanism.</param>
+    /// <param name="mechanism">Its value, or one item of it.</param>
+    /// <exception cref="SecurityConfigException">The mechanism is not built in.</exception>
+    public static void RequireKnown(SecurityProperties properties, string property, string mechanism)
+    {
+        if (!_names.Contains(mechanism)) throw properties.Invalid(property, $"the mechanism {mechanism} is unknown; use one of {string.Join(", ", _names)}");
+        properties.RequireCryptography(property);
+    }
+
+    /// <exception cref="SecurityConfigException">The credentials are incomplete.</exception>
+    public static ISaslClient CreateClient(string mechanism, SecurityProperties properties, JaasLogin login)
+    {
+        properties.BuiltInClass("sasl.login.class");
+        properties.BuiltInClass("sasl.client.callback.handler.class");
+        if (mechanism == "OAUTHBEARER") return new OAuthBearerClient(new AccessTokens(properties, login), login.Module);
+        properties.BuiltInClass("sasl.login.callback.handler.class");
+        if (mechanism != Default)
+            return CreatePasswordClient(mechanism, login.Require("username"), login.Require("password"), properties.Environment, login.Module.IsTrue("tokenauth"));
+
+        const string serviceName = "sasl.kerberos.service.name";
+        var service = login.Module["serviceName"] ?? properties.Text(serviceName) ?? throw properties.Invalid(serviceName, "it is required for GSSAPI; it is usually kafka");
+        return new GssapiClient(Gssapi.IdentityOf(login, properties.Environment), service);
+    }
+
+    /// <summary>A client for PLAIN or SCRAM.</summary>
+    public static ISaslClient CreatePasswordClient(string mechanism, string user, string password, SecurityEnvironment environment, bool isToken = false) =>
+        ScramHash.Of(mechanism) is { } hash ? new ScramClient(hash, user, password, isToken, environment) : new PlainClient(user, password);
+
+    /// <summary>Returns a function that starts one exchange.</summary>
+    /// <exception cref="SecurityConfigException">The mechanism cannot work with these settings.</exception>
+    public static Func<ISaslServer> CreateServer(string mechanism, SecurityProperties properties, JaasLogin login, SaslServerParts parts)
+    {
+        const string handler = "sasl.server.callback.handler.class";
+        var environment = properties.Environment;
+        if (mechanism == "OAUTHBEARER")
+        {
+            var validator = parts.CreateTokenValidator(properties, login.Module);
+            return () => new OAuthBearerServer(validator);
+        }
+
+        // Kafka reads this class only with the prefix of the mechanism.
+        if (properties.PrefixedText(handler) is not null) properties.BuiltInClass(handler, "PlainServerCallbackHandler", "ScramServerCallbackHandler");
+        if (mechanism == Default) return CreateGssapiServer(properties, login, parts.Translate);
+        if (ScramHash.Of(mechanism) is { } hash)
+        {
+            var decoyKey = environment.RandomBytes(hash.Bytes);
+            return () => new ScramServer(hash, parts.ScramAccounts, environment, decoyKey);
+        }
+
+        var plain = new PlainServer(login.Module);
+        return () => plain;
+    }
+
+    private static Func<ISaslServer> CreateGssapiServer(SecurityProperties properties, JaasLogin login, PatternTranslator translate)
+    {
+        var identity = Gssapi.IdentityOf(login, properties.Environment);
+        try
+        {
+            KerberosContext.ForAcceptor(identity).Dispose();
+            var rules = new KerberosNameRules(properties.List(KerberosNameRules.Name, "DEFAULT"), KerberosLibrary.DefaultRealm(), translate);
+            return () => new GssapiServer(identity, rules, properties.Environment.Workers);
+        }
+        catch (KerberosException failure)
+        {
+            throw login.Invalid($"cannot use the keytab: {failure.Message}");
+        }
+        catch (FormatException invalid)
+        {
+            throw properties.Invalid(KerberosNameRules.Name, invalid.Message, invalid);
+        }
+    }
+}

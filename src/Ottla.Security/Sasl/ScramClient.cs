@@ -1,0 +1,51 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Sasl;
+
+/// <summary>The client's side of SCRAM (RFC 5802), for a user or a delegation token.</summary>
+internal sealed class ScramClient(ScramHash hash, string user, string password, bool isToken, SecurityEnvironment environment) : ISaslClient
+{
+    /// <summary>Kafka allows 16,384. The bound keeps a hostile server from occupying the client for minutes.</summary>
+    private const int IterationsMax = 1_000_000;
+
+    /// <summary>All brokers have the same salt for a user, so the slow derivation runs once.</summary>
+    private volatile Derived? _derived;
+
+    public string Mechanism => hash.Mechanism;
+
+    public async Task Authenticate(string host, SaslExchange exchange)
+    {
+        var nonce = Convert.ToHexStringLower(environment.RandomBytes(ScramServer.NonceBytes));
+        var bare = $"n={Gs2Header.EncodeName(user)},r={nonce}{(isToken ? ",tokenauth=true" : "")}";
+        var challenge = Encoding.UTF8.GetString(await exchange(Encoding.UTF8.GetBytes(Gs2Header.Empty + bare)).ConfigureAwait(false));
+        if (challenge.Split(',') is not [['r', '=', ..] fullNonce, ['s', '=', ..] salt, ['i', '=', ..] rounds, ..] || !Base64.IsValid(salt.AsSpan(2))
+            || !int.TryParse(rounds.AsSpan(2), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations))
+            throw new SaslException("the server's first SCRAM message is malformed");
+        if (!fullNonce.AsSpan(2).StartsWith(nonce)) throw new SaslException("the server did not repeat the client's nonce");
+        if (iterations is < ScramHash.IterationsMin or > IterationsMax)
+            throw new SaslException($"the server asks for {iterations} iterations; {ScramHash.IterationsMin} to {IterationsMax} are allowed");
+
+        var (keys, clientKey) = Derive(Convert.FromBase64String(salt[2..]), iterations);
+        var final = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Gs2Header.Empty))},{fullNonce}";
+        var transcript = Encoding.UTF8.GetBytes($"{bare},{challenge},{final}");
+        var proof = Convert.ToBase64String(hash.Mask(clientKey, keys, transcript));
+        var reply = await exchange(Encoding.UTF8.GetBytes($"{final},p={proof}")).ConfigureAwait(false);
+
+        var expected = Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(hash.Hmac(keys.ServerKey.Span, transcript))}");
+        var signature = reply.AsSpan().IndexOf((byte)',') is >= 0 and var comma ? reply[..comma] : reply;
+        if (!CryptographicOperations.FixedTimeEquals(signature, expected)) throw new SaslException("the server's SCRAM signature is invalid");
+    }
+
+    private Derived Derive(byte[] salt, int iterations)
+    {
+        if (_derived is { } known && known.Keys.Iterations == iterations && known.Keys.Salt.Span.SequenceEqual(salt)) return known;
+        var salted = hash.SaltPassword(password, salt, iterations);
+        return _derived = new(hash.KeysOf(salted, salt, iterations), hash.ClientKey(salted));
+    }
+
+    private sealed record Derived(ScramKeySet Keys, byte[] ClientKey);
+}

@@ -1,0 +1,86 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Sasl;
+
+/// <summary>The keys of a SCRAM user or a delegation token, and the principal that they authenticate.</summary>
+/// <param name="Keys">The keys.</param>
+/// <param name="Principal">The user, or the owner of the token.</param>
+/// <param name="ExpiresAtMs">When the token expires; null for a user.</param>
+public sealed record ScramAccount(ScramKeySet Keys, Principal Principal, long? ExpiresAtMs = null);
+
+/// <summary>Where a server finds SCRAM credentials. Any thread.</summary>
+public interface IScramAccounts
+{
+    /// <summary>Null if there is no such user, or no such token that is still valid.</summary>
+    ValueTask<ScramAccount?> Find(ScramHash hash, string name, bool isToken);
+}
+
+/// <summary>The server's side of one SCRAM exchange (RFC 5802).</summary>
+/// <remarks>An unknown user gets a stable made-up salt and fails at the last step, like a wrong password.</remarks>
+/// <param name="hash">The mechanism.</param>
+/// <param name="accounts">The credentials.</param>
+/// <param name="environment">For the nonce.</param>
+/// <param name="decoyKey">The secret from which made-up salts are derived.</param>
+internal sealed class ScramServer(ScramHash hash, IScramAccounts accounts, SecurityEnvironment environment, byte[] decoyKey) : ISaslServer
+{
+    public const int NonceBytes = 24;
+    private const int DecoySaltBytes = 24;
+    private const string ProofField = ",p=";
+
+    private FirstRound? _first;
+    private string? _user;
+
+    public ValueTask<SaslStep> Evaluate(byte[] message)
+    {
+        var text = Encoding.UTF8.GetString(message);
+        return _first is null ? Challenge(text) : new(Verify(_first, text));
+    }
+
+    private async ValueTask<SaslStep> Challenge(string message)
+    {
+        if (Gs2Header.Parse(message) is not { } header) throw Failure("malformed first message");
+        var bare = message[header.Length..];
+        if (bare.Split(',') is not [['n', '=', _, ..] name, ['r', '=', _, ..] nonce, .. var extensions] || (_user = Gs2Header.DecodeName(name[2..])) is null)
+            throw Failure("malformed first message");
+        if (header.AuthorizationId is { } other && other != _user) throw Failure("the authorization id is different from the user name");
+
+        var isToken = extensions.Contains("tokenauth=true", StringComparer.OrdinalIgnoreCase);
+        var account = await accounts.Find(hash, _user, isToken).ConfigureAwait(false);
+        var keys = account?.Keys ?? DecoyKeys(_user);
+        var fullNonce = nonce[2..] + Convert.ToHexStringLower(environment.RandomBytes(NonceBytes));
+        var challenge = $"r={fullNonce},s={Convert.ToBase64String(keys.Salt.Span)},i={keys.Iterations}";
+        _first = new(message[..header.Length], nonce[2..], fullNonce, $"{bare},{challenge},", keys, account);
+        return new(Encoding.UTF8.GetBytes(challenge));
+    }
+
+    private SaslStep Verify(FirstRound first, string message)
+    {
+        var proofAt = message.LastIndexOf(ProofField, StringComparison.Ordinal);
+        var encodedProof = proofAt < 0 ? "" : message[(proofAt + ProofField.Length)..];
+        if (!Base64.IsValid(encodedProof, out var proofBytes) || proofBytes != hash.Bytes
+            || message[..proofAt].Split(',') is not [['c', '=', ..] binding, ['r', '=', ..] nonce, ..])
+            throw Failure("malformed final message");
+        if (binding[2..] != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header))) throw Failure("the final message has another GS2 header");
+
+        // librdkafka before 2.6.1 sends its own nonce once more in front. The server's part is verified either way (CVE-2024-56128).
+        if (nonce[2..] != first.Nonce && nonce[2..] != first.ClientNonce + first.Nonce) throw Failure("the final message has another nonce");
+
+        var transcript = Encoding.UTF8.GetBytes(first.Transcript + message[..proofAt]);
+        var clientKey = hash.Mask(Convert.FromBase64String(encodedProof), first.Keys, transcript);
+        var isProven = CryptographicOperations.FixedTimeEquals(hash.Hash(clientKey), first.Keys.StoredKey.Span);
+        if (!isProven || first.Account is not { } account) throw Failure(first.Account is null ? "no credentials exist for this mechanism" : "invalid credentials");
+        var signature = Convert.ToBase64String(hash.Hmac(first.Keys.ServerKey.Span, transcript));
+        return new(Encoding.UTF8.GetBytes($"v={signature}"), account.Principal, account.ExpiresAtMs);
+    }
+
+    private ScramKeySet DecoyKeys(string user) =>
+        new(hash.Hmac(decoyKey, Encoding.UTF8.GetBytes(user)).AsMemory(0, DecoySaltBytes), ScramHash.IterationsMin, new byte[hash.Bytes], new byte[hash.Bytes]);
+
+    private SaslException Failure(string detail) =>
+        new($"Authentication failed during authentication due to invalid credentials with SASL mechanism {hash.Mechanism}") { User = _user, Detail = detail };
+
+    private sealed record FirstRound(string Header, string ClientNonce, string Nonce, string Transcript, ScramKeySet Keys, ScramAccount? Account);
+}

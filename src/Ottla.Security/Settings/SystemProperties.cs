@@ -1,0 +1,48 @@
+using System.Text;
+
+namespace Ottla.Security.Settings;
+
+/// <summary>Java system properties, which Kafka installations set with `-Dname=value` in the variable KAFKA_OPTS.</summary>
+public static class SystemProperties
+{
+    public const string Variable = "KAFKA_OPTS";
+    public const string JaasFile = "java.security.auth.login.config";
+    public const string KerberosConfig = "java.security.krb5.conf";
+    public const string AllowedLoginModules = "org.apache.kafka.allowed.login.modules";
+    public const string DisallowedLoginModules = "org.apache.kafka.disallowed.login.modules";
+    public const string AllowedUrls = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+    public const string AllowedFiles = "org.apache.kafka.sasl.oauthbearer.allowed.files";
+    public const string TrustStore = "javax.net.ssl.trustStore";
+    public const string TrustStorePassword = "javax.net.ssl.trustStorePassword";
+
+    /// <summary>Reads the `-D` options of a command line. Other options are ignored.</summary>
+    public static IReadOnlyDictionary<string, string> Parse(string? options)
+    {
+        var properties = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var word in Words(options ?? ""))
+        {
+            if (!word.StartsWith("-D", StringComparison.Ordinal)) continue;
+            var equals = word.IndexOf('=', StringComparison.Ordinal);
+            properties[equals < 0 ? word[2..] : word[2..equals]] = equals < 0 ? "" : word[(equals + 1)..];
+        }
+
+        return properties;
+    }
+
+    private static IEnumerable<string> Words(string text)
+    {
+        var word = new StringBuilder();
+        var quote = '\0';
+        foreach (var letter in text + " ")
+        {
+            if (quote != '\0' && letter == quote) quote = '\0';
+            else if (quote == '\0' && letter is '"' or '\'') quote = letter;
+            else if (quote != '\0' || !char.IsWhiteSpace(letter)) word.Append(letter);
+            else if (word.Length > 0)
+            {
+                yield return word.ToString();
+                word.Clear();
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Ottla.Security.Tls;
+
+/// <summary>Decides whether a peer's certificate is trusted, by Java's rules: every certificate of a trust store is an anchor.</summary>
+/// <remarks>Any thread. Nothing is downloaded, and revocation is not checked, which is also Kafka's default.</remarks>
+/// <param name="trusted">Empty to trust the operating system's authorities.</param>
+/// <param name="time">For validity periods.</param>
+internal sealed class CertificateVerifier(IReadOnlyList<X509Certificate2> trusted, TimeProvider time)
+{
+    /// <summary>The platform reports these for an anchor that is not a self-signed root.</summary>
+    private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+
+    /// <summary>The DNS names and addresses that a certificate is for.</summary>
+    public static List<string> AlternativeNames(X509Certificate2 certificate) =>
+    [
+        .. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))),
+    ];
+
+    /// <summary>A new policy for each handshake: the platform adds the peer's intermediates to it.</summary>
+    public X509ChainPolicy NewPolicy()
+    {
+        var policy = new X509ChainPolicy
+        {
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+            VerificationTime = time.GetUtcNow().UtcDateTime,
+            VerificationTimeIgnored = false,
+            TrustMode = trusted.Count > 0 ? X509ChainTrustMode.CustomRootTrust : X509ChainTrustMode.System,
+        };
+        foreach (var certificate in trusted) policy.CustomTrustStore.Add(certificate);
+        return policy;
+    }
+
+    /// <summary>Null if the certificate is acceptable.</summary>
+    /// <param name="chain">Built under <see cref="NewPolicy"/>.</param>
+    /// <param name="host">The name that the certificate must have; null for no check.</param>
+    public TlsException? Verify(X509Chain? chain, string? host)
+    {
+        if (chain is not { ChainElements.Count: > 0 }) return new(TlsFailure.Untrusted, "no certificate was presented");
+        var leaf = chain.ChainElements[0].Certificate;
+        return VerifyChain(chain, leaf) ?? (host is null ? null : VerifyHost(leaf, host));
+    }
+
+    private TlsException? VerifyChain(X509Chain chain, X509Certificate2 leaf)
+    {
+        foreach (var element in chain.ChainElements)
+        {
+            var certificate = element.Certificate;
+            var problems = element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status) & ~NoRoot;
+            if (problems == X509ChainStatusFlags.NotTimeValid) return new(TlsFailure.Expired, $"the certificate {certificate.Subject} {Period(certificate)}");
+            if (problems != X509ChainStatusFlags.NoError) return new(TlsFailure.Untrusted, $"the certificate {certificate.Subject} is invalid ({problems})");
+            if (trusted.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span))) return null;
+        }
+
+        if (trusted.Count == 0 && chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NoError)) return null;
+        return new(TlsFailure.Untrusted, $"the certificate {leaf.Subject} was issued by {leaf.Issuer}, which is not trusted. "
+            + "Add that authority's certificate to the trust store (ssl.truststore.location)");
+    }
+
+    private static TlsException? VerifyHost(X509Certificate2 certificate, string host)
+    {
+        // The platform refuses names that DNS would not allow, but containers use names such as kafka_1.
+        var names = AlternativeNames(certificate);
+        var matches = names.Contains(host, StringComparer.OrdinalIgnoreCase) || (Uri.CheckHostName(host) != UriHostNameType.Unknown
+            && certificate.MatchesHostname(host, allowWildcards: true, allowCommonName: !IPAddress.TryParse(host, out _)));
+        return matches ? null : new(TlsFailure.WrongHost,
+            $"the certificate {certificate.Subject} is not valid for the host name {host}: "
+            + (names.Count == 0 ? "it has no subject alternative names" : $"it is for {string.Join(", ", names.Take(10))}"));
+    }
+
+    private string Period(X509Certificate2 certificate) => certificate.NotBefore.ToUniversalTime() > time.GetUtcNow().UtcDateTime
+        ? $"is not valid before {Utc(certificate.NotBefore)}"
+        : $"expired on {Utc(certificate.NotAfter)}";
+
+    private static string Utc(DateTime local) => local.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,94 @@
+using Ottla.Security.KeyStores;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Tls;
+
+/// <summary>The TLS context of a listener, which is replaced when its properties or its files change.</summary>
+/// <remarks>Any thread. Open connections keep the context of their handshake. A change that fails leaves the current context in use.</remarks>
+public sealed class ReloadableTls
+{
+    private readonly Lock _gate = new();
+    private readonly bool _isServer;
+    private volatile TlsContext _current;
+    private byte[] _loadedFiles;
+    private byte[]? _pendingFiles;
+
+    /// <param name="properties">The `ssl.*` properties.</param>
+    /// <param name="isServer">False for a listener that the node only connects to, which needs no key store.</param>
+    /// <exception cref="SecurityConfigException">The context cannot be loaded.</exception>
+    public ReloadableTls(SecurityProperties properties, bool isServer = true)
+    {
+        _isServer = isServer;
+        _loadedFiles = ReadFiles(properties);
+        _current = Load(properties);
+    }
+
+    public TlsContext Current => _current;
+
+    /// <summary>Checks that properties can be loaded, and that the certificate keeps its identity, on which the ACLs of nodes depend.</summary>
+    /// <exception cref="SecurityConfigException">The change must be refused.</exception>
+    public TlsContext Validate(SecurityProperties properties)
+    {
+        var next = Load(properties);
+        if ((_current.Certificate, next.Certificate) is not ({ } before, { } after)) return next;
+        if (before.Subject != after.Subject && !properties.Bool("ssl.allow.dn.changes"))
+        {
+            throw properties.Invalid(KeyStoreLoader.KeyStoreLocation,
+                $"the subject would change from {before.Subject} to {after.Subject}. Restart the node, or start it with ssl.allow.dn.changes=true");
+        }
+
+        var lost = CertificateVerifier.AlternativeNames(before).Except(CertificateVerifier.AlternativeNames(after), StringComparer.OrdinalIgnoreCase).ToList();
+        return lost.Count == 0 || properties.Bool("ssl.allow.san.changes") ? next : throw properties.Invalid(KeyStoreLoader.KeyStoreLocation,
+            $"the new certificate lacks the names {string.Join(", ", lost)}. Restart the node, or start it with ssl.allow.san.changes=true");
+    }
+
+    /// <summary>Applies properties that were validated before they were stored.</summary>
+    /// <exception cref="SecurityConfigException">They cannot be loaded now.</exception>
+    public void Reload(SecurityProperties properties)
+    {
+        lock (_gate)
+        {
+            var files = ReadFiles(properties);
+            _current = Load(properties);
+            (_loadedFiles, _pendingFiles) = (files, null);
+        }
+    }
+
+    /// <summary>Reloads if the files have changed and are the same as at the previous call, so that a file is not read half-written.</summary>
+    /// <remarks>Contents are compared, not times: Kubernetes replaces a mounted secret by swapping a symbolic link.</remarks>
+    /// <returns>Whether the context was replaced.</returns>
+    /// <exception cref="SecurityConfigException">The new files are invalid. This is thrown once for each change.</exception>
+    public bool ReloadChangedFiles()
+    {
+        lock (_gate)
+        {
+            var files = ReadFiles(_current.Properties);
+            var isStable = _pendingFiles is not null && files.SequenceEqual(_pendingFiles);
+            _pendingFiles = files.SequenceEqual(_loadedFiles) ? null : files;
+            if (_pendingFiles is null || !isStable) return false;
+            (_loadedFiles, _pendingFiles) = (files, null);
+            _current = Validate(_current.Properties);
+            return true;
+        }
+    }
+
+    private TlsContext Load(SecurityProperties properties) => _isServer ? TlsContext.OfServer(properties) : new(properties);
+
+    private static byte[] ReadFiles(SecurityProperties properties)
+    {
+        return [.. Read(KeyStoreLoader.KeyStoreLocation), .. Read(KeyStoreLoader.TrustStoreLocation)];
+
+        byte[] Read(string name)
+        {
+            try
+            {
+                return properties.Text(name) is null ? [] : properties.ReadFile(name);
+            }
+            catch (SecurityConfigException)
+            {
+                // Loading reports it.
+                return [];
+            }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+using Ottla.Runtime.Network;
+using Ottla.Security.Settings;
+
+namespace Ottla.Security.Tls;
+
+/// <summary>The stream of encrypted records below an SslStream, on top of a connection of Ottla's transport.</summary>
+/// <remarks>
+/// SslStream reads and writes one record of 16 KiB at a time. This class buffers both directions, so that one system call moves many
+/// records. Its large buffers are pooled and held only while data flows. One reader and one writer may be active at a time.
+/// Once the handshake is over, writes only collect bytes, and <see cref="Send"/> sends them.
+/// </remarks>
+internal sealed class TlsRecordStream(IByteStream connection) : Stream
+{
+    /// <summary>What an idle connection keeps: enough for a handshake message or a small request.</summary>
+    private const int IdleInputBytes = 2 << 10;
+    private const int BulkInputBytes = 128 << 10;
+
+    private const byte AlertRecord = 21;
+    private const byte HandshakeRecord = 22;
+
+    private readonly Lock _outputGate = new();
+    private readonly byte[] _idleInput = new byte[IdleInputBytes];
+    private byte[]? _bulkInput;
+    private Memory<byte> _input;
+    private bool _wasInputFull;
+    private byte[] _output = [];
+    private int _outputBytes;
+
+    /// <summary>Where the handshake continues after each receive; null once it is over.</summary>
+    public CryptoWorkers? HandshakeWorkers { get; set; }
+
+    public bool HasReceived { get; private set; }
+
+    /// <summary>Bytes that wait for <see cref="Send"/>.</summary>
+    public int Unsent => _outputBytes;
+
+    public override bool CanRead => true;
+
+    public override bool CanWrite => true;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
+    /// <summary>An empty buffer waits for data, which lets SslStream wait without a buffer of its own.</summary>
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _input.IsEmpty ? Receive(buffer) : new(Take(buffer.Span));
+
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        Write(buffer.Span);
+        return HandshakeWorkers is null ? default : Send();
+    }
+
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        lock (_outputGate)
+        {
+            Reserve(buffer.Length);
+            buffer.CopyTo(_output.AsSpan(_outputBytes));
+            _outputBytes += buffer.Length;
+        }
+    }
+
+    /// <summary>Makes room for this many more bytes, so that the buffer grows once.</summary>
+    public void Reserve(int bytes)
+    {
+        lock (_outputGate)
+        {
+            if (_outputBytes + bytes <= _output.Length) return;
+            var grown = ArrayPool<byte>.Shared.Rent(_outputBytes + bytes);
+            _output.AsSpan(0, _outputBytes).CopyTo(grown);
+            if (_output.Length > 0) ArrayPool<byte>.Shared.Return(_output);
+            _output = grown;
+        }
+    }
+
+    public async ValueTask Send()
+    {
+        byte[] output;
+        int count;
+        lock (_outputGate)
+        {
+            (output, count) = (_output, _outputBytes);
+            (_output, _outputBytes) = ([], 0);
+        }
+
+        if (count > 0) await connection.Send(output.AsMemory(0, count)).ConfigureAwait(false);
+        if (output.Length > 0) ArrayPool<byte>.Shared.Return(output);
+    }
+
+    public override void Flush()
+    {
+        // The owner decides when to send.
+    }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<int> Receive(Memory<byte> buffer)
+    {
+        var room = NextInputBuffer();
+        var count = await connection.Receive(room).ConfigureAwait(false);
+        _input = room.AsMemory(0, count);
+        _wasInputFull = count == room.Length;
+        if (count > 0 && HandshakeWorkers is { } workers)
+        {
+            if (!HasReceived && room[0] is not (HandshakeRecord or AlertRecord)) throw new TlsException(TlsFailure.NotTls, "the peer does not use TLS");
+            HasReceived = true;
+            await workers;
+        }
+
+        return Take(buffer.Span);
+    }
+
+    /// <summary>After a receive that filled its buffer more is waiting; after a shorter one the next may wait for a long time.</summary>
+    private byte[] NextInputBuffer()
+    {
+        if (_wasInputFull && HandshakeWorkers is null) return _bulkInput ??= ArrayPool<byte>.Shared.Rent(BulkInputBytes);
+        if (_bulkInput is not null) ArrayPool<byte>.Shared.Return(_bulkInput);
+        _bulkInput = null;
+        return _idleInput;
+    }
+
+    private int Take(Span<byte> buffer)
+    {
+        var count = Math.Min(buffer.Length, _input.Length);
+        _input.Span[..count].CopyTo(buffer);
+        _input = _input[count..];
+        return count;
+    }
+}

@@ -1,0 +1,181 @@
+using System.Buffers;
+using System.Net.Security;
+using System.Runtime.CompilerServices;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Network;
+
+namespace Ottla.Security.Tls;
+
+/// <summary>TLS on top of a connection, by the platform's SslStream. It owns the connection.</summary>
+/// <remarks>
+/// The handshake runs on <see cref="Settings.CryptoWorkers"/> and has no timeout: the owner enforces one with <see cref="Close"/>.
+/// Records are encrypted and decrypted on the calling thread. Every failure after the handshake is a <see cref="ConnectionLostException"/>.
+/// </remarks>
+public sealed class TlsStream : IByteStream
+{
+    /// <summary>Plaintext per system call. With the record headers, it fits a pooled buffer of 128 KiB.</summary>
+    private const int PieceBytes = 112 << 10;
+
+    /// <summary>More than the headers, tags and padding of the records of one piece.</summary>
+    private const int OverheadBytes = 1 << 10;
+
+    /// <summary>A fatal `internal_error` alert. Kafka sends it to a plaintext client, which recognizes a TLS listener by it.</summary>
+    private static readonly byte[] _notTlsAlert = [0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x50];
+
+    private readonly IByteStream _connection;
+    private readonly TlsRecordStream _records;
+    private readonly SslStream _ssl;
+    private TlsException? _rejection;
+    private volatile bool _isDisposed;
+
+    public TlsStream(IByteStream connection)
+    {
+        _connection = connection;
+        _records = new(connection);
+        _ssl = new(_records);
+    }
+
+    /// <summary>The verified certificate of the peer; null if it presented none.</summary>
+    public X509Certificate2? PeerCertificate => _ssl.RemoteCertificate as X509Certificate2;
+
+    public string RemoteHost => _connection.RemoteHost;
+
+    public int RemotePort => _connection.RemotePort;
+
+    public Turn? Turn => _connection.Turn;
+
+    public CancellationToken PeerClosed => _connection.PeerClosed;
+
+    public long Moved => _connection.Moved;
+
+    /// <summary>Whether the peer has sent any part of a handshake.</summary>
+    public bool HasReceived => _records.HasReceived;
+
+    /// <exception cref="TlsException">The handshake failed.</exception>
+    /// <exception cref="ConnectionLostException">The connection ended during the handshake.</exception>
+    public async Task AuthenticateAsServer(TlsContext context, ClientAuth clientAuth)
+    {
+        try
+        {
+            await Handshake(context, () => _ssl.AuthenticateAsServerAsync(context.ServerOptions(clientAuth, Reject))).ConfigureAwait(false);
+        }
+        catch (TlsException failure) when (failure.Failure == TlsFailure.NotTls)
+        {
+            await _connection.Send(_notTlsAlert).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <exception cref="TlsException">The handshake failed.</exception>
+    /// <exception cref="ConnectionLostException">The connection ended during the handshake.</exception>
+    public Task AuthenticateAsClient(TlsContext context, string host) =>
+        Handshake(context, () => _ssl.AuthenticateAsClientAsync(context.ClientOptions(host, Reject)));
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<int> Receive(Memory<byte> buffer)
+    {
+        try
+        {
+            return await _ssl.ReadAsync(buffer).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (IsTlsFailure(failure))
+        {
+            throw Lost(failure);
+        }
+    }
+
+    public async ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
+    {
+        for (; bytes.Length > PieceBytes; bytes = bytes[PieceBytes..])
+        {
+            Encrypt(bytes.Span[..PieceBytes]);
+            await _records.Send().ConfigureAwait(false);
+        }
+
+        Encrypt(bytes.Span);
+        if (!more || _records.Unsent >= PieceBytes) await _records.Send().ConfigureAwait(false);
+    }
+
+    public async ValueTask SendFile(IStorageFile file, long position, int length)
+    {
+        do
+        {
+            var count = Math.Min(length, PieceBytes);
+            Encrypt(file, position, count);
+            await _records.Send().ConfigureAwait(false);
+            position += count;
+            length -= count;
+        }
+        while (length > 0);
+    }
+
+    public void Close() => _connection.Close();
+
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _connection.Dispose();
+        _ssl.Dispose();
+        _records.Dispose();
+    }
+
+    private async Task Handshake(TlsContext context, Func<Task> run)
+    {
+        _records.HandshakeWorkers = context.Properties.Environment.Workers;
+        try
+        {
+            await run().ConfigureAwait(false);
+            _records.HandshakeWorkers = null;
+        }
+        catch (Exception failure) when (failure is AuthenticationException or CryptographicException or NotSupportedException or ArgumentException)
+        {
+            throw _rejection ?? new(TlsFailure.Negotiation, failure.GetBaseException().Message.TrimEnd('.'), failure);
+        }
+        catch (Exception failure) when (failure is not TlsException && IsTlsFailure(failure))
+        {
+            throw Lost(failure);
+        }
+    }
+
+    private void Reject(TlsException reason) => _rejection = reason;
+
+    private void Encrypt(IStorageFile file, long position, int count)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(count);
+        try
+        {
+            var piece = buffer.AsSpan(0, count);
+            if (file.ReadFully(position, piece) != count) throw new EndOfStreamException("The file is shorter than the range that is to be sent");
+            Encrypt(piece);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>Does not block: the records are only collected.</summary>
+    private void Encrypt(ReadOnlySpan<byte> plaintext)
+    {
+        if (plaintext.IsEmpty) return;
+        try
+        {
+            _records.Reserve(plaintext.Length + OverheadBytes);
+            _ssl.Write(plaintext);
+        }
+        catch (Exception failure) when (IsTlsFailure(failure))
+        {
+            throw Lost(failure);
+        }
+    }
+
+    private bool IsTlsFailure(Exception failure) => failure is not ConnectionLostException
+        && (_isDisposed || failure is IOException or AuthenticationException or CryptographicException or InvalidOperationException or NotSupportedException);
+
+    private ConnectionLostException Lost(Exception failure) =>
+        new(_isDisposed ? "The connection was closed locally" : $"The TLS connection broke: {failure.GetBaseException().Message}");
+}
