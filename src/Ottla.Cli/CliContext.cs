@@ -4,6 +4,7 @@ using Ottla.Runtime.Files;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Processes;
 using Ottla.Runtime.Text;
+using Ottla.Security.Settings;
 
 namespace Ottla.Cli;
 
@@ -62,6 +63,9 @@ public sealed class CliContext : IDisposable
 
     /// <summary>The variables of the process, for configs that name some of them.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>Files and Java system properties for TLS and SASL settings.</summary>
+    public SecurityEnvironment Security => field ??= SecurityEnvironment.Of(Files, Time, Variables);
 
     /// <summary>The number of the user that the program runs as, where users have one.</summary>
     public uint? UserId { get; init; }

@@ -1,6 +1,7 @@
 using Ottla.Client.Settings;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
+using Ottla.Security;
 using static Ottla.Client.Settings.OptionChecks;
 
 namespace Ottla.Client;
@@ -10,6 +11,9 @@ public sealed record ClientOptions
 {
     /// <summary>Brokers that are asked first; they name the others.</summary>
     public required IReadOnlyList<NodeAddress> BootstrapServers { get; init; }
+
+    /// <summary>TLS and SASL; null for PLAINTEXT. <see cref="From"/> reads it from `security.protocol`, `ssl.*` and `sasl.*`.</summary>
+    public ClientSecurity? Security { get; init; }
 
     /// <summary>Named to the broker in each request; quotas and logs go by it.</summary>
     public string ClientId { get; init; } = "ottla";
@@ -84,13 +88,13 @@ public sealed record ClientOptions
     /// <exception cref="SettingException">A value is not allowed, or asks for what this client cannot do.</exception>
     public static ClientOptions From(ClientSettings settings)
     {
-        settings.RefuseSecurity();
         // all addresses of a name are tried either way; what differs is whose name a login is for
         _ = settings.OneOf("client.dns.lookup", "use_all_dns_ips", "use_all_dns_ips", "resolve_canonical_bootstrap_servers_only");
         return new ClientOptions
         {
             BootstrapServers = Settings.BootstrapServers.Parse(settings.Text("bootstrap.controllers", settings.Text("bootstrap.servers", ""))),
             ToControllers = settings.Has("bootstrap.controllers"),
+            Security = settings.ReadSecurity(),
             ClientId = settings.Text("client.id", "ottla"),
             RequestTimeoutMs = settings.Int("request.timeout.ms", 30_000, 0),
             ApiTimeoutMs = settings.Int("default.api.timeout.ms", 60_000, 0),

@@ -44,7 +44,9 @@ internal sealed class ConsoleVerb : IVerb
         try
         {
             var addresses = BootstrapServers.Parse(servers);
-            var connection = file is null ? null : ClientOptions.From(new ClientSettings(PropertyList.ReadFile(file, context)));
+            var connection = file is null ? null : ClientOptions.From(
+                new ClientSettings(new Dictionary<string, string>(PropertyList.ReadFile(file, context)) { ["bootstrap.servers"] = servers })
+                    { SecurityEnvironment = context.Security });
             using var logs = new LogSink(context.Time, Microsoft.Extensions.Logging.LogLevel.Information, new StandardOutput());
             var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
             await using var web = WebServer.Listen(context.Transport, "127.0.0.1", port, context.Time, logs);

@@ -7,6 +7,8 @@ using Ottla.Client.Consuming.Shares;
 using Ottla.Client.Producing;
 using Ottla.Client.Settings;
 using Ottla.Network;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Tls;
 
 namespace Ottla.Cli.Tools;
 
@@ -71,7 +73,7 @@ internal static class Clients
         }
 
         // Kafka's clients trim every value.
-        var values = new ClientSettings(settings.ToDictionary(setting => setting.Key, setting => setting.Value.Trim()));
+        var values = new ClientSettings(settings.ToDictionary(setting => setting.Key, setting => setting.Value.Trim())) { SecurityEnvironment = context.Security };
         try
         {
             return make(values, ClientOptions.From(values) with { Waiting = what => context.Notify($"ottla: {what}") });
@@ -92,7 +94,8 @@ internal static class Clients
     /// error.</summary>
     public static string Describe(BrokerException failed)
     {
-        var name = Ottla.Protocol.Primitives.ErrorCodes.ProtocolName(failed.Code);
-        return failed.Message == name ? name : $"{name}: {failed.Message}";
+        if (failed.InnerException is TlsException) return failed.Message;
+        var name = failed.Code.ProtocolName();
+        return failed.Message != name ? $"{name}: {failed.Message}" : Failures.IsDenial(failed.Code) ? $"{name}: {failed.Code.UsualMessage()}" : name;
     }
 }

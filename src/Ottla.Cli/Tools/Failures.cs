@@ -1,5 +1,6 @@
 using Ottla.Client;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Tls;
 
 namespace Ottla.Cli.Tools;
 
@@ -8,7 +9,11 @@ internal static class Failures
 {
     private const string Package = "org.apache.kafka.common.errors.";
 
-    public static string Of(BrokerException failed) => Of(failed.Code, Known(failed));
+    public static string Of(BrokerException failed) =>
+        failed.InnerException is TlsException ? $"{Package}SslAuthenticationException: {failed.Message}" : Of(failed.Code, Known(failed));
+
+    public static bool IsDenial(ErrorCode code) => code is ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
+        or ErrorCode.ClusterAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed or ErrorCode.DelegationTokenAuthorizationFailed;
 
     public static string Of(ErrorCode code, string? message) => $"{Package}{Name(code)}: {Message(code, message)}";
 
@@ -37,6 +42,7 @@ internal static class Failures
         ErrorCode.MessageTooLarge => "RecordTooLargeException",
         ErrorCode.KafkaStorageError => "KafkaStorageException",
         ErrorCode.InvalidTopicException or ErrorCode.NetworkException => code.ToString(),
+        _ when IsDenial(code) || code == ErrorCode.SaslAuthenticationFailed => code.ToString().Replace("Failed", "Exception", StringComparison.Ordinal),
         _ => $"{code}Exception",
     };
 

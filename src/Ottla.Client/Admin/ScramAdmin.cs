@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using System.Text;
 using Ottla.Client.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Platform;
+using Ottla.Security.Sasl;
 
 namespace Ottla.Client.Admin;
 
@@ -61,9 +61,7 @@ public sealed class ScramAdmin
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion Upsertion(string user, ScramMechanism mechanism, int iterations, string password)
     {
         var salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        var (hash, length) = mechanism == ScramMechanism.Sha256
-            ? (HashAlgorithmName.SHA256, SHA256.HashSizeInBytes)
-            : (HashAlgorithmName.SHA512, SHA512.HashSizeInBytes);
+        var hash = mechanism == ScramMechanism.Sha256 ? ScramHash.Sha256 : ScramHash.Sha512;
         return new()
         {
             Name = user,
@@ -71,7 +69,7 @@ public sealed class ScramAdmin
             Iterations = iterations,
             Salt = salt,
             // beyond what brokers take it would only cost time
-            SaltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, Math.Clamp(iterations, 1, 16_384), hash, length),
+            SaltedPassword = hash.SaltPassword(password, salt, Math.Clamp(iterations, 1, 16_384)),
         };
     }
 }

@@ -46,7 +46,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
 
     public ClientOptions Options => options;
 
-    public NetworkPlatform Platform => platform;
+    public NetworkPlatform Platform { get; } = options.Security is null ? platform : platform with { Security = options.Security };
 
     public ClusterMetadata Metadata => _metadata;
 
@@ -262,7 +262,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (_links.TryGetValue((id, purpose), out var link) && link.Address == address) return link;
             link?.Dispose();
-            return _links[(id, purpose)] = new NodeLink(address, LinkOptionsOf(id, purpose), platform);
+            return _links[(id, purpose)] = new NodeLink(address, LinkOptionsOf(id, purpose), Platform);
         }
     }
 
@@ -294,7 +294,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             foreach (var address in first)
             {
                 if (!options.Rebootstraps && known.Length > 0) break;
-                if (!_bootstrap.TryGetValue(address, out var link)) _bootstrap[address] = link = new NodeLink(address, _linkOptions with { Traffic = unknown }, platform);
+                if (!_bootstrap.TryGetValue(address, out var link)) _bootstrap[address] = link = new NodeLink(address, _linkOptions with { Traffic = unknown }, Platform);
                 all.Add(link);
             }
         }

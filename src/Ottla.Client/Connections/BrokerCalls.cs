@@ -71,6 +71,10 @@ internal static class BrokerCalls
     {
         LinkFailure.TimedOut => ErrorCode.RequestTimedOut,
         LinkFailure.UnsupportedVersion or LinkFailure.OtherProtocol => ErrorCode.UnsupportedVersion,
+        LinkFailure.Authentication => ErrorCode.SaslAuthenticationFailed,
+
+        // The protocol has no code for it, and a retry would fail again.
+        LinkFailure.Tls => ErrorCode.InvalidConfig,
         _ => ErrorCode.NetworkException,
     };
 }

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Ottla.Security;
+using Ottla.Security.Settings;
 
 namespace Ottla.Client.Settings;
 
@@ -7,6 +9,9 @@ namespace Ottla.Client.Settings;
 /// <remarks>A name that no client knows is passed over, as Kafka does; a value that is not allowed is an error that names both.</remarks>
 public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
 {
+    /// <summary>Where security settings find files and Java system properties; null for those of this process.</summary>
+    public SecurityEnvironment? SecurityEnvironment { get; init; }
+
     /// <summary>Whether it is set, be it to nothing.</summary>
     public bool Has(string name) => values.ContainsKey(name);
 
@@ -68,8 +73,22 @@ public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
         return OneOf(name, byDefault, choices);
     }
 
-    /// <summary>This client speaks plain TCP. Going on without the encryption or the login that was asked for would be worse than to
-    /// stop.</summary>
+    /// <summary>Loads the key stores and credentials that `security.protocol`, `ssl.*` and `sasl.*` name; null for PLAINTEXT.</summary>
+    /// <exception cref="SettingException">A setting is invalid, or a file cannot be loaded.</exception>
+    public ClientSecurity? ReadSecurity()
+    {
+        if (!Has("security.protocol")) return null;
+        try
+        {
+            return ClientSecurity.From(new SecurityProperties(values.GetValueOrDefault, SecurityEnvironment ?? SecurityEnvironment.OfApplication()));
+        }
+        catch (SecurityConfigException invalid)
+        {
+            throw new SettingException(invalid.Message);
+        }
+    }
+
+    /// <summary>For code that opens its own plain connections and must not ignore a request for TLS or SASL.</summary>
     /// <exception cref="SettingException">A security protocol other than PLAINTEXT is set.</exception>
     public void RefuseSecurity()
     {

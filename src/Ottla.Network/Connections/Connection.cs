@@ -19,7 +19,7 @@ namespace Ottla.Network.Connections;
 /// Quotas: a peer that answers how long it will not read from here (KIP-219) is sent nothing meanwhile, and all that wait get as much more
 /// time: it would be given up for its silence otherwise.
 /// </remarks>
-public sealed class Connection : IDisposable
+public sealed partial class Connection : IDisposable
 {
     /// <summary>
     /// Requests without an answer. A producer has 5 at most, a fetcher 1, and Kafka's nodes read on only when they have answered; the rest
@@ -83,10 +83,12 @@ public sealed class Connection : IDisposable
             if (versions is null)
             {
                 connection.Dispose();
-                return new(error!.IsEndByPeer ? error with { Text = $"{error.Text} before its first response: the listener may require TLS" } : error);
+                var cause = platform.Security?.Tls is null ? "may require TLS" : "may require a client certificate that it trusts";
+                return new(error!.IsEndByPeer ? error with { Text = $"{error.Text} before its first response: the listener {cause}" } : error);
             }
 
             connection.Versions = versions;
+            if (platform.Security?.Sasl is not null && await connection.LogIn(deadline, cancellation).ConfigureAwait(false) is { } failure) return new(failure);
             return new(connection);
         }
         catch
@@ -269,13 +271,21 @@ public sealed class Connection : IDisposable
             while (true)
             {
                 RequestFrame? frame;
-                bool more;
+                bool more, mustLogIn;
                 if (new Deadline(_platform.Time, Volatile.Read(ref _heldUntil)) is { Passed: false } held)
                     await held.Pause(held.Left, CancellationToken.None).ConfigureAwait(false);
                 lock (_gate)
                 {
-                    _isSending = _outgoing.TryDequeue(out frame);
+                    frame = null;
+                    mustLogIn = IsLoginDue;
+                    _isSending = mustLogIn || _outgoing.TryDequeue(out frame);
                     more = _outgoing.Count > 0;
+                }
+
+                if (mustLogIn)
+                {
+                    await Authenticate().ConfigureAwait(false);
+                    continue;
                 }
 
                 if (frame is null) return;
@@ -300,7 +310,7 @@ public sealed class Connection : IDisposable
         try
         {
             while (await _input.Next().ConfigureAwait(false) is { } frame) Dispatch(frame);
-            Break(new LinkError(LinkFailure.EndOfStream, Address, $"{Address} closed the connection"));
+            Break(new LinkError(LinkFailure.EndOfStream, Address, $"{Address} closed the connection{SaslHint}"));
         }
 #pragma warning disable CA1031 // told to all who wait
         catch (Exception ended)
@@ -335,9 +345,11 @@ public sealed class Connection : IDisposable
             return;
         }
 
-        _room.Release();
+        if (pending.HoldsRoom) _room.Release();
         pending.Complete(frame, this);
-        if (pending.Key != ApiKey.ApiVersions) _owner?.Answered();
+        if (pending.Key == ApiKey.ApiVersions || !pending.HoldsRoom) return;
+        _hasServed = true;
+        _owner?.Answered();
     }
 
     /// <summary>The caller holds the lock.</summary>
@@ -395,6 +407,8 @@ public sealed class Connection : IDisposable
         {
             case EndOfStreamException:
                 return new(LinkFailure.EndOfStream, Address, $"{Address} closed the connection in the middle of a response", ended);
+            case LoginFailedException failed:
+                return failed.Error;
             case IOException:
                 return new(LinkFailure.Reset, Address, $"{Address}: {ended.Message}", ended);
             case OtherProtocolException:
@@ -428,10 +442,11 @@ public sealed class Connection : IDisposable
         foreach (var frame in unsent) frame.Dispose();
         foreach (var pending in waiting)
         {
-            _room.Release();
+            if (pending.HoldsRoom) _room.Release();
             pending.Fail(why);
         }
 
+        _firstLogin?.TrySetResult(why);
         if (!isByOwner) _owner?.Ended(why);
     }
 }

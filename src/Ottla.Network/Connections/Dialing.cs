@@ -1,5 +1,6 @@
 using Ottla.Network.Links;
 using Ottla.Runtime.Network;
+using Ottla.Security.Tls;
 
 namespace Ottla.Network.Connections;
 
@@ -24,7 +25,8 @@ internal static class Dialing
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellation);
         try
         {
-            return (await platform.Transport.Connect(address.Host, address.Port, options.Tcp, either.Token).ConfigureAwait(false), null);
+            var stream = await platform.Transport.Connect(address.Host, address.Port, options.Tcp, either.Token).ConfigureAwait(false);
+            return platform.Security?.Tls is { } tls ? await Handshake(stream, tls(), address, platform, either.Token).ConfigureAwait(false) : (stream, null);
         }
         catch (ConnectException refused)
         {
@@ -41,6 +43,31 @@ internal static class Dialing
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {
             return (null, new LinkError(LinkFailure.TimedOut, address, $"{address} did not accept a connection within {timeoutMs} ms", late));
+        }
+    }
+
+    private static async ValueTask<(IByteStream? Stream, LinkError? Error)> Handshake(
+        IByteStream plain, TlsContext context, NodeAddress address, NetworkPlatform platform, CancellationToken cancellation)
+    {
+        var stream = new TlsStream(plain);
+        try
+        {
+            using (cancellation.Register(stream.Close)) await stream.AuthenticateAsClient(context, address.Host).ConfigureAwait(false);
+            return (stream, null);
+        }
+        catch (IOException failure)
+        {
+            stream.Dispose();
+            cancellation.ThrowIfCancellationRequested();
+            if (failure is not TlsException)
+            {
+                var hint = stream.HasReceived ? "" : ": the listener may not use TLS";
+                return (null, new LinkError(LinkFailure.Reset, address, $"{address} closed the connection during the TLS handshake{hint}", failure));
+            }
+
+            var text = $"The TLS handshake with {address} failed: {failure.Message}";
+            platform.Security!.Failed?.Invoke(text);
+            return (null, new LinkError(LinkFailure.Tls, address, text, failure));
         }
     }
 

@@ -13,7 +13,7 @@ internal static class OtherProtocols
     /// <returns>What to tell the user; null where it may be Kafka's protocol.</returns>
     public static string? Recognize(ReadOnlySpan<byte> first)
     {
-        if (first[0] == TlsAlert && first[1] == TlsMajorVersion) return "speaks TLS; connect to a PLAINTEXT listener";
+        if (first[0] == TlsAlert && first[1] == TlsMajorVersion) return "speaks TLS; set security.protocol=SSL or SASL_SSL, or connect to a PLAINTEXT listener";
         if (first.SequenceEqual("HTTP"u8)) return "speaks HTTP, not the Kafka protocol; use a port from the broker's listeners";
         return first.SequenceEqual("SSH-"u8) ? "speaks SSH, not the Kafka protocol; use a port from the broker's listeners" : null;
     }

@@ -11,6 +11,9 @@ internal abstract class Pending(ApiKey key, long deadline)
 
     public int CorrelationId { get; set; }
 
+    /// <summary>It counts towards the bound on requests in flight, which the requests of a login do not.</summary>
+    public bool HoldsRoom { get; init; } = true;
+
     /// <summary>In units of the clock's timestamps.</summary>
     public long Deadline { get; set; } = deadline;
 

@@ -38,6 +38,12 @@ public enum LinkFailure
 
     /// <summary>A bug of ours.</summary>
     Fault,
+
+    /// <summary>The TLS handshake failed, for example because the peer's certificate is not trusted.</summary>
+    Tls,
+
+    /// <summary>SASL authentication failed.</summary>
+    Authentication,
 }
 
 /// <summary>Why a request has no answer, from whom, and in words.</summary>
@@ -48,7 +54,7 @@ public sealed record LinkError(LinkFailure Failure, NodeAddress Address, string 
 
     /// <summary>No connection came about, so the request never left.</summary>
     public bool NeverSent => Failure is LinkFailure.Refused or LinkFailure.UnknownName or LinkFailure.Unreachable
-        or LinkFailure.UnsupportedVersion or LinkFailure.OtherNode;
+        or LinkFailure.UnsupportedVersion or LinkFailure.OtherNode or LinkFailure.Tls or LinkFailure.Authentication;
 
     public override string ToString() => Text;
 }

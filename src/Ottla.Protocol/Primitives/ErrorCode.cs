@@ -167,6 +167,11 @@ public static class ErrorCodes
         ErrorCode.UnknownTopicId => "This server does not host this topic ID.",
         ErrorCode.CoordinatorNotAvailable => "The coordinator is not available.",
         ErrorCode.ElectionNotNeeded => "Leader election not needed for topic partition.",
+        ErrorCode.TopicAuthorizationFailed => "Topic authorization failed.",
+        ErrorCode.GroupAuthorizationFailed => "Group authorization failed.",
+        ErrorCode.ClusterAuthorizationFailed => "Cluster authorization failed.",
+        ErrorCode.TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
+        ErrorCode.DelegationTokenAuthorizationFailed => "Delegation Token authorization failed.",
         _ => null,
     };
 
