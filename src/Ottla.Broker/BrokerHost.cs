@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Ottla.Runtime;
 using Ottla.Runtime.Files;
@@ -5,6 +6,7 @@ using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
+using Ottla.Security.Settings;
 
 namespace Ottla.Broker;
 
@@ -26,6 +28,12 @@ public sealed record BrokerHost(IFileSystem Files, ITransport Transport, TimePro
 
     /// <summary>Files and sockets that the process may have open.</summary>
     public int OpenFilesMax { get; init; } = int.MaxValue;
+
+    /// <summary>Java system properties that security settings refer to, such as the path of a JAAS file.</summary>
+    public IReadOnlyDictionary<string, string> SystemProperties { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>For nonces, salts and token ids. Only a simulator may replace the cryptographic source.</summary>
+    public RandomSource SecureRandom { get; init; } = RandomNumberGenerator.Fill;
 
     /// <summary>The heap that the node's buffers must fit into.</summary>
     public MemoryBudget Memory { get; init; } = new(ProcessMemory.HeapBytesMax);

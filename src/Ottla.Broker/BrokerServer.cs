@@ -6,6 +6,7 @@ using Ottla.Broker.Configs;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Quotas;
+using Ottla.Broker.Security;
 using Ottla.Broker.Storage;
 using Ottla.Broker.Wiring;
 using Ottla.Configuration.Settings;
@@ -15,6 +16,7 @@ using Ottla.Network;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Messages;
 using Ottla.Runtime.Network;
+using Ottla.Security.Settings;
 
 namespace Ottla.Broker;
 
@@ -44,21 +46,24 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private readonly RequestMemory _requestMemory;
     private readonly Net.Listeners _forClients;
     private readonly Net.Listeners _forControllers;
+    private readonly NodeSecurity _security;
+    private readonly SecurityWiring _securityWiring;
     private bool _isStopped;
 
-    private BrokerServer(BrokerSettings settings, BrokerHost host, NodeDirectories directories)
+    private BrokerServer(BrokerSettings settings, BrokerHost host, NodeDirectories directories, NodeSecurity security)
     {
-        (_settings, _host, _directories) = (settings, host, directories);
+        (_settings, _host, _directories, _security) = (settings, host, directories, security);
         if (host.IsMeasured) _meter = new RequestMeter(host.Time);
         var node = settings.Node;
-        _place = QuorumPlace.Of(settings, host, ClusterId, directories.MetadataDirectoryId);
+        _place = QuorumPlace.Of(settings, security.ToControllers, ClusterId, directories.MetadataDirectoryId);
         _controller = directories.OpenController(settings, host, _place, LeaderIs);
         _cluster = new PublishedMetadata(ClusterId, settings.NodeId);
         _dynamic = new DynamicSettings(settings);
         var loggers = new BrokerLoggers(host.Levels);
         var local = node.IsController ? new LocalController(node.ControllerListenerNames[0], _stopping.Token) : null;
-        _member = new ClusterMember(settings, host, _cluster.Reached, local, node.IsController ? Fence : null);
-        var parts = new NodeParts(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, _stopping.Token);
+        _member = new ClusterMember(settings, host, security, _cluster.Reached, local, node.IsController ? Fence : null);
+        var parts = new NodeParts(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, security, _stopping.Token);
+        _securityWiring = new SecurityWiring(parts);
         if (node.IsBroker) _broker = new BrokerRole(parts);
         var controllers = node.IsController ? ControllerApis.Of(parts) : null;
         if (controllers is not null) local!.Serve(controllers);
@@ -86,6 +91,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         {
             // one that could not be had: the others are free again, for whoever mends the configuration and starts anew in this process
             foreach (var listener in _forClients.Concat(_forControllers)) listener.Dispose();
+            _securityWiring.Dispose();
             throw new IOException($"{refused.Message} The node's addresses are set by `listeners`.", refused);
         }
 
@@ -98,8 +104,10 @@ public sealed partial class BrokerServer : IAsyncDisposable
                 // an IPv4 and an IPv6 listener may share a port (KIP-797)
                 IsSingleStack = address.Port != 0 && node.Listeners.Any(other => other.Name != address.Name && other.Port == address.Port),
             };
+            var secured = SecurityOf(address);
             var socket = host.Transport.Listen(address.Host, address.Port, settings.Network.ListenBacklog, tcp);
-            return new(socket, address.Name, endpoints, limits, admission, quotas, host.Time, host.Logs, host.Fault, _stopping.Token) { Meter = _meter };
+            return new(socket, address.Name, endpoints, limits, admission, quotas, host.Time, host.Logs, host.Fault, _stopping.Token)
+                { Meter = _meter, Security = secured, Authorizer = security.Authorizer };
         }
     }
 
@@ -127,11 +135,13 @@ public sealed partial class BrokerServer : IAsyncDisposable
     {
         var begun = host.Time.GetTimestamp();
         host.Status.WaitsFor("The node is opening its log directories.");
-        var directories = NodeDirectories.Open(settings, host, formatIfNeeded);
+        var security = await NodeSecurity.Load(settings, host, cancellation).ConfigureAwait(false);
+        NodeDirectories? directories = null;
         BrokerServer? server = null;
         try
         {
-            server = new BrokerServer(settings, host, directories);
+            directories = NodeDirectories.Open(settings, host, formatIfNeeded);
+            server = new BrokerServer(settings, host, directories, security);
             await server.Join(cancellation).ConfigureAwait(false);
             server.StartedIn = host.Time.GetElapsedTime(begun);
             host.Status.IsUp(new($"{server.ClusterId}/{settings.NodeId}", () => server.Metrics, server.Segments), server.WhyNotServing);
@@ -140,7 +150,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         catch (Exception refused) when (refused is IOException or BrokerStartException or OperationCanceledException)
         {
             if (server is not null) await server.DisposeAsync().ConfigureAwait(false);
-            else directories.Dispose();
+            else directories?.Dispose();
+            security.Dispose();
             if (refused is BrokerStartException or OperationCanceledException) throw;
             throw new BrokerStartException(refused.Message, refused);
         }
@@ -158,6 +169,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await _forClients.Stop().ConfigureAwait(false);
         if (_broker is not null) await _broker.StopWork().ConfigureAwait(false);
         _member.Dispose();
+        _securityWiring.Dispose();
         // a leader hands its office over, for which the others have to reach it
         await _controller.Stop().ConfigureAwait(false);
         await _forControllers.Stop().ConfigureAwait(false);
@@ -165,6 +177,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _place.Peers.Dispose();
         _directories.Dispose();
         _requestMemory.Dispose();
+        _security.Dispose();
         _stopping.Dispose();
     }
 
@@ -177,6 +190,19 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var told = _broker is null ? addresses.OfController : addresses.OfBroker;
         Listeners = [.. told.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _forClients.Begin();
+    }
+
+    /// <exception cref="IOException">The settings of a listener that is added while the node runs are invalid.</exception>
+    private ListenerSecurity? SecurityOf(ListenerAddress address)
+    {
+        try
+        {
+            return _security.Of(address);
+        }
+        catch (SecurityConfigException invalid)
+        {
+            throw new IOException(invalid.Message, invalid);
+        }
     }
 
     /// <summary>Controllers' listeners, and that of the brokers where clients have another.</summary>

@@ -8,4 +8,8 @@ namespace Ottla.Broker.Coordination;
 /// <param name="ApiVersion">Version of the request.</param>
 /// <param name="Api">Which request it is, for the log.</param>
 /// <param name="IsOneOfMany">Others wait for the thread that brings this one: requests of other connections, or more parts of the same.</param>
-public readonly record struct Caller(string ClientId, string ClientHost, short ApiVersion, ApiKey Api = default, bool IsOneOfMany = false);
+public readonly record struct Caller(string ClientId, string ClientHost, short ApiVersion, ApiKey Api = default, bool IsOneOfMany = false)
+{
+    /// <summary>Whether the client may describe a topic, which a subscription by pattern requires; null if it may describe all. Any thread.</summary>
+    public Func<string, bool>? MayDescribeTopic { get; init; }
+}

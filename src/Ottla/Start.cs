@@ -8,6 +8,7 @@ using Ottla.Configuration.Settings;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
+using Ottla.Security.Settings;
 
 namespace Ottla;
 
@@ -50,6 +51,7 @@ internal static partial class Start
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             Levels = logs.Levels,
+            SystemProperties = SystemProperties.Parse(Environment.GetEnvironmentVariable(SystemProperties.Variable)),
             IsMeasured = pushes || settings.Node.HttpListener is not null,
         };
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

@@ -3,6 +3,7 @@ using Ottla.Broker.Cluster.Controllers;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Cluster.Lifecycle;
 using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Security;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Features;
 using Ottla.Metadata.Image;
@@ -33,21 +34,23 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
 
     /// <param name="settings">The node's.</param>
     /// <param name="host">The world.</param>
+    /// <param name="security">For connections to other nodes.</param>
     /// <param name="reached">Completes when this broker has acted on all of the metadata log below.</param>
     /// <param name="local">This node's controller; null where it is a broker alone.</param>
     /// <param name="fence">Asks this node's controller to fence that epoch of a broker; null where it is a broker alone.</param>
-    public ClusterMember(BrokerSettings settings, BrokerHost host, Func<Offset, Task> reached, LocalController? local, Func<BrokerId, BrokerEpoch, Task>? fence)
+    public ClusterMember(
+        BrokerSettings settings, BrokerHost host, NodeSecurity security, Func<Offset, Task> reached, LocalController? local, Func<BrokerId, BrokerEpoch, Task>? fence)
     {
         (_settings, _host, _local) = (settings, host, local);
         Incarnation = Uuid.Random(host.Random);
-        _platform = new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault);
+        _platform = security.ToControllers;
         _committed = new PublishedMetadata("", settings.NodeId);
         Active = new ActiveController();
         _forwarded = Channel("forwarded requests");
         Own = Channel("requests of this broker");
         Forwarder = new Forwarder(_forwarded);
-        Remote = new RemoteController(Forwarder, Own, reached, host.Time);
-        _watchman = new Watchman(settings.NodeId, _platform, host.Fault, host.Loops);
+        Remote = new RemoteController(Forwarder, Own, reached, host.Time) { IsSecured = _platform.Security is not null || security.Authorizer is not null };
+        _watchman = new Watchman(settings.NodeId, _platform, host.Fault, host.Loops) { ToBrokers = security.ToBrokers };
         if (fence is null) return;
         _coroner = new Coroner(settings.NodeId, fence, host.Time, host.Logs.CreateLogger(nameof(Coroner)), host.Fault, host.Loops);
         _watchman.Found += _coroner.Found;
@@ -180,8 +183,14 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
 
     private Target? TargetOf(BrokerRegistration broker) =>
         (broker.Endpoint(_settings.Node.InterBrokerListenerName) ?? (broker.Endpoints.Count > 0 ? broker.Endpoints[0] : null)) is { } endpoint
+            && CanConnect(endpoint)
             ? new Target(Duty.Broker, broker.Id, broker.Epoch.Value, new NodeAddress(endpoint.Host, endpoint.Port))
             : null;
+
+    /// <summary>A node that is only a controller has no credentials for a secured listener of brokers. The other brokers watch it.</summary>
+    private bool CanConnect(NodeEndpoint endpoint) => _watchman.ToBrokers.Security is null
+        ? endpoint.SecurityProtocol == (short)SecurityProtocol.Plaintext
+        : endpoint.Listener == _settings.Node.InterBrokerListenerName;
 
     private void TellDeath(Target target, Finding finding)
     {

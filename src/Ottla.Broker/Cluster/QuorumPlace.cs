@@ -13,16 +13,15 @@ namespace Ottla.Broker.Cluster;
 internal sealed record QuorumPlace(LocalReplica Local, QuorumOptions Settings, IQuorumPeers Peers)
 {
     /// <param name="settings">The node's.</param>
-    /// <param name="host">The world.</param>
+    /// <param name="platform">For connections to controllers.</param>
     /// <param name="clusterId">Of its directories.</param>
     /// <param name="directory">The id of the one that holds the metadata log.</param>
-    public static QuorumPlace Of(BrokerSettings settings, BrokerHost host, string clusterId, Uuid directory)
+    public static QuorumPlace Of(BrokerSettings settings, NetworkPlatform platform, string clusterId, Uuid directory)
     {
         var node = settings.Node;
         var endpoints = node.AdvertisedControllerListeners.Select(at => new VoterEndpoint(at.Name, at.Host, at.Port)).ToList();
         var local = ControllerServiceOptions.LocalOf(node, clusterId, directory, endpoints);
         var times = ControllerServiceOptions.TimingOf(settings.Quorum);
-        var platform = new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault);
         return new QuorumPlace(local, times, new QuorumLinks(platform, $"raft-client-{settings.NodeId}", times));
     }
 }

@@ -10,6 +10,8 @@ internal static class KafkaLoggers
     private static readonly (string Ours, string Theirs)[] Table =
     [
         (BrokerLoggers.Root, "kafka org.apache.kafka"),
+        ("Authentication", "org.apache.kafka.common.network.Selector org.apache.kafka.common.security"),
+        ("Authorizer", "kafka.authorizer.logger"),
         ("BrokerMembership", "org.apache.kafka.server.BrokerLifecycleManager kafka.server.BrokerLifecycleManager"),
         ("BrokerServer", "kafka.server.BrokerServer kafka.server.ControllerServer kafka.server.KafkaRaftServer kafka.server.SharedServer"),
         ("ControllerChannel", """

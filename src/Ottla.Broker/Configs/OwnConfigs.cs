@@ -1,15 +1,23 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Security;
 using Ottla.Configuration.Changes;
+using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
 using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
 using ConfigResource = Ottla.Metadata.Image.ConfigResource;
 
 namespace Ottla.Broker.Configs;
 
 /// <summary>What a broker says of changes of its own configs and of the cluster's defaults, before the controller is asked.</summary>
 /// <remarks>Only the broker knows what its properties file says: its directories, its threads, what stands beside the change.</remarks>
-internal sealed class OwnConfigs(PublishedMetadata cluster, DynamicSettings settings)
+internal sealed class OwnConfigs(PublishedMetadata cluster, DynamicSettings settings, NodeSecurity security)
 {
+    /// <summary>Await this before <see cref="Refuse"/>, which may load key stores and must not do that on a thread that polls sockets.</summary>
+    public ConfiguredTaskAwaitable Ready =>
+        Task.CompletedTask.ConfigureAwait(security.Certificates.Listeners.Count > 0 ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
+
     /// <summary>Null where the controller may be asked.</summary>
     /// <param name="name">Of the broker resource: this broker's id, or empty for the defaults.</param>
     /// <param name="changesOf">The changes, as they are in an image of the metadata.</param>
@@ -18,8 +26,11 @@ internal sealed class OwnConfigs(PublishedMetadata cluster, DynamicSettings sett
         if (ResourceNames.RefuseAlterAt(ConfigResourceType.Broker, name, cluster.Self) is { } refusal) return refusal;
         var image = cluster.Image;
         var resource = new ConfigResource(ConfigResourceType.Broker, name);
-        var outcome = BrokerChanges.Apply(
-            settings.Current.Config, name.Length == 0, image.Configs.Of(resource), changesOf(image, resource), image.Features.IsElrEnabled);
-        return outcome.IsRefused ? new(outcome.Error, outcome.Message ?? "") : null;
+        var (config, changes) = (settings.Current.Config, changesOf(image, resource));
+        var outcome = BrokerChanges.Apply(config, name.Length == 0, image.Configs.Of(resource), changes, image.Features.IsElrEnabled);
+        if (outcome.IsRefused) return new(outcome.Error, outcome.Message ?? "");
+        return name.Length > 0 && security.Validate(config.With(config.Cluster, outcome.Configs), [.. changes.Select(change => change.Name)]) is { } reason
+            ? new(ErrorCode.InvalidRequest, Quote.Within(reason)!)
+            : null;
     }
 }

@@ -1,11 +1,13 @@
 using System.Buffers;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
+using Ottla.Broker.Security;
 using Ottla.Log;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Fetching;
 
@@ -29,6 +31,9 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
 
     /// <summary>Whether anybody could come: a fetch that asks for nothing that is known here need not wait.</summary>
     public bool MayWait { get; private set; } = plan.HasOthers;
+
+    /// <summary>The rights of the consumer, checked at each read of a partition; null if it may read everything.</summary>
+    public ClientAccess? Consumer { get; init; }
 
     /// <summary>Enough records, or something that the client has to know at once.</summary>
     public bool IsEnough => _urgent > 0 || _bytes >= bytesMin;
@@ -159,10 +164,12 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         found.Answer?.Records.Source?.Dispose();
         // where it was read first it is waited for: a topic that is made anew meanwhile is another one
         var partition = found.IsRead ? found.Partition : finder.Find(entry.Key.Topic, entry.Key.TopicId, byId, entry.Key.Partition);
+        var isDenied = IsDenied(entry, partition);
+        if (isDenied) partition = null;
         var seen = new Found { IsRead = true, Partition = partition };
         if (partition is null)
         {
-            seen.Answer = Failed(WhyNot(entry));
+            seen.Answer = Failed(isDenied ? ErrorCode.TopicAuthorizationFailed : WhyNot(entry));
             // an unknown partition is told with the rest, but does not end the wait for it (or clients would ask without pause)
             seen.IsUrgent = seen.Answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.InconsistentTopicId;
         }
@@ -189,6 +196,10 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         if (seen.IsUrgent) _urgent++;
         found = seen;
     }
+
+    private bool IsDenied(FetchEntry entry, Partition? partition) =>
+        Consumer is not null && (partition?.Topic.Name ?? finder.NameOf(entry.Key.Topic, entry.Key.TopicId, byId)) is { } topic
+        && !Consumer.Authorize(Operation.Read, ResourceType.Topic, topic, ApiKey.Fetch);
 
     /// <summary>A topic that nobody knows by its id any more, but that was there, is spoken of as its name is (as Kafka's sessions do).</summary>
     private ErrorCode WhyNot(FetchEntry entry)

@@ -36,10 +36,12 @@ internal sealed record FetchSource(BrokerId Replica, BrokerEpoch ReplicaEpoch, F
     /// <summary>What a fetch that waits at a partition is woken by.</summary>
     public FetchSignal Signals => IsFollower ? FetchSignal.Both : FetchSignal.HighWatermark;
 
+    /// <summary>The follower's id, which is a tagged field from version 15 on (KIP-903); negative for a consumer.</summary>
+    public static int ReplicaOf(FetchRequest request) => request.ReplicaState.ReplicaId != -1 ? request.ReplicaState.ReplicaId : request.ReplicaId;
+
     public static FetchSource Of(FetchRequest request, RequestContext context)
     {
-        // from version 15 on it stands in a tag (KIP-903)
-        var replica = request.ReplicaState.ReplicaId != -1 ? request.ReplicaState.ReplicaId : request.ReplicaId;
+        var replica = ReplicaOf(request);
         if (replica >= 0) return new(new(replica), new(request.ReplicaState.ReplicaEpoch), FetchIsolation.LogEnd, "", context.ListenerName, false);
         var isolation = request.IsolationLevel == ReadCommitted ? FetchIsolation.Committed : FetchIsolation.HighWatermark;
         return new(BrokerId.None, BrokerEpoch.None, isolation, request.RackId, context.ListenerName, context.ApiVersion >= FirstVersionWithRack);

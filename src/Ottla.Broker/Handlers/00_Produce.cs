@@ -9,6 +9,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Loops;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -214,6 +215,12 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     {
         partition = hosted?.Find(produced.Index);
         prepared = default;
+        if (context.Authorizer is not null && WhyDenied(hosted, topic, context) is not ErrorCode.None and var denial)
+        {
+            partition = null;
+            return Refused(denial);
+        }
+
         if (acks is not (NoAcks or LeaderAcks or AllAcks)) return Refused(ErrorCode.InvalidRequiredAcks);
         if (partition is null) return Refused(finder.WhyNot(topic.Name, topic.TopicId, IsById(context), produced.Index));
         var policy = hosted!.Policy;
@@ -223,6 +230,11 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         if (!prepared.Verdict.IsValid) return Refused(prepared.Verdict, partition);
         return prepared.Pending.Header.IsTransactional && transactionalId is null ? Refused(ErrorCode.TransactionalIdAuthorizationFailed) : null;
     }
+
+    private ErrorCode WhyDenied(HostedTopic? hosted, ProduceRequest.TopicProduceData topic, RequestContext context) =>
+        (hosted?.Name ?? finder.NameOf(topic.Name, topic.TopicId, IsById(context))) is not { } name ? ErrorCode.UnknownTopicId
+        : context.Authorize(Operation.Write, ResourceType.Topic, name) ? ErrorCode.None
+        : ErrorCode.TopicAuthorizationFailed;
 
     private ProduceResponse? AsWanted(short acks, ProduceResponse response, RequestContext context)
     {

@@ -46,7 +46,7 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
         if (IsLimited(context)) bytesMax = Math.Min(bytesMax, context.Quotas!.FetchBytesMax(context.Principal.Name, context.ClientId));
         // who wants more at least than at most is content with the latter
         var bytesMin = Math.Min(request.MinBytes, bytesMax);
-        var reading = new FetchReading(plan, source, finder, IsById(context), bytesMax, bytesMin);
+        var reading = new FetchReading(plan, source, finder, IsById(context), bytesMax, bytesMin) { Consumer = source.IsFollower ? null : context.Access };
         reading.ReadAll();
         if (!reading.IsEnough && request.MaxWaitMs > 0 && reading.MayWait) return Later(plan, reading, request, context);
         using (reading) return new(Answer(plan, reading, context));

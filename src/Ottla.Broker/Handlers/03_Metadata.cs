@@ -1,10 +1,10 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
-using Ottla.Metadata.Image;
 using Ottla.Metadata.Control;
+using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -32,14 +32,17 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         var all = request.Topics is null || (context.ApiVersion == 0 && request.Topics.Count == 0);
         if (all)
         {
-            foreach (var topic in image.Topics.ByName.Values) response.Topics.Add(Described(topic, image, request, context));
+            foreach (var topic in image.Topics.ByName.Values)
+            {
+                if (context.Allows(Operation.Describe, ResourceType.Topic, topic.Name)) response.Topics.Add(Described(topic, image, request, context));
+            }
         }
         else
         {
             foreach (var asked in request.Topics!) response.Topics.Add(Answer(asked, image, request, context));
         }
 
-        if (request.IncludeClusterAuthorizedOperations) response.ClusterAuthorizedOperations = AuthorizedOperations.Cluster;
+        if (request.IncludeClusterAuthorizedOperations) response.ClusterAuthorizedOperations = DescribeCluster.OperationsOf(context);
         return new(response);
     }
 
@@ -50,16 +53,21 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             return new() { ErrorCode = ErrorCode.InvalidRequest, Name = "", TopicId = asked.TopicId };
         if (asked.Name is null || (context.ApiVersion >= 12 && !asked.TopicId.IsZero))
         {
-            if (image.Topics.Find(asked.TopicId) is { } byId) return Described(byId, image, request, context);
-            return new() { ErrorCode = ErrorCode.UnknownTopicId, Name = null, TopicId = asked.TopicId };
+            var byId = image.Topics.Find(asked.TopicId);
+            if (byId is not null && context.Authorize(Operation.Describe, ResourceType.Topic, byId.Name)) return Described(byId, image, request, context);
+            return new() { ErrorCode = byId is null ? ErrorCode.UnknownTopicId : ErrorCode.TopicAuthorizationFailed, Name = null, TopicId = asked.TopicId };
         }
 
+        if (!context.Authorize(Operation.Describe, ResourceType.Topic, asked.Name)) return Denied(asked.Name);
         if (image.Topics.Find(asked.Name) is { } topic) return Described(topic, image, request, context);
         if (TopicName.WhyInvalid(asked.Name) is not null) return new() { ErrorCode = ErrorCode.InvalidTopicException, Name = asked.Name };
         var mayCreate = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
+        if (mayCreate && creation.IsAutomatic(asked.Name) && !CreateTopics.IsAuthorized(asked.Name, context)) return Denied(asked.Name);
         if (mayCreate) creation.Request(asked.Name, context);
         return new() { ErrorCode = ErrorCode.UnknownTopicOrPartition, Name = asked.Name, IsInternal = TopicNames.IsInternal(asked.Name) };
     }
+
+    private static MetadataResponse.MetadataResponseTopic Denied(string name) => new() { ErrorCode = ErrorCode.TopicAuthorizationFailed, Name = name };
 
     private static MetadataResponse.MetadataResponseTopic Described(
         TopicImage topic, MetadataImage image, MetadataRequest request, RequestContext context)
@@ -71,7 +79,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             if (topic.Partition(number) is { } partition) described.Partitions.Add(Described(number, partition, image, context));
         }
 
-        if (request.IncludeTopicAuthorizedOperations) described.TopicAuthorizedOperations = AuthorizedOperations.Topic;
+        if (request.IncludeTopicAuthorizedOperations) described.TopicAuthorizedOperations = context.OperationsOn(ResourceType.Topic, topic.Name);
         return described;
     }
 

@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>SaslHandshake, key 17, versions 0 to 1: a client chooses how it proves who it is.</summary>
-/// <remarks>KIP-43. No listener authenticates yet; on one that does not, Kafka refuses it in the same way.</remarks>
+/// <remarks>KIP-43. <see cref="Authentication"/> serves it during a login. This handler gets it at any other time, and refuses it.</remarks>
 internal sealed class SaslHandshake : IHandler<SaslHandshakeRequest, SaslHandshakeResponse>
 {
     public static VersionRange Versions => new(0, 1);

@@ -3,6 +3,7 @@ using Ottla.Broker.Net;
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -11,6 +12,9 @@ namespace Ottla.Broker.Handlers;
 internal sealed class CreateTopics : IControllerApi<CreateTopicsRequest, CreateTopicsResponse>
 {
     public static VersionRange Versions => new(2, 7);
+
+    public static bool IsAuthorized(string topic, RequestContext context) =>
+        context.Allows(Operation.Create, ResourceType.Cluster) || context.Authorize(Operation.Create, ResourceType.Topic, topic);
 
     public static MetadataDecision<CreateTopicsResponse> Decide(Controller controller, CreateTopicsRequest request, short version) =>
         controller.Topics.CreateTopics(request, version);

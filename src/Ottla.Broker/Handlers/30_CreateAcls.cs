@@ -1,15 +1,19 @@
-using Ottla.Broker.Net;
+using Ottla.Broker.Cluster;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>CreateAcls, key 30, versions 1 to 3: makes ACLs.</summary>
-/// <remarks>KIP-140. There is no authorizer yet: answered as Kafka answers without one.</remarks>
-internal sealed class CreateAcls : IHandler<CreateAclsRequest, CreateAclsResponse>
+/// <summary>CreateAcls, key 30, versions 1 to 3: creates ACLs (KIP-140). The controller decides. v2: flexible. v3: the resource type User.</summary>
+internal sealed class CreateAcls : IControllerApi<CreateAclsRequest, CreateAclsResponse>
 {
     public static VersionRange Versions => new(1, 3);
 
-    public ValueTask<CreateAclsResponse?> Handle(CreateAclsRequest request, RequestContext context) => new(
-        ErrorAnswers.Of(request, ErrorCode.SecurityDisabled, "No Authorizer is configured."));
+    public static MetadataDecision<CreateAclsResponse> Decide(Controller controller, CreateAclsRequest request, short version) =>
+        controller.Acls.CreateAcls(request);
+
+    public static CreateAclsResponse Refuse(CreateAclsRequest request, short version, ErrorCode error, string? message) =>
+        new() { Results = [.. request.Creations.Select(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message })] };
 }

@@ -1,15 +1,19 @@
-using Ottla.Broker.Net;
+using Ottla.Broker.Cluster;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>DeleteAcls, key 31, versions 1 to 3: deletes ACLs.</summary>
-/// <remarks>KIP-140. There is no authorizer yet: answered as Kafka answers without one.</remarks>
-internal sealed class DeleteAcls : IHandler<DeleteAclsRequest, DeleteAclsResponse>
+/// <summary>DeleteAcls, key 31, versions 1 to 3: deletes the ACLs that match filters (KIP-140). The controller decides. v2: flexible.</summary>
+internal sealed class DeleteAcls : IControllerApi<DeleteAclsRequest, DeleteAclsResponse>
 {
     public static VersionRange Versions => new(1, 3);
 
-    public ValueTask<DeleteAclsResponse?> Handle(DeleteAclsRequest request, RequestContext context) => new(
-        ErrorAnswers.Of(request, ErrorCode.SecurityDisabled, "No Authorizer is configured."));
+    public static MetadataDecision<DeleteAclsResponse> Decide(Controller controller, DeleteAclsRequest request, short version) =>
+        controller.Acls.DeleteAcls(request);
+
+    public static DeleteAclsResponse Refuse(DeleteAclsRequest request, short version, ErrorCode error, string? message) =>
+        new() { FilterResults = [.. request.Filters.Select(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message })] };
 }

@@ -37,6 +37,7 @@ internal sealed class AlterConfigsHere(ControllerLink controller, OwnConfigs own
 
     public async ValueTask<AlterConfigsResponse?> Handle(AlterConfigsRequest request, RequestContext context)
     {
+        await own.Ready;
         var refused = new List<AlterConfigsResponse.AlterConfigsResourceResponse>();
         var others = new List<AlterConfigsRequest.AlterConfigsResource>();
         foreach (var resource in request.Resources)

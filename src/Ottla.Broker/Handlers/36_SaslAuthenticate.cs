@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>SaslAuthenticate, key 36, versions 0 to 2: one step of that proof.</summary>
-/// <remarks>KIP-152. No listener authenticates yet; on one that does not, Kafka refuses it in the same way.</remarks>
+/// <remarks>KIP-152. <see cref="Authentication"/> serves it during a login. This handler gets it at any other time, and refuses it.</remarks>
 internal sealed class SaslAuthenticate : IHandler<SaslAuthenticateRequest, SaslAuthenticateResponse>
 {
     public static VersionRange Versions => new(0, 2);

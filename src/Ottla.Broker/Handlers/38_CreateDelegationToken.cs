@@ -1,24 +1,21 @@
-using Ottla.Broker.Net;
+using Ottla.Broker.Cluster;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>CreateDelegationToken, key 38, versions 1 to 3: gives out a token that stands for a user.</summary>
-/// <remarks>KIP-48. Tokens are given to those who have proved who they are, and on a listener without authentication nobody has: refused as by Kafka.</remarks>
-internal sealed class CreateDelegationToken : IHandler<CreateDelegationTokenRequest, CreateDelegationTokenResponse>
+/// <summary>CreateDelegationToken, key 38, versions 1 to 3: issues a token that stands for a user (KIP-48). The controller decides.</summary>
+/// <remarks>v2: flexible. v3: the owner may be another user (KIP-373).</remarks>
+internal sealed class CreateDelegationToken : IControllerApi<CreateDelegationTokenRequest, CreateDelegationTokenResponse>
 {
     public static VersionRange Versions => new(1, 3);
 
-    public ValueTask<CreateDelegationTokenResponse?> Handle(CreateDelegationTokenRequest request, RequestContext context) => new(new CreateDelegationTokenResponse
-    {
-        ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed,
-        PrincipalType = context.Principal.Type,
-        PrincipalName = context.Principal.Name,
-        TokenRequesterPrincipalType = context.ApiVersion >= 3 ? context.Principal.Type : "",
-        TokenRequesterPrincipalName = context.ApiVersion >= 3 ? context.Principal.Name : "",
-        IssueTimestampMs = -1,
-        ExpiryTimestampMs = -1,
-        MaxTimestampMs = -1,
-    });
+    public static MetadataDecision<CreateDelegationTokenResponse> Decide(Controller controller, CreateDelegationTokenRequest request, short version) =>
+        controller.Tokens.Create(request, version);
+
+    public static CreateDelegationTokenResponse Refuse(CreateDelegationTokenRequest request, short version, ErrorCode error, string? message) =>
+        TokenControl.Response(request, version, Principal.Anonymous, error);
 }

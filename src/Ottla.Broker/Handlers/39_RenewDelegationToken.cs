@@ -1,15 +1,19 @@
-using Ottla.Broker.Net;
+using Ottla.Broker.Cluster;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>RenewDelegationToken, key 39, versions 1 to 2: lets a token live longer.</summary>
-/// <remarks>KIP-48. Tokens are given to those who have proved who they are, and on a listener without authentication nobody has: refused as by Kafka.</remarks>
-internal sealed class RenewDelegationToken : IHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse>
+/// <summary>RenewDelegationToken, key 39, versions 1 to 2: extends the life of a token (KIP-48). The controller decides. v2: flexible.</summary>
+internal sealed class RenewDelegationToken : IControllerApi<RenewDelegationTokenRequest, RenewDelegationTokenResponse>
 {
     public static VersionRange Versions => new(1, 2);
 
-    public ValueTask<RenewDelegationTokenResponse?> Handle(RenewDelegationTokenRequest request, RequestContext context) => new(
-        new RenewDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed, ExpiryTimestampMs = -1 });
+    public static MetadataDecision<RenewDelegationTokenResponse> Decide(Controller controller, RenewDelegationTokenRequest request, short version) =>
+        controller.Tokens.Renew(request);
+
+    public static RenewDelegationTokenResponse Refuse(RenewDelegationTokenRequest request, short version, ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ExpiryTimestampMs = -1 };
 }

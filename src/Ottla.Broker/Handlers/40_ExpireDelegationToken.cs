@@ -1,15 +1,19 @@
-using Ottla.Broker.Net;
+using Ottla.Broker.Cluster;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>ExpireDelegationToken, key 40, versions 1 to 2: ends a token.</summary>
-/// <remarks>KIP-48. Tokens are given to those who have proved who they are, and on a listener without authentication nobody has: refused as by Kafka.</remarks>
-internal sealed class ExpireDelegationToken : IHandler<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse>
+/// <summary>ExpireDelegationToken, key 40, versions 1 to 2: ends a token, now or later (KIP-48). The controller decides. v2: flexible.</summary>
+internal sealed class ExpireDelegationToken : IControllerApi<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse>
 {
     public static VersionRange Versions => new(1, 2);
 
-    public ValueTask<ExpireDelegationTokenResponse?> Handle(ExpireDelegationTokenRequest request, RequestContext context) => new(
-        new ExpireDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed, ExpiryTimestampMs = -1 });
+    public static MetadataDecision<ExpireDelegationTokenResponse> Decide(Controller controller, ExpireDelegationTokenRequest request, short version) =>
+        controller.Tokens.Expire(request);
+
+    public static ExpireDelegationTokenResponse Refuse(ExpireDelegationTokenRequest request, short version, ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ExpiryTimestampMs = -1 };
 }

@@ -1,15 +1,53 @@
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
+using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>DescribeDelegationToken, key 41, versions 1 to 3: which tokens there are.</summary>
-/// <remarks>KIP-48. Tokens are given to those who have proved who they are, and on a listener without authentication nobody has: refused as by Kafka.</remarks>
-internal sealed class DescribeDelegationToken : IHandler<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse>
+/// <summary>DescribeDelegationToken, key 41, versions 1 to 3: lists tokens with their HMACs (KIP-48). v2: flexible. v3: the requester.</summary>
+/// <remarks>A client sees the tokens that it may renew, and those on which it has Describe, or DescribeTokens on their owner.</remarks>
+internal sealed class DescribeDelegationToken(PublishedMetadata cluster, DelegationTokenSecret? secret)
+    : IHandler<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse>
 {
     public static VersionRange Versions => new(1, 3);
 
-    public ValueTask<DescribeDelegationTokenResponse?> Handle(DescribeDelegationTokenRequest request, RequestContext context) => new(
-        new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed });
+    public ValueTask<DescribeDelegationTokenResponse?> Handle(DescribeDelegationTokenRequest request, RequestContext context)
+    {
+        if (secret is null) return new(new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenAuthDisabled });
+        var owners = request.Owners?.Select(owner => $"{owner.PrincipalType}:{owner.PrincipalName}").ToHashSet();
+        var visible =
+            from token in cluster.Image.Security.Tokens.Values
+            where owners is null || owners.Contains(token.Owner) || owners.Contains(token.Requester) || token.Renewers.Exists(owners.Contains)
+            where DelegationTokenSecret.MayRenew(context.Principal, token) || context.Allows(Operation.Describe, ResourceType.DelegationToken, token.TokenId)
+                || context.Allows(Operation.DescribeTokens, ResourceType.User, token.Owner)
+            select Described(token, context.ApiVersion);
+        return new(new DescribeDelegationTokenResponse { Tokens = [.. visible] });
+    }
+
+    private DescribeDelegationTokenResponse.DescribedDelegationToken Described(DelegationTokenRecord token, short version)
+    {
+        var (owner, requester) = (Parse(token.Owner), Parse(version >= 3 ? token.Requester : ""));
+        return new()
+        {
+            PrincipalType = owner.Type,
+            PrincipalName = owner.Name,
+            TokenRequesterPrincipalType = requester.Type,
+            TokenRequesterPrincipalName = requester.Name,
+            IssueTimestamp = token.IssueTimestamp,
+            ExpiryTimestamp = token.ExpirationTimestamp,
+            MaxTimestamp = token.MaxTimestamp,
+            TokenId = token.TokenId,
+            Hmac = secret!.HmacOf(token.TokenId),
+            Renewers = [.. token.Renewers.Select(Parse).Select(renewer => new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer
+                { PrincipalType = renewer.Type, PrincipalName = renewer.Name })],
+        };
+
+        static Principal Parse(string text) => Principal.Parse(text) ?? new("", text);
+    }
 }

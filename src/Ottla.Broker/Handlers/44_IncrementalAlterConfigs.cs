@@ -43,6 +43,7 @@ internal sealed class IncrementalAlterConfigsHere(ControllerLink controller, Bro
 
     public async ValueTask<IncrementalAlterConfigsResponse?> Handle(IncrementalAlterConfigsRequest request, RequestContext context)
     {
+        if (own is not null) await own.Ready;
         List<IncrementalAlterConfigsRequest.AlterConfigsResource> toAsk = [], loggersOfNodes = [];
         var answeredHere = new List<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse>();
         foreach (var resource in request.Resources)

@@ -6,7 +6,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>AlterUserScramCredentials, key 51, version 0: sets and removes users' passwords for SCRAM (KIP-554).</summary>
-/// <remarks>They are kept in the metadata; no listener asks for them yet.</remarks>
+/// <remarks>They are kept in the metadata. Open connections of a changed user are not affected.</remarks>
 internal sealed class AlterUserScramCredentials : IControllerApi<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>
 {
     public static VersionRange Versions => new(0, 0);

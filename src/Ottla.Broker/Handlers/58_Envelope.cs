@@ -1,6 +1,7 @@
 using System.Net;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Net;
+using Ottla.Broker.Security;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -15,7 +16,8 @@ namespace Ottla.Broker.Handlers;
 /// What the envelope holds is borrowed from the frame, so the frame is kept until the answer is written.
 /// </remarks>
 /// <param name="committedEnd">How far the metadata are committed; told to the broker (<see cref="EnvelopeOffset"/>).</param>
-internal sealed class Envelope(Func<Offset> committedEnd) : IHandler<EnvelopeRequest, EnvelopeResponse>
+/// <param name="authorizer">Judges the request inside, also when this node's own broker forwarded it.</param>
+internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? authorizer = null) : IHandler<EnvelopeRequest, EnvelopeResponse>
 {
     private const int IPv4Bytes = 4;
     private const int IPv6Bytes = 16;
@@ -36,6 +38,7 @@ internal sealed class Envelope(Func<Offset> committedEnd) : IHandler<EnvelopeReq
             ListenerName = context.ListenerName,
             ClientHost = new IPAddress(request.ClientHostAddress.Span).ToString(),
             Stopping = context.Ending,
+            Authorizer = authorizer,
         };
         ValueTask<IMessage?> running;
         RequestHeader header;

@@ -1,8 +1,8 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -36,9 +36,13 @@ internal sealed class DescribeCluster(PublishedMetadata cluster, bool ofControll
         response.ControllerId = (leader?.Invoke() ?? cluster.Self).Value;
         if (ofControllers) AddControllers(response, context.ListenerName);
         else AddBrokers(response, request, context.ListenerName);
-        if (request.IncludeClusterAuthorizedOperations) response.ClusterAuthorizedOperations = AuthorizedOperations.Cluster;
+        if (request.IncludeClusterAuthorizedOperations) response.ClusterAuthorizedOperations = OperationsOf(context);
         return new(response);
     }
+
+    /// <summary>A client that may not describe the cluster is shown no operation at all.</summary>
+    public static int OperationsOf(RequestContext context) =>
+        context.Allows(Operation.Describe, ResourceType.Cluster) ? context.OperationsOn(ResourceType.Cluster) : 0;
 
     private void AddBrokers(DescribeClusterResponse response, DescribeClusterRequest request, string listener)
     {

@@ -1,8 +1,8 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -18,7 +18,7 @@ internal sealed class ConsumerGroupDescribe(GroupCoordinator groups) : IHandler<
         if (!request.IncludeAuthorizedOperations) return response;
         foreach (var group in response.Groups)
         {
-            if (group.ErrorCode == ErrorCode.None) group.AuthorizedOperations = AuthorizedOperations.Group;
+            if (group.ErrorCode == ErrorCode.None) group.AuthorizedOperations = context.OperationsOn(ResourceType.Group, group.GroupId);
         }
 
         return response;

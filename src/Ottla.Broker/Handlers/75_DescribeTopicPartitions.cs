@@ -1,10 +1,10 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
-using Ottla.Metadata.Image;
 using Ottla.Metadata.Control;
+using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -31,6 +31,12 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
         var left = Math.Clamp(request.ResponsePartitionLimit, 1, partitionsMax);
         foreach (var name in names.Distinct().Where(n => string.CompareOrdinal(n, from) >= 0).Order(StringComparer.Ordinal))
         {
+            if (!(asked ? context.Authorize(Operation.Describe, ResourceType.Topic, name) : context.Allows(Operation.Describe, ResourceType.Topic, name)))
+            {
+                if (asked) response.Topics.Add(new() { Name = name, ErrorCode = ErrorCode.TopicAuthorizationFailed });
+                continue;
+            }
+
             if (image.Topics.Find(name) is not { } topic)
             {
                 if (asked) response.Topics.Add(Unknown(name));
@@ -45,7 +51,7 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
             }
 
             var end = (int)Math.Min(topic.PartitionCount, (long)first + left);
-            response.Topics.Add(Described(topic, image.Cluster, first, end));
+            response.Topics.Add(Described(topic, image.Cluster, first, end, context));
             left -= Math.Max(0, end - first);
             if (end >= topic.PartitionCount) continue;
             response.NextCursor = new() { TopicName = name, PartitionIndex = end };
@@ -70,14 +76,14 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
     };
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Described(
-        TopicImage topic, ClusterImage nodes, int first, int end)
+        TopicImage topic, ClusterImage nodes, int first, int end, RequestContext context)
     {
         var described = new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
         {
             Name = topic.Name,
             TopicId = topic.Id,
             IsInternal = TopicNames.IsInternal(topic.Name),
-            TopicAuthorizedOperations = AuthorizedOperations.Topic,
+            TopicAuthorizedOperations = context.OperationsOn(ResourceType.Topic, topic.Name),
         };
         for (var number = first; number < end; number++)
         {

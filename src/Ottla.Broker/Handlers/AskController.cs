@@ -15,11 +15,11 @@ internal sealed class AskController<TRequest, TResponse, TApi>(ControllerLink co
 {
     public static VersionRange Versions => TApi.Versions;
 
-    public static TResponse? Refuse(TRequest request, short version, ErrorCode error) => TApi.Refuse(request, version, error, null);
+    public static TResponse? Refuse(TRequest request, short version, ErrorCode error) => TApi.Refuse(request, version, error, error.UsualMessage());
 
     public async ValueTask<TResponse?> Handle(TRequest request, RequestContext context)
     {
-        var asker = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost) { User = context.Principal.Name };
+        var asker = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost) { User = context.Principal.Name, Principal = context.Principal };
         var (response, refusal) = await controller.Ask<TRequest, TResponse, TApi>(
             request, context.ApiVersion, asker, ForwardedClient.Of(context), context.Ending).ConfigureAwait(false);
         context.Refusal = refusal;

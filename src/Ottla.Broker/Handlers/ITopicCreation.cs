@@ -5,6 +5,9 @@ namespace Ottla.Broker.Handlers;
 /// <summary>Creates the topics that a request needs and nobody has created. Any thread.</summary>
 internal interface ITopicCreation
 {
+    /// <summary>Whether <see cref="Request"/> would create the topic.</summary>
+    bool IsAutomatic(string topic);
+
     /// <summary>A client asked for a topic that does not exist. Starts its creation if that is allowed, and does not wait.</summary>
     void Request(string topic, RequestContext context);
 

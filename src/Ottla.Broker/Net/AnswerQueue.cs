@@ -48,6 +48,9 @@ internal sealed class AnswerQueue(IByteStream stream, RequestMemory memory, Acti
         }
     }
 
+    /// <summary>Writes a frame without a response header, as SASL messages are sent after SaslHandshake v0.</summary>
+    public void AddBare(ReadOnlyMemory<byte> bytes) => _writer.WriteBytes(bytes, flexible: false);
+
     public async ValueTask Flush()
     {
         if (IsEmpty) return;

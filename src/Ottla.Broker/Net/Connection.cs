@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Metrics.Recording;
+using Ottla.Broker.Security;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Primitives;
@@ -42,6 +43,9 @@ internal sealed partial class Connection(
 
     public string ClientHost => context.ClientHost;
 
+    /// <summary>Null on a PLAINTEXT listener.</summary>
+    public ListenerSecurity? Security { get; init; }
+
     /// <inheritdoc cref="RequestContext.Software"/>
     public (string Name, string Version) Software => context.Software;
 
@@ -77,9 +81,12 @@ internal sealed partial class Connection(
     {
         using var frames = new FrameReader(stream, limits.Memory, limits.FrameBytesMax);
         using var answers = new AnswerQueue(stream, limits.Memory, context.Clock is { } clock ? clock.Failed : null);
+        using var login = Security is null ? null : new Authentication(Security, stream, context, endpoints);
         context.Frames = frames;
         try
         {
+            if (login is not null && !await login.Begin().ConfigureAwait(false)) return;
+            frames.LoginBytesMax = login?.LoginBytesMax;
             while (true)
             {
                 if (!frames.HasNext || answers.IsFull)
@@ -93,7 +100,22 @@ internal sealed partial class Connection(
                 if (frames.IsDrained && !frames.Took(await frames.Receive().ConfigureAwait(false))) break;
                 if (await frames.Next().ConfigureAwait(false) is not { } frame) break;
                 _state = State.AtWork;
-                await Answer(frame, answers).ConfigureAwait(false);
+                if (login is null || login.Admits(frame.Span))
+                {
+                    await Answer(frame, answers).ConfigureAwait(false);
+                }
+                else if (await login.Step(frame, answers).ConfigureAwait(false))
+                {
+                    frames.LoginBytesMax = login.LoginBytesMax;
+                    context.Begin(frame.Length);
+                }
+                else
+                {
+                    _state = State.Sending;
+                    await answers.Flush().ConfigureAwait(false);
+                    break;
+                }
+
                 frames.Release();
                 context.Request = null;
                 if (context.ThrottleMs > 0) await Mute(answers).ConfigureAwait(false);

@@ -22,20 +22,7 @@ internal static class ErrorAnswers
         DescribeProducersRequest producers => new DescribeProducersResponse { Topics = [.. producers.Topics.Select(t => Described(t, error))] },
         MetadataRequest metadata when version < 13 =>
             new MetadataResponse { Topics = [.. (metadata.Topics ?? []).Select(t => Described(t, version, error))] },
-        _ => OfGroups(request, version, error) ?? OfTransactions(request, version, error) ?? OfTopics(request, error) ?? OfConfigs(request, error) ?? OfAcls(request, error),
-    };
-
-    public static CreateAclsResponse Of(CreateAclsRequest request, ErrorCode error, string? message = null) =>
-        new() { Results = [.. request.Creations.Select(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message })] };
-
-    public static DeleteAclsResponse Of(DeleteAclsRequest request, ErrorCode error, string? message = null) =>
-        new() { FilterResults = [.. request.Filters.Select(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message })] };
-
-    private static IMessage? OfAcls(IMessage request, ErrorCode error) => request switch
-    {
-        CreateAclsRequest create => Of(create, error),
-        DeleteAclsRequest delete => Of(delete, error),
-        _ => null,
+        _ => OfGroups(request, version, error) ?? OfTransactions(request, version, error) ?? OfTopics(request, error) ?? OfConfigs(request, error),
     };
 
     private static IMessage? OfGroups(IMessage request, short version, ErrorCode error) => request switch
@@ -87,9 +74,11 @@ internal static class ErrorAnswers
             Results =
             [
                 .. configs.Resources.Select(r =>
-                    new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = r.ResourceType, ResourceName = r.ResourceName, ErrorCode = error }),
+                    new DescribeConfigsResponse.DescribeConfigsResult
+                        { ResourceType = r.ResourceType, ResourceName = r.ResourceName, ErrorCode = error, ErrorMessage = error.UsualMessage() }),
             ],
         },
+        DescribeLogDirsRequest when error == ErrorCode.ClusterAuthorizationFailed => new DescribeLogDirsResponse { ErrorCode = error },
         DescribeLogDirsRequest => new DescribeLogDirsResponse { ErrorCode = error, Results = [new() { ErrorCode = error }] },
         AlterReplicaLogDirsRequest alter => new AlterReplicaLogDirsResponse { Results = [.. alter.Dirs.SelectMany(d => d.Topics).Select(t => Moved(t, error))] },
         _ => null,
@@ -98,13 +87,14 @@ internal static class ErrorAnswers
     private static MetadataResponse.MetadataResponseTopic Described(MetadataRequest.MetadataRequestTopic topic, short version, ErrorCode error) =>
         new() { Name = version < 12 ? topic.Name ?? "" : topic.Name, TopicId = topic.TopicId, ErrorCode = error };
 
-    private static FetchResponse Fetched(FetchRequest fetch, ErrorCode error) => new()
+    public static FetchResponse Fetched(FetchRequest fetch, ErrorCode error) => new()
     {
         Responses =
         [
             .. fetch.Topics.Select(t => new FetchResponse.FetchableTopicResponse
             {
                 Topic = t.Topic,
+                TopicId = t.TopicId,
                 Partitions =
                 [
                     .. t.Partitions.Select(p =>

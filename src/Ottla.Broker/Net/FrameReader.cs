@@ -50,6 +50,9 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         }
     }
 
+    /// <summary>A lower limit on frames during a SASL login, when a frame may also be empty; null at other times.</summary>
+    public int? LoginBytesMax { get; set; }
+
     /// <summary>Whether no byte of the next frame has come.</summary>
     public bool IsDrained => _start == _end;
 
@@ -73,9 +76,16 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             if (_end - _start >= LengthBytes)
             {
                 var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+                if (length > LoginBytesMax)
+                {
+                    throw new MalformedMessageException(IsTlsHandshake(length)
+                        ? "a TLS handshake, but this listener is SASL_PLAINTEXT. Set security.protocol=SASL_PLAINTEXT in the client"
+                        : $"a frame of {length:N0} bytes before authentication; the limit is {LoginBytesMax:N0} (sasl.server.max.receive.size)");
+                }
+
                 if (IsTlsHandshake(length) && length > frameBytesMax)
                     throw new MalformedMessageException("a TLS handshake, but this listener is PLAINTEXT. Set security.protocol=PLAINTEXT in the client");
-                if (length <= 0) throw new MalformedMessageException($"a frame of {length} bytes");
+                if (length < (LoginBytesMax is null ? 1 : 0)) throw new MalformedMessageException($"a frame of {length} bytes");
                 if (length > frameBytesMax) throw new MalformedMessageException($"a frame of {length:N0} bytes; the limit is {frameBytesMax:N0} (socket.request.max.bytes)");
                 if (_end - _start - LengthBytes >= length)
                 {

@@ -1,11 +1,13 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Quotas;
+using Ottla.Broker.Security;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
+using Ottla.Security.Tls;
 
 namespace Ottla.Broker.Net;
 
@@ -62,6 +64,12 @@ internal sealed partial class Listener : IDisposable
 
     /// <summary>Learns how long requests take; null where nobody asks for it.</summary>
     public RequestMeter? Meter { get; init; }
+
+    /// <summary>Null for PLAINTEXT.</summary>
+    public ListenerSecurity? Security { get; init; }
+
+    /// <summary>Null if the node has none.</summary>
+    public NodeAuthorizer? Authorizer { get; init; }
 
     public int Port => _socket.Port;
 
@@ -174,6 +182,7 @@ internal sealed partial class Listener : IDisposable
     private void Welcome(IByteStream stream)
     {
         var number = Interlocked.Increment(ref _number);
+        if (Security?.Tls is not null) stream = new TlsStream(stream);
         var context = new RequestContext
         {
             ListenerName = _name,
@@ -181,9 +190,10 @@ internal sealed partial class Listener : IDisposable
             Stopping = _stopping,
             Stream = stream,
             Quotas = _quotas,
+            Authorizer = Authorizer,
             Clock = Meter is null ? null : new RequestClock(Meter),
         };
-        var connection = new Connection(stream, _endpoints, context, _limits, _time, _badInput, _log);
+        var connection = new Connection(stream, _endpoints, context, _limits, _time, _badInput, _log) { Security = Security };
         // the entry must be there before the connection can end
         var started = new TaskCompletionSource();
         _connections[number] = (connection, Serve(number, connection, started.Task));

@@ -1,11 +1,14 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Quotas;
+using Ottla.Broker.Security;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
+using Ottla.Security;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Net;
 
@@ -16,6 +19,7 @@ internal sealed class RequestContext : IDisposable
 {
     private CancellationTokenSource? _ending;
     private string? _printedHost;
+    private ClientAccess? _access;
 
     public required string ListenerName { get; init; }
 
@@ -33,7 +37,17 @@ internal sealed class RequestContext : IDisposable
     /// <summary>Takes the time of requests; null where nobody can read it.</summary>
     public RequestClock? Clock { get; init; }
 
-    public Principal Principal { get; set; } = Principal.Anonymous;
+    public Principal Principal
+    {
+        get;
+        set => (field, _access) = (value, null);
+    } = Principal.Anonymous;
+
+    /// <summary>Null if the node has none, and for the node's requests to its own controller.</summary>
+    public NodeAuthorizer? Authorizer { get; init; }
+
+    /// <summary>The client's rights; null if everything is allowed.</summary>
+    public ClientAccess? Access => Authorizer is null ? null : _access ??= Authorizer.AccessOf(Principal, ClientHost);
 
     public ApiKey ApiKey { get; set; }
 
@@ -83,6 +97,15 @@ internal sealed class RequestContext : IDisposable
         Frames?.Release();
     }
 
+    /// <inheritdoc cref="ClientAccess.Authorize"/>
+    public bool Authorize(Operation operation, ResourceType type, string name = AclRule.ClusterName) => Access?.Authorize(operation, type, name, ApiKey) ?? true;
+
+    /// <inheritdoc cref="ClientAccess.Allows"/>
+    public bool Allows(Operation operation, ResourceType type, string name = AclRule.ClusterName) => Access?.Allows(operation, type, name) ?? true;
+
+    /// <summary>The bits of the operations that the client may do (KIP-430).</summary>
+    public int OperationsOn(ResourceType type, string name = AclRule.ClusterName) => AuthorizedOperations.Of(Access, type, name);
+
     /// <summary>A new request begins.</summary>
     public void Begin(int frameBytes) => (FrameBytes, ThrottleMs, IsOfNode) = (frameBytes, 0, false);
 
@@ -114,7 +137,8 @@ internal sealed class RequestContext : IDisposable
 
     /// <summary>What coordinators want to know of it; a host is written with a slash before it, as Java prints addresses and tools show
     /// them.</summary>
-    public Caller ForCoordinators() => new(ClientId ?? "", _printedHost ??= "/" + ClientHost, ApiVersion, ApiKey, IsOneOfMany: Turn is not null);
+    public Caller ForCoordinators() =>
+        new(ClientId ?? "", _printedHost ??= "/" + ClientHost, ApiVersion, ApiKey, IsOneOfMany: Turn is not null) { MayDescribeTopic = Access?.MayDescribeTopic };
 
     /// <summary>The connection has ended.</summary>
     public void Dispose()
@@ -122,12 +146,4 @@ internal sealed class RequestContext : IDisposable
         Clock?.GiveUp();
         _ending?.Dispose();
     }
-}
-
-/// <summary>Who is at the other end (KIP-11): `User:ANONYMOUS` on a listener without authentication.</summary>
-internal sealed record Principal(string Type, string Name)
-{
-    public static readonly Principal Anonymous = new("User", "ANONYMOUS");
-
-    public override string ToString() => $"{Type}:{Name}";
 }

@@ -28,6 +28,9 @@ internal sealed class PartitionFinder(IHostedTopics partitions, PublishedMetadat
 
     public Partition? Find(string name, int partition) => partitions.Find(name)?.Find(partition);
 
+    /// <summary>Null if the topic is given by an unknown id.</summary>
+    public string? NameOf(string name, Uuid id, bool byId) => byId ? cluster.Image.Topics.Find(id)?.Name : name;
+
     /// <summary>Why a partition is not found here: nobody knows it, or others have it.</summary>
     public ErrorCode WhyNot(string name, Uuid id, bool byId, int partition)
     {

@@ -1,3 +1,5 @@
+using Ottla.Security.Authorization;
+
 namespace Ottla.Broker.Security;
 
 /// <summary>Bits of the operations that a principal may do on a resource (KIP-430). Without an authorizer it is all that the resource
@@ -6,6 +8,22 @@ internal static class AuthorizedOperations
 {
     /// <summary>What the wire carries when nobody asked.</summary>
     public const int NotAsked = int.MinValue;
+
+    /// <summary>Those operations of a topic, a group or the cluster that a client may do.</summary>
+    /// <param name="access">Null without an authorizer.</param>
+    /// <param name="type">The resource's type.</param>
+    /// <param name="name">Its name.</param>
+    public static int Of(ClientAccess? access, ResourceType type, string name)
+    {
+        var bits = type switch { ResourceType.Topic => Topic, ResourceType.Group => Group, _ => Cluster };
+        for (var operation = Operation.Read; access is not null && operation <= Operation.IdempotentWrite; operation++)
+        {
+            var bit = 1 << (int)operation;
+            if ((bits & bit) != 0 && !access.Allows(operation, type, name)) bits &= ~bit;
+        }
+
+        return bits;
+    }
 
     /// <summary>Read, write, create, delete, alter, describe, and describe and alter configs.</summary>
     public const int Topic = 1 << 3 | 1 << 4 | 1 << 5 | 1 << 6 | 1 << 7 | 1 << 8 | 1 << 10 | 1 << 11;

@@ -1,3 +1,4 @@
+using Ottla.Broker.Access;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
@@ -33,13 +34,13 @@ internal sealed class BrokerRole
 
         // these two APIs span features
         var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry);
-        Endpoints = new Endpoints(
+        Endpoints = AccessRules.Guard(
         [
             .. _features.SelectMany(feature => feature.Endpoints()),
             Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
             Serve.With<FindCoordinatorRequest, FindCoordinatorResponse, FindCoordinator>(
                 new(node.Cluster, groups.Coordinator, transactions.Coordinator, Topics.Creation)),
-        ]);
+        ], node.Security.Authorizer is not null, atController: false);
         versions.Describe(Endpoints);
     }
 

@@ -1,3 +1,4 @@
+using Ottla.Broker.Access;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
@@ -18,8 +19,8 @@ internal static class ControllerApis
         var (metadata, controller, quorum) = (node.Cluster, node.Controller, new QuorumRequests(node.Controller));
         var link = new ControllerLink(controller, static () => Task.CompletedTask);
         var versions = new ApiVersions(metadata);
-        var envelope = new Envelope(() => controller.Image.Provenance.EndOffset);
-        var endpoints = new Endpoints(
+        var envelope = new Envelope(() => controller.Image.Provenance.EndOffset, node.Security.Authorizer);
+        var endpoints = AccessRules.Guard(
         [
             .. TopicFeature.OfController(link),
             .. QuotaFeature.OfController(link),
@@ -50,7 +51,7 @@ internal static class ControllerApis
             Serve.ByQuorumLeader<AddRaftVoterRequest, AddRaftVoterResponse, AddRaftVoter>(quorum),
             Serve.ByQuorumLeader<RemoveRaftVoterRequest, RemoveRaftVoterResponse, RemoveRaftVoter>(quorum),
             Serve.With<UpdateRaftVoterRequest, UpdateRaftVoterResponse, UpdateRaftVoter>(new(quorum)),
-        ]);
+        ], node.Security.Authorizer is not null, atController: true);
         versions.Describe(endpoints);
         envelope.Describe(endpoints);
         return endpoints;

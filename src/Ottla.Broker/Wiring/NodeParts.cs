@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Configs;
+using Ottla.Broker.Security;
 using Ottla.Broker.Storage;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Service;
-using Ottla.Network;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 
@@ -19,10 +19,11 @@ namespace Ottla.Broker.Wiring;
 /// <param name="Loggers">The log levels.</param>
 /// <param name="Controller">This node's replica of the metadata log, whether it can lead or not.</param>
 /// <param name="Member">Its registration and its links to the controller.</param>
+/// <param name="Security">Its authorizer and its credentials.</param>
 /// <param name="Stopping">Cancelled when the node stops.</param>
 internal sealed record NodeParts(
     BrokerSettings Settings, BrokerHost Host, NodeDirectories Directories, PublishedMetadata Cluster, DynamicSettings Dynamic, BrokerLoggers Loggers,
-    ControllerService Controller, ClusterMember Member, CancellationToken Stopping)
+    ControllerService Controller, ClusterMember Member, NodeSecurity Security, CancellationToken Stopping)
 {
     /// <summary>The epoch of this broker's registration, fenced or not.</summary>
     public BrokerEpoch OwnEpoch() => Member.Broker?.Epoch ?? BrokerEpoch.None;
@@ -32,5 +33,5 @@ internal sealed record NodeParts(
     /// <summary>New links to the other brokers; the caller disposes them.</summary>
     public BrokerLinks LinksFor(string purpose) => new(
         new LinkOptions { ClientId = $"broker-{Settings.NodeId}-{purpose}", PoolsAnswers = false },
-        new NetworkPlatform(Host.Transport, Host.Time, Host.Random, Host.Fault), Settings.Node.InterBrokerListenerName, () => Cluster.Image.Cluster);
+        Security.ToBrokers, Settings.Node.InterBrokerListenerName, () => Cluster.Image.Cluster);
 }

@@ -36,6 +36,8 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
     private readonly SharedTable<string, Task> _atWork = new(StringComparer.Ordinal);
     private readonly SparseLog _refused = new(time, TimeSpan.FromSeconds(30));
 
+    public bool IsAutomatic(string topic) => TopicNames.IsInternal(topic) || settings.Current.Topics.AutoCreateTopicsEnable;
+
     public void Request(string topic, RequestContext context)
     {
         if (TopicNames.IsInternal(topic)) Unawaited.Watch(EnsureInternal(topic), fault);

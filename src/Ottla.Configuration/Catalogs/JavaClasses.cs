@@ -18,7 +18,7 @@ public static class JavaClasses
             "Ottla cannot run this Java class. Remove the setting and set quotas for users and client ids: configs --alter --entity-type users --add-config "
                 + "producer_byte_rate=...",
         "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
-            "Ottla cannot run this Java class, so every client would be User:ANONYMOUS and per-user quotas would not apply. Remove the setting",
+            "Ottla cannot run this Java class. Remove the setting, and use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
         _ => null,
     };
 

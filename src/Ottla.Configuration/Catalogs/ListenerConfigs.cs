@@ -13,6 +13,8 @@ public static class ListenerConfigs
         "connections.max.reauth.ms", "sasl.server.max.receive.size",
     ];
 
+    private static readonly string[] Mechanisms = ["plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer.", "gssapi."];
+
     /// <summary>The config without its listener; the name itself when it is no listener's.</summary>
     public static string BaseNameOf(string name)
     {
@@ -20,6 +22,11 @@ public static class ListenerConfigs
         var dot = name.IndexOf('.', Prefix.Length);
         if (dot < 0 || dot + 1 == name.Length) return name;
         var rest = name[(dot + 1)..];
+        foreach (var mechanism in Mechanisms)
+        {
+            if (rest.StartsWith(mechanism + "sasl.", StringComparison.Ordinal)) return rest[mechanism.Length..];
+        }
+
         foreach (var config in OfMechanisms)
         {
             if (rest.EndsWith(config, StringComparison.Ordinal)) return config;

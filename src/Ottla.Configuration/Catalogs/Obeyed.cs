@@ -13,7 +13,11 @@ public static class Obeyed
     public static bool ByBroker(string name) => (_ofBrokers ??= Read(OfBrokers)).Contains(name);
 
     /// <summary>Configs that a listener may have of its own.</summary>
-    public static bool ByListener(string name) => name is "max.connections" or "max.connection.creation.rate";
+    public static bool ByListener(string name) => name is "max.connections" or "max.connection.creation.rate" || (IsOfAuthentication(name) && ByBroker(name));
+
+    internal static bool IsOfAuthentication(string name) =>
+        name.StartsWith("ssl.", StringComparison.Ordinal) || name.StartsWith("sasl.", StringComparison.Ordinal)
+        || name is "connections.max.reauth.ms" or "connection.failed.authentication.delay.ms" or "principal.builder.class";
 
     public static bool ByTopic(string name) => (_ofTopics ??= Read(OfTopics)).Contains(name);
 
@@ -81,6 +85,24 @@ public static class Obeyed
         max.incremental.fetch.session.cache.slots max.request.partition.size.limit
         metadata.log.segment.bytes internal.metadata.log.segment.bytes metadata.log.segment.ms metadata.log.max.record.bytes.between.snapshots
         metadata.log.max.snapshot.interval.ms internal.metadata.delete.delay.millis metadata.max.retention.bytes metadata.max.retention.ms
+        authorizer.class.name principal.builder.class connections.max.reauth.ms connection.failed.authentication.delay.ms
+        delegation.token.secret.key delegation.token.max.lifetime.ms delegation.token.expiry.time.ms delegation.token.expiry.check.interval.ms
+        ssl.keystore.type ssl.keystore.location ssl.keystore.password ssl.keystore.key ssl.keystore.certificate.chain ssl.key.password
+        ssl.truststore.type ssl.truststore.location ssl.truststore.password ssl.truststore.certificates ssl.allow.dn.changes ssl.allow.san.changes
+        ssl.client.auth ssl.enabled.protocols ssl.cipher.suites ssl.endpoint.identification.algorithm ssl.principal.mapping.rules ssl.engine.factory.class
+        sasl.enabled.mechanisms sasl.jaas.config sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol sasl.server.max.receive.size
+        sasl.server.callback.handler.class sasl.client.callback.handler.class sasl.login.callback.handler.class sasl.login.class
+        sasl.login.read.timeout.ms sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms
+        sasl.kerberos.service.name sasl.kerberos.principal.to.local.rules
+        sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
+        sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
+        sasl.oauthbearer.allow.unverified.audience sasl.oauthbearer.allow.unverified.issuer sasl.oauthbearer.clock.skew.seconds
+        sasl.oauthbearer.sub.claim.name sasl.oauthbearer.jwt.validator.class sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.token.endpoint.url
+        sasl.oauthbearer.scope sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
+        sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.template.file sasl.oauthbearer.assertion.private.key.file
+        sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.claim.aud sasl.oauthbearer.assertion.claim.iss
+        sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.claim.exp.seconds sasl.oauthbearer.assertion.claim.nbf.seconds
+        sasl.oauthbearer.assertion.claim.jti.include
         """;
 
     private const string OfTopics = """

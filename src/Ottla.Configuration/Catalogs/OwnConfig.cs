@@ -13,12 +13,17 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
     /// <summary>The one that a node tells others of, where they ask for it by its name.</summary>
     public const string HttpListenerName = "ottla.http.listener";
 
+    public const string AuthenticationTimeoutName = "ottla.authentication.timeout.ms";
+    public const string UnsignedTokensName = "ottla.sasl.oauthbearer.allow.unsigned";
+
     public static IReadOnlyList<OwnConfig> All { get; } =
     [
         new(HttpListenerName, null, "HOST:PORT for the console, /metrics and /health. Defaults to 127.0.0.1:8080 when there is no properties file."),
         new(ConsoleSettings.UsersName, null,
             "Console users: comma-separated entries from ottla console password. If not set, only local connections are allowed; * allows anyone."),
         new(ConsoleSettings.ReadOnlyName, "false", "Whether the console is read-only."),
+        new(AuthenticationTimeoutName, "30000", "Time that a connection has for its TLS handshake and its SASL login."),
+        new(UnsignedTokensName, "false", "Whether an OAUTHBEARER listener without a JWKS URL accepts unsigned tokens, which anyone can forge. For development only."),
         new("ottla.log.dir", null, "Directory for the node's server.log, which is written in addition to standard output."),
         new(MetricsSettings.PartitionsMaxName, Text(new MetricsSettings().PartitionsMax), "Maximum number of partitions with per-partition metrics; 0 disables them."),
         new(MetricsSettings.GroupOffsetsMaxName, Text(new MetricsSettings().GroupOffsetsMax), "Maximum number of committed offsets (group and partition) with lag metrics; 0 "

@@ -7,9 +7,13 @@ namespace Ottla.Configuration.Catalogs;
 public static class WithoutEffect
 {
     private const string Reasons = """
-        authorizer.,super.users,allow.everyone. ACLs are not supported yet, so every client may perform every operation
-        ssl.,sasl.,security.providers,principal.builder.,connections.max.reauth.,connection.failed. authentication and TLS are not supported yet
-        delegation.token. delegation tokens need authentication, which is not supported yet
+        security.providers,ssl.provider,ssl.keymanager.,ssl.trustmanager.,ssl.secure.random. the operating system's TLS library is used
+        ssl.protocol only ssl.enabled.protocols selects the TLS versions
+        sasl.kerberos.kinit.,sasl.kerberos.min.,sasl.kerberos.ticket. the system's Kerberos library renews tickets from the keytab when it needs them
+        sasl.login.refresh. an access token is renewed at the next login after 80 % of its lifetime
+        sasl.login.connect. sasl.login.read.timeout.ms limits the whole request
+        sasl.oauthbearer.assertion.algorithm the algorithm follows from the type of the private key
+        sasl.oauthbearer.scope.claim. the authorizer does not use scopes
         remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. tiered storage is not supported yet
         group.share.,share.,errors.deadletterqueue. share groups are not supported yet
         group.streams.,streams. streams groups are not supported yet

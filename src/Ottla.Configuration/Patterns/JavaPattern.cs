@@ -21,9 +21,13 @@ public sealed class JavaPattern
     public JavaPattern(string text)
     {
         _text = text;
-        _translated = new JavaPatternTranslation(text).Translate();
+        _translated = Translate(text);
         _regex = new Regex($@"\A(?:{_translated})\z", RegexOptions.CultureInvariant, _patience);
     }
+
+    /// <summary>The same pattern in .NET's syntax.</summary>
+    /// <exception cref="ArgumentException">The pattern is invalid.</exception>
+    public static string Translate(string text) => new JavaPatternTranslation(text).Translate();
 
     /// <exception cref="TimeoutException">It takes more than a second; the message says so.</exception>
     public bool Matches(string name)

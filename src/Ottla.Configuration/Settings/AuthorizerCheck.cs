@@ -2,26 +2,28 @@ using Ottla.Configuration.Sources;
 
 namespace Ottla.Configuration.Settings;
 
-/// <summary>An authorizer is asked for, and there is none yet: the node starts only where everybody is let in anyway.</summary>
+/// <summary>Checks the authorizer's settings, which are not in Kafka's catalog of broker configs.</summary>
 public static class AuthorizerCheck
 {
-    private const string Name = "authorizer.class.name";
+    public const string Name = "authorizer.class.name";
+    public const string Standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    public const string SuperUsers = "super.users";
+    public const string AllowEveryone = "allow.everyone.if.no.acl.found";
 
-    private const string Standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    public static bool IsConfigured(StaticConfig config) => !string.IsNullOrWhiteSpace(config[Name]);
 
-    /// <summary>Who comes by a listener without authentication.</summary>
-    private const string Anybody = "User:ANONYMOUS";
-
-    /// <summary>Whether Apache Kafka would apply the cluster's ACLs to this node's clients, all of which are anonymous.</summary>
-    public static bool NeedsAclEnforcement(StaticConfig config) =>
-        !string.IsNullOrWhiteSpace(config[Name]) && !(config["super.users"] ?? "").Split(';', StringSplitOptions.TrimEntries).Contains(Anybody);
+    /// <summary>Whether ACLs apply to clients that do not authenticate.</summary>
+    public static bool NeedsAclEnforcement(StaticConfig config) => IsConfigured(config) && !SuperUsersOf(config).Contains("User:ANONYMOUS");
 
     internal static void Judge(StaticConfig config, Findings findings)
     {
-        if (string.IsNullOrWhiteSpace(config[Name])) return;
-        if (NeedsAclEnforcement(config) && config["allow.everyone.if.no.acl.found"]?.Trim() != "true")
-            findings.Refuse(Name, "ACLs are not supported yet, so any client could do what this authorizer denies. Remove the setting only if the network is trusted");
-        else if (config[Name]!.Trim() != Standard)
-            findings.Refuse(Name, "Ottla cannot run this Java class, so any client could do what it denies. Remove the setting only if the network is trusted");
+        if (!IsConfigured(config)) return;
+        if (config[Name]!.Trim() != Standard) findings.Refuse(Name, $"Ottla cannot run this Java class. Use {Standard}");
+        if (config[AllowEveryone]?.Trim() is { Length: > 0 } text && !bool.TryParse(text, out _)) findings.Refuse(AllowEveryone, "it must be true or false");
+        if (SuperUsersOf(config).Any(user => !user.Contains(':', StringComparison.Ordinal) || user.Contains(",User:", StringComparison.Ordinal)))
+            findings.Refuse(SuperUsers, "it must list principals with their type, separated by semicolons, such as User:admin;User:CN=node");
     }
+
+    private static string[] SuperUsersOf(StaticConfig config) =>
+        (config[SuperUsers] ?? "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }

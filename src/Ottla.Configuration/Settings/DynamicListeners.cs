@@ -21,7 +21,6 @@ public static class DynamicListeners
         {
             if (!node.IsBroker || node.IsControllerListener(changed.Name) || node.AdvertisedListeners.Any(told => told.Name == changed.Name))
                 reason ??= $"{changed.Name} is advertised, so it cannot change while the node runs; change the properties file and restart the node";
-            if (changed.Protocol != SecurityProtocol.Plaintext) reason ??= $"{changed.Name} uses {ListenerParser.NameOf(changed.Protocol)}; only PLAINTEXT is supported";
         }
 
         return reason is null ? wanted : null;

@@ -15,8 +15,10 @@ public static class IgnoredConfigs
             return isIgnored ? $"{WithoutEffect.Reason(name) ?? "Ottla does not know it"}." : null;
         }
 
-        if (Obeyed.ByBrokerOrListener(name)) return null;
         var baseName = ListenerConfigs.BaseNameOf(name);
+        if (baseName.StartsWith("sasl.", StringComparison.Ordinal) && Obeyed.ByBroker(baseName))
+            return "SASL settings are read when a listener opens; for a listener of the properties file, change that file and restart the node.";
+        if (Obeyed.ByBrokerOrListener(name)) return null;
         if (BrokerConfigs.Catalog.Knows(baseName)) return $"{WithoutEffect.Reason(baseName) ?? WithoutEffect.NotPerListener}.";
         return "it is not a known broker config." + (NearestName.To(name) is { } near ? $" Did you mean {near}?" : "");
     }

@@ -5,7 +5,7 @@ namespace Ottla.Configuration.Settings;
 /// <summary>All that a node's config says about listeners, once it has passed.</summary>
 internal sealed record LoadedListeners(
     IReadOnlyList<ListenerAddress> All, IReadOnlyList<string> ControllerNames, IReadOnlyList<ListenerAddress> Advertised,
-    IReadOnlyList<ListenerAddress> AdvertisedControllers, string InterBrokerName);
+    IReadOnlyList<ListenerAddress> AdvertisedControllers, string InterBrokerName, SecurityProtocol ControllerProtocol);
 
 /// <summary>Reads listeners, their protocols and what is advertised, and checks them against the node's roles as Kafka does.</summary>
 internal sealed class ListenersLoader(EffectiveConfig config, Findings findings, bool isBroker, bool isController)
@@ -31,13 +31,11 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
                 findings.Refuse("early.start.listeners", $"{early} is not in listeners or controller.listener.names");
         }
 
-        foreach (var listener in all) CheckProtocol(listener);
-        if (!isController && controllerNames is [var toControllers, ..] && protocols.Find(toControllers) is { } used and not SecurityProtocol.Plaintext)
-            findings.Refuse("controller.listener.names", $"{toControllers} uses {ListenerParser.NameOf(used)}, and Ottla supports only PLAINTEXT");
         var (advertised, ofControllers) = LoadAdvertised(all, controllerNames, protocols);
         if (findings.Errors.Count > 0) return null;
         var interBroker = LoadInterBrokerName(advertised, controllerNames, protocols);
-        return interBroker is null ? null : new LoadedListeners(all, controllerNames, advertised, ofControllers, interBroker);
+        var toControllers = controllerNames is [var first, ..] ? protocols.Find(first) : null;
+        return interBroker is null ? null : new(all, controllerNames, advertised, ofControllers, interBroker, toControllers ?? SecurityProtocol.Plaintext);
     }
 
     // Kafka speaks PLAINTEXT with controllers unless the map is given, so that a plain config needs no map.
@@ -75,15 +73,6 @@ internal sealed class ListenersLoader(EffectiveConfig config, Findings findings,
             findings.Refuse("listeners", "a controller-only node may only use listeners from controller.listener.names");
         if (isBroker && own == all.Count)
             findings.Refuse("listeners", "a broker needs a listener that is not in controller.listener.names");
-    }
-
-    private void CheckProtocol(ListenerAddress listener)
-    {
-        if (listener.Protocol != SecurityProtocol.Plaintext)
-        {
-            var protocol = ListenerParser.NameOf(listener.Protocol);
-            findings.Refuse("listeners", $"{listener.Name} uses {protocol}; only PLAINTEXT is supported");
-        }
     }
 
     private (IReadOnlyList<ListenerAddress> Broker, IReadOnlyList<ListenerAddress> Controllers) LoadAdvertised(

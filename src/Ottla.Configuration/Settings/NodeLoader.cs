@@ -46,6 +46,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
             AdvertisedListeners = listeners.Advertised,
             AdvertisedControllerListeners = listeners.AdvertisedControllers,
             InterBrokerListenerName = listeners.InterBrokerName,
+            ControllerProtocol = listeners.ControllerProtocol,
             Voters = voters,
             BootstrapServers = servers,
             LogDirs = directories,

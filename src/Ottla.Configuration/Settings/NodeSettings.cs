@@ -38,6 +38,9 @@ public sealed record NodeSettings
 
     public required string InterBrokerListenerName { get; init; }
 
+    /// <summary>The protocol of the first controller listener, by which this node connects to controllers.</summary>
+    public SecurityProtocol ControllerProtocol { get; init; }
+
     /// <summary>Empty in a cluster that finds its controllers by <see cref="BootstrapServers"/> (KIP-853).</summary>
     public required IReadOnlyList<StaticVoter> Voters { get; init; }
 

@@ -31,6 +31,7 @@ internal static class SettingsLoader
         // A value of the wrong type would be taken for its default below and raise complaints of its own.
         if (findings.Errors.Count == 0) node = new NodeLoader(effective, findings).Load();
         if (findings.Errors.Count == 0) RelationChecks.Judge(effective, findings);
+        if (node is not null) SecurityNameCheck.Judge(effective, node, findings);
         if (node is { IsBroker: true }) RefuseTieredStorage(effective, findings);
         if (findings.Errors.Count == 0 && node is not null)
         {
@@ -68,7 +69,7 @@ internal static class SettingsLoader
             else if (JavaClasses.Instead(name, value.Text) is { } instead) findings.Warn($"{name}={value.Text}: {instead}. ({value.Origin})");
             else if (!Obeyed.ByBrokerOrListener(name)) findings.WithoutEffect.Add(Idle(name, value));
         }
-        else if (name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal)) return;
+        else if (name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal) || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone) return;
         else if (IsOfPlugIn(name) || name.StartsWith("zookeeper.", StringComparison.Ordinal)) findings.WithoutEffect.Add(Idle(name, value));
         else findings.Warn(Unknown(name, value, "Apache Kafka"));
     }
@@ -84,8 +85,7 @@ internal static class SettingsLoader
 
     // Read by classes that Kafka can be given; the names are right, there is only nobody to read them.
     private static bool IsOfPlugIn(string name) =>
-        name is "super.users" or "allow.everyone.if.no.acl.found"
-        || name.StartsWith("rsm.config.", StringComparison.Ordinal) || name.StartsWith("rlmm.config.", StringComparison.Ordinal);
+        name.StartsWith("rsm.config.", StringComparison.Ordinal) || name.StartsWith("rlmm.config.", StringComparison.Ordinal);
 
     private static void RequireAll(StaticConfig config, Findings findings)
     {

@@ -54,8 +54,8 @@ internal static class PropertyWarnings
         return false;
     }
 
-    private static bool IsSecret(string name) => name.Contains("password", StringComparison.Ordinal)
-        || name.Contains("secret", StringComparison.Ordinal) || HasEnding(name, "jaas.config", ".key", ".users", ".info", ".token", ".headers");
+    public static bool IsSecret(string name) => name.Contains("password", StringComparison.Ordinal)
+        || name.Contains("secret", StringComparison.Ordinal) || HasEnding(name, "jaas.config", ".key", ".passphrase", ".users", ".info", ".token", ".headers");
 
     private static bool HasEnding(string name, params ReadOnlySpan<string> endings)
     {

@@ -38,7 +38,8 @@ public sealed class StaticConfigBuilder
         {
             var name = EnvironmentNames.ToConfig(variable)!;
             if (_values.TryGetValue(name, out var other) && other.Origin.Kind == OriginKind.Environment && other.Text != value)
-                _errors.Add($"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them.");
+                _errors.Add(PropertyWarnings.IsSecret(name) ? $"{other.Origin.Place} and {variable} both set {name}. Remove one of them."
+                    : $"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them.");
             Add(name, value, ConfigOrigin.InEnvironment(variable));
         }
 

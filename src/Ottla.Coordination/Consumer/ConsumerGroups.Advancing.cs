@@ -63,7 +63,7 @@ internal sealed partial class ConsumerGroups
         var (group, known, replaced) = speaker;
         var changed = !member.Topics.SequenceEqual(known.Topics) || member.Regex != known.Regex;
         var members = group.Members.Values.Where(m => m.Id != member.Id && m.Id != replaced).Append(member).ToList();
-        var regexes = Resolve(group, members, decision, out var regexChanged);
+        var regexes = Resolve(group, members, speaker.MayDescribeTopic, decision, out var regexChanged);
         var bump = changed || regexChanged || AssignorOf(members) != AssignorOf(group.Members.Values);
         var epoch = EpochFor(group, members, regexes, bump, decision);
         var (targetEpoch, target) = TargetFor(group, member, replaced, members, regexes, epoch, decision);
@@ -114,7 +114,8 @@ internal sealed partial class ConsumerGroups
 
     /// <summary>Expressions that are new, or old in view of topics that came and went, are matched; those that nobody uses any more
     /// go.</summary>
-    private Dictionary<string, ResolvedRegex> Resolve(ConsumerGroup group, List<ConsumerMember> members, Decision decision, out bool changed)
+    private Dictionary<string, ResolvedRegex> Resolve(
+        ConsumerGroup group, List<ConsumerMember> members, Func<string, bool>? mayDescribe, Decision decision, out bool changed)
     {
         changed = false;
         var used = members.Where(static m => m.Regex.Length > 0).Select(static m => m.Regex).ToHashSet();
@@ -129,7 +130,7 @@ internal sealed partial class ConsumerGroups
         {
             var known = group.Regexes.GetValueOrDefault(text);
             if (known is not null && !IsDue(group, known, decision.NowMs) || !TopicPattern.TryParse(text, out var regex, out _)) continue;
-            var resolved = TopicRegex.Resolve(regex, table.Topics, decision.NowMs);
+            var resolved = TopicRegex.Resolve(regex, table.Topics, decision.NowMs, mayDescribe);
             if (known is not null && known.Topics.SequenceEqual(resolved.Topics))
             {
                 same = true;

@@ -32,7 +32,7 @@ internal sealed partial class ConsumerGroups
             Classic = new ClassicSide(join.Request.SessionTimeoutMs, join.Protocols),
         };
         var owned = subscription.OwnedPartitions.SelectMany(t => PartitionsOf(t.Topic, t.Partitions)).ToHashSet();
-        var advanced = Advance(speaker, member, owned, decision);
+        var advanced = Advance(speaker with { MayDescribeTopic = join.Context.MayDescribeTopic }, member, owned, decision);
         table.Deadlines.Cancel(JoinKey(group.Id, member.Id));
         table.Deadlines.Set(SyncKey(group.Id, member.Id), decision.ClockMs + member.RebalanceTimeoutMs);
         decision.Answer(join.Reply, new JoinGroupResponse

@@ -29,7 +29,11 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
     }
 
     /// <summary>Who speaks: the group, the member as it is known, and the id of the static member whose place it takes.</summary>
-    private readonly record struct Speaker(ConsumerGroup Group, ConsumerMember Member, string? Replaced);
+    private readonly record struct Speaker(ConsumerGroup Group, ConsumerMember Member, string? Replaced)
+    {
+        /// <inheritdoc cref="Caller.MayDescribeTopic"/>
+        public Func<string, bool>? MayDescribeTopic { get; init; }
+    }
 
     public void Heartbeat(
         ConsumerGroupHeartbeatRequest request, Caller context, Reply<ConsumerGroupHeartbeatResponse> reply, Decision decision)
@@ -75,7 +79,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
         if (request.SubscribedTopicRegex is { Length: > 0 } text && !TopicPattern.TryParse(text, out _, out var reason))
             return new(ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{Quote.Of(text)}` is not a valid regular expression: {reason}.");
         if (former is not null) Convert(former, group!, decision);
-        var advanced = Advance(speaker, Updated(speaker.Member, request, context), owned, decision);
+        var advanced = Advance(speaker with { MayDescribeTopic = context.MayDescribeTopic }, Updated(speaker.Member, request, context), owned, decision);
         decision.Answer(reply, Answer(group!.Id, request, speaker.Member, advanced));
         return HeartbeatRefusal.No;
     }

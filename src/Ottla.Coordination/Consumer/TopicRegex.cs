@@ -5,9 +5,10 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// <summary>Which topics a member's pattern stands for.</summary>
 internal static class TopicRegex
 {
-    public static ResolvedRegex Resolve(TopicPattern pattern, ITopicCatalog topics, long nowMs)
+    public static ResolvedRegex Resolve(TopicPattern pattern, ITopicCatalog topics, long nowMs, Func<string, bool>? mayDescribe = null)
     {
         var version = topics.Version;
-        return new ResolvedRegex([.. topics.Names.Where(pattern.Matches).Order(StringComparer.Ordinal)], version, nowMs);
+        var matching = topics.Names.Where(name => pattern.Matches(name) && mayDescribe?.Invoke(name) != false);
+        return new ResolvedRegex([.. matching.Order(StringComparer.Ordinal)], version, nowMs);
     }
 }

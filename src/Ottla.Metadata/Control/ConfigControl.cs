@@ -1,3 +1,4 @@
+using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;
 using Ottla.Metadata.Image;
@@ -96,7 +97,7 @@ public sealed class ConfigControl
             _ => ClientMetricsChanges.Apply(current, changes),
         };
         if (outcome.IsRefused) return new(outcome.Error, outcome.Message);
-        foreach (var (name, value) in outcome.Delta)
+        foreach (var (name, value) in outcome.Delta.Union(ReloadedStores(resource, changes)))
         {
             var record = new ConfigRecord { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = name, Value = value };
             records.Add(new(record));
@@ -106,6 +107,13 @@ public sealed class ConfigControl
 
         return Verdict.Ok;
     }
+
+    /// <summary>Setting the location of a key store or trust store again makes the broker reload it, so that is recorded even without a change.</summary>
+    private static IEnumerable<KeyValuePair<string, string?>> ReloadedStores(ConfigResource resource, IReadOnlyList<ConfigChange> changes) =>
+        from change in changes
+        where resource.Type == ConfigResourceType.Broker && change is { Operation: ConfigOperation.Set, Value: not null }
+            && ListenerConfigs.BaseNameOf(change.Name) is "ssl.keystore.location" or "ssl.truststore.location"
+        select KeyValuePair.Create(change.Name, change.Value);
 
     /// <summary>Whoever is eligible under one `min.insync.replicas` may lack what is committed under another. Not where nobody leads: nothing is written there, and without
     /// them nobody could lead again.</summary>

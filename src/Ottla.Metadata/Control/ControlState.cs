@@ -6,6 +6,7 @@ using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
+using Ottla.Security;
 using ConfigResource = Ottla.Metadata.Image.ConfigResource;
 
 namespace Ottla.Metadata.Control;
@@ -37,6 +38,12 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
 
     /// <summary>Whose request is decided; null where the node itself asks.</summary>
     public MutationPayer? Payer { get; set; }
+
+    /// <summary>The principal of the request that is decided.</summary>
+    public Principal Requester { get; set; } = Principal.Anonymous;
+
+    /// <summary>The time of the decision in milliseconds since 1970.</summary>
+    public long UnixMs { get; set; }
 
     public MutationQuotas Mutations => _mutations ??= new MutationQuotas(this);
 

@@ -1,6 +1,7 @@
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Primitives;
+using Ottla.Security;
 
 namespace Ottla.Metadata.Control;
 
@@ -41,6 +42,8 @@ public sealed class Controller
         Features = new FeatureControl(_state);
         Quotas = new QuotaControl(_state);
         Scram = new ScramControl(_state);
+        Acls = new AclControl(_state);
+        Tokens = new TokenControl(_state);
         ProducerIds = new ProducerIdControl(_state);
     }
 
@@ -86,6 +89,12 @@ public sealed class Controller
     /// <summary>AlterUserScramCredentials.</summary>
     public ScramControl Scram { get; }
 
+    /// <summary>CreateAcls, DeleteAcls.</summary>
+    public AclControl Acls { get; }
+
+    /// <summary>Delegation tokens.</summary>
+    public TokenControl Tokens { get; }
+
     /// <summary>AllocateProducerIds.</summary>
     public ProducerIdControl ProducerIds { get; }
 
@@ -114,6 +123,9 @@ public sealed class Controller
         set => _state.Payer = value;
     }
 
+    /// <summary>Sets the principal and the wall-clock time of the next decision, on which delegation tokens depend.</summary>
+    public void BeginRequest(Principal requester, long unixMs) => (_state.Requester, _state.UnixMs) = (requester, unixMs);
+
     /// <summary>The offset that the next decision's first record gets.</summary>
     public Offset NextOffset => _state.NextOffset;
 
@@ -140,5 +152,6 @@ public sealed class Controller
     {
         _state.Image = delta.Apply(provenance, timestampMs);
         _state.AppendedMs = NowMs;
+        Acls.Replay(delta);
     }
 }

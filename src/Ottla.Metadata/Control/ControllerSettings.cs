@@ -1,5 +1,7 @@
+using System.Security.Cryptography;
 using Ottla.Configuration.Sources;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Settings;
 
 namespace Ottla.Metadata.Control;
 
@@ -25,6 +27,9 @@ public sealed record ControllerSettings
     /// <summary>An idle leader writes a no-op record so often (`metadata.max.idle.interval.ms`), so that followers and brokers see its log
     /// grow; 0 is never.</summary>
     public long IdleIntervalMs { get; init; }
+
+    /// <summary>For the ids of delegation tokens. Only a simulator may replace the cryptographic source.</summary>
+    public RandomSource SecureRandom { get; init; } = RandomNumberGenerator.Fill;
 
     /// <summary>All that the node was started with: defaults of topics, and what DescribeConfigs shows beside a created topic.</summary>
     public StaticConfig Static { get; init; } = StaticConfig.Empty;

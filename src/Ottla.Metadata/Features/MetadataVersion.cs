@@ -41,6 +41,9 @@ public readonly record struct MetadataVersion(short Level) : IComparable<Metadat
 
     public bool HasDelegationTokens => Level >= 14;
 
+    /// <summary>The host of an ACL may be a network.</summary>
+    public bool HasNetworkAcls => Level >= 32;
+
     /// <summary>Replicas are assigned to directories (KIP-858).</summary>
     public bool HasDirectories => Level >= 17;
 

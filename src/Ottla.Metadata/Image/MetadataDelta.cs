@@ -3,6 +3,7 @@ using Ottla.Metadata.Features;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Metadata.Image;
 
@@ -22,6 +23,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     private SecurityImage _security = old.Security;
     private ConfigsImage _configs = old.Configs;
     private readonly HashSet<ConfigResource> _changedConfigs = [];
+    private HashSet<Uuid>? _changedAcls;
 
     /// <summary>The image before.</summary>
     public MetadataImage Old => old;
@@ -38,6 +40,15 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     public bool QuotasChanged => _editedQuotas.Count > 0 || !ReferenceEquals(_quotas, old.Quotas);
 
     public bool SecurityChanged => !ReferenceEquals(_security, old.Security);
+
+    /// <summary>The ACLs that are gone and those that are new. The cost depends on their number, not on how many there are in all.</summary>
+    public (List<AclRule> Removed, List<AclRule> Added) AclChanges()
+    {
+        return (RulesIn(old.Security), RulesIn(_security));
+
+        List<AclRule> RulesIn(SecurityImage image) =>
+            [.. (_changedAcls ?? []).Select(image.Acls.GetValueOrDefault).OfType<AccessControlEntryRecord>().Select(AclRecords.RuleOf)];
+    }
 
     /// <summary>A delta that brings all of an image, for a subscriber that knows nothing yet.</summary>
     public static MetadataDelta FromNothing(MetadataImage image) => Between(MetadataImage.Empty, image);
@@ -60,6 +71,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
             if (!AreSame(old.Configs.Of(resource), configs)) delta._changedConfigs.Add(resource);
         }
 
+        if (!ReferenceEquals(old.Security.Acls, image.Security.Acls)) delta._changedAcls = [.. old.Security.Acls.Keys, .. image.Security.Acls.Keys];
         delta.Topics.Become(image.Topics);
         return delta;
     }
@@ -85,6 +97,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
             case UserScramCredentialRecord or RemoveUserScramCredentialRecord or AccessControlEntryRecord or RemoveAccessControlEntryRecord
                 or DelegationTokenRecord or RemoveDelegationTokenRecord:
                 _security = SecurityChanges.After(_security, record);
+                if (((record as AccessControlEntryRecord)?.Id ?? (record as RemoveAccessControlEntryRecord)?.Id) is { } acl) (_changedAcls ??= []).Add(acl);
                 break;
             case NoOpRecord or BeginTransactionRecord or EndTransactionRecord or AbortTransactionRecord or ZkMigrationStateRecord: break;
             default: throw new MalformedMessageException($"The metadata log holds a {record.GetType().Name}, which this version does not know");

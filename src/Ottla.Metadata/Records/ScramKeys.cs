@@ -1,6 +1,5 @@
-using System.Security.Cryptography;
-using System.Text;
 using Ottla.Protocol.MetadataRecords;
+using Ottla.Security.Sasl;
 
 namespace Ottla.Metadata.Records;
 
@@ -17,17 +16,8 @@ public static class ScramKeys
 
     public static void Fill(UserScramCredentialRecord record, sbyte mechanism, ReadOnlySpan<byte> saltedPassword, ReadOnlySpan<byte> salt, int iterations)
     {
-        var clientKey = Keyed(mechanism, saltedPassword, "Client Key");
+        var keys = (mechanism == Sha256 ? ScramHash.Sha256 : ScramHash.Sha512).KeysOf(saltedPassword, salt, iterations);
         record.Mechanism = mechanism;
-        record.Salt = salt.ToArray();
-        record.StoredKey = mechanism == Sha256 ? SHA256.HashData(clientKey) : SHA512.HashData(clientKey);
-        record.ServerKey = Keyed(mechanism, saltedPassword, "Server Key");
-        record.Iterations = iterations;
-    }
-
-    private static byte[] Keyed(sbyte mechanism, ReadOnlySpan<byte> saltedPassword, string text)
-    {
-        var bytes = Encoding.UTF8.GetBytes(text);
-        return mechanism == Sha256 ? HMACSHA256.HashData(saltedPassword, bytes) : HMACSHA512.HashData(saltedPassword, bytes);
+        (record.Salt, record.Iterations, record.StoredKey, record.ServerKey) = keys;
     }
 }

@@ -1,5 +1,6 @@
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Primitives;
+using Ottla.Security;
 
 namespace Ottla.Metadata.Service;
 
@@ -20,6 +21,9 @@ public readonly record struct Asker(string Request, string? ClientId, string? Ho
 {
     /// <summary>The name of the client's principal.</summary>
     public string User { get; init; } = "";
+
+    /// <summary>The client's principal; null for this node itself.</summary>
+    public Principal? Principal { get; init; }
 
     /// <summary>Null for this node itself.</summary>
     internal MutationPayer? Payer => Host is null ? null : new(User, ClientId ?? "");

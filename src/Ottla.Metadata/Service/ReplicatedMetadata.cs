@@ -9,6 +9,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Raft.Quorum;
 using Ottla.Raft.Voters;
 using Ottla.Runtime.Platform;
+using Ottla.Security;
 
 namespace Ottla.Metadata.Service;
 
@@ -197,6 +198,7 @@ internal sealed class ReplicatedMetadata
         try
         {
             (controller.NowMs, controller.Payer) = (ElapsedMs, asker.Payer);
+            controller.BeginRequest(asker.Principal ?? Principal.Anonymous, now);
             decision = decide(controller);
             encoded = _log.Encode(decision.Records, decision.IsAtomic, _epoch, now);
         }

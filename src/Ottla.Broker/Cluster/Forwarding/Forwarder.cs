@@ -5,6 +5,7 @@ using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Cluster.Forwarding;
 
@@ -12,7 +13,10 @@ namespace Ottla.Broker.Cluster.Forwarding;
 internal readonly record struct ForwardedClient(Principal Principal, string Host, string? ClientId)
 {
     /// <summary>What a broker asks on its own account: topics of its own, or such as clients only asked about.</summary>
-    public static readonly ForwardedClient OfThisNode = new(Principal.Anonymous, "127.0.0.1", null);
+    public static readonly ForwardedClient OfThisNode = new(Principal.Anonymous, "127.0.0.1", null) { IsThisNode = true };
+
+    /// <summary>Only <see cref="OfThisNode"/>: an anonymous client on the same machine must not be taken for the node.</summary>
+    public bool IsThisNode { get; private init; }
 
     public static ForwardedClient Of(RequestContext context) => new(context.Principal, context.ClientHost, context.ClientId);
 }

@@ -1,5 +1,5 @@
-using Ottla.Broker.Net;
 using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Cluster.Forwarding;
 
@@ -15,7 +15,7 @@ internal static class PrincipalBytes
         writer.WriteInt16(Version);
         writer.WriteString(principal.Type, flexible: true);
         writer.WriteString(principal.Name, flexible: true);
-        writer.WriteBool(false);
+        writer.WriteBool(principal.IsTokenAuthenticated);
         writer.WriteUnknownTags(null);
         return writer.WrittenSpan.ToArray();
     }
@@ -26,6 +26,6 @@ internal static class PrincipalBytes
         var reader = new MessageReader(bytes);
         var version = reader.ReadInt16();
         if (version < Version) throw new MalformedMessageException($"a principal of version {version}");
-        return new Principal(reader.ReadString(flexible: true), reader.ReadString(flexible: true));
+        return new Principal(reader.ReadString(flexible: true), reader.ReadString(flexible: true)) { IsTokenAuthenticated = reader.ReadBool() };
     }
 }

@@ -23,13 +23,19 @@ internal sealed class RemoteController(Forwarder forwarder, ControllerChannel ow
     /// <summary>A broker that lags by more has worse to tell than a topic that it does not know yet.</summary>
     private static readonly TimeSpan _catchUpMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// The node has an identity at the controller, or needs rights there. Its own requests then go without an Envelope, so that the
+    /// controller authorizes the connection's principal.
+    /// </summary>
+    public bool IsSecured { get; init; }
+
     public async Task<(TResponse Response, ErrorCode Refusal)> Ask<TRequest, TResponse, TApi>(TRequest request, short version, ForwardedClient client,
         CancellationToken cancellation)
         where TRequest : class, IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
         where TApi : IControllerApi<TRequest, TResponse>
     {
-        var (reply, end) = ForwardedApis.Contains(TRequest.ApiKey)
+        var (reply, end) = ForwardedApis.Contains(TRequest.ApiKey) && !(IsSecured && client.IsThisNode)
             ? await forwarder.Forward<TRequest, TResponse>(request, version, client, cancellation).ConfigureAwait(false)
             : new(await own.Ask(new Api<TRequest, TResponse>(version), _ => request, ErrorOf, OwnAnswerMsMax, cancellation).ConfigureAwait(false), null);
         if (reply.Response is not { } response) return (TApi.Refuse(request, version, reply.Error, reply.Why), reply.Error);
@@ -42,6 +48,7 @@ internal sealed class RemoteController(Forwarder forwarder, ControllerChannel ow
     {
         AllocateProducerIdsResponse block => block.ErrorCode,
         AssignReplicasToDirsResponse assigned => assigned.ErrorCode,
+        CreateTopicsResponse { Topics: [{ ErrorCode: ErrorCode.NotController }, ..] } => ErrorCode.NotController,
         _ => ErrorCode.None,
     };
 

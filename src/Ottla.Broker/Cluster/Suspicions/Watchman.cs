@@ -37,6 +37,13 @@ internal sealed class Watchman : IDisposable
         _timer = platform.Time.CreateTimer(_ => Ring(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>For connections to brokers, whose listener may have other security settings than that of controllers.</summary>
+    public NetworkPlatform ToBrokers
+    {
+        get => field ?? _platform;
+        init;
+    }
+
     /// <summary>What there is to tell of brokers has changed; for the next heartbeat. On the loop, which must not be held up.</summary>
     public event Action<ReadOnlyMemory<byte>>? FindingsChanged;
 
@@ -123,7 +130,8 @@ internal sealed class Watchman : IDisposable
     {
         try
         {
-            var opened = await Connection.Open(target.Address, _options, _platform, new Line(this, target), _stopping.Token).ConfigureAwait(false);
+            var platform = target.Duty == Duty.Broker ? ToBrokers : _platform;
+            var opened = await Connection.Open(target.Address, _options, platform, new Line(this, target), _stopping.Token).ConfigureAwait(false);
             _loop.Post(() => Take(target, opened));
         }
         catch (OperationCanceledException)

@@ -30,7 +30,8 @@ internal sealed class FetcherContext
 
     public required Action<Exception> Fault { get; init; }
 
-    public static FetcherContext Of(BrokerSettings settings, BrokerHost host, Func<BrokerEpoch> selfEpoch, ReplicationThrottles throttles) => new()
+    public static FetcherContext Of(
+        BrokerSettings settings, BrokerHost host, NetworkPlatform platform, Func<BrokerEpoch> selfEpoch, ReplicationThrottles throttles) => new()
     {
         Self = settings.NodeId,
         SelfEpoch = selfEpoch,
@@ -49,7 +50,7 @@ internal sealed class FetcherContext
             ReconnectBackoffMaxMs = settings.Replication.FetchBackoffMs,
             Tcp = new() { ReceiveBufferBytes = settings.Replication.SocketReceiveBufferBytes },
         },
-        Platform = new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault),
+        Platform = platform,
         Throttles = throttles,
         Log = host.Logs.CreateLogger(nameof(ReplicaFetchers)),
         Fault = host.Fault,

@@ -9,7 +9,7 @@ namespace Ottla.Broker.Wiring.Features;
 /// <summary>Describing and altering configs and log levels.</summary>
 internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : BrokerFeature
 {
-    private readonly OwnConfigs _own = new(node.Cluster, node.Dynamic);
+    private readonly OwnConfigs _own = new(node.Cluster, node.Dynamic, node.Security);
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [

@@ -49,7 +49,8 @@ internal sealed class ReplicationFeature : BrokerFeature
             new(new(host.Time, window), () => dynamic.Current.Replication.LeaderThrottledRate, policy => policy.ThrottledLeaders),
             new(new(host.Time, window), () => dynamic.Current.Replication.FollowerThrottledRate, policy => policy.ThrottledFollowers));
         _fetchers = new ReplicaFetchers(
-            FetcherContext.Of(settings, host, node.OwnEpoch, throttles), settings.Node.InterBrokerListenerName, () => dynamic.Current.Replication.NumFetchers);
+            FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnEpoch, throttles),
+            settings.Node.InterBrokerListenerName, () => dynamic.Current.Replication.NumFetchers);
         Partitions = new Partitions(replicas, storage.Logs, _policies, storage.Assignments, _fetchers, node.Logger(nameof(Partitions)));
         _isrChecks = new IsrChecks(Partitions, settings.Replication.LagTimeMaxMs, host.Time, node.Logger(nameof(IsrChecks)), host.Fault, host.Loops);
         Finder = new PartitionFinder(Partitions, node.Cluster, throttles.Leader, settings.Replication.IsRackAware);

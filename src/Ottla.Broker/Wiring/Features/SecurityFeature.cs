@@ -1,8 +1,6 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
-using Ottla.Configuration.Settings;
-using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 
 namespace Ottla.Broker.Wiring.Features;
@@ -15,20 +13,14 @@ internal sealed class SecurityFeature(NodeParts node, ControllerLink link) : Bro
     [
         Serve.With<SaslHandshakeRequest, SaslHandshakeResponse, SaslHandshake>(new()),
         Serve.With<SaslAuthenticateRequest, SaslAuthenticateResponse, SaslAuthenticate>(new()),
-        Serve.With<DescribeAclsRequest, DescribeAclsResponse, DescribeAcls>(new()),
-        Serve.With<CreateAclsRequest, CreateAclsResponse, CreateAcls>(new()),
-        Serve.With<DeleteAclsRequest, DeleteAclsResponse, DeleteAcls>(new()),
-        Serve.With<CreateDelegationTokenRequest, CreateDelegationTokenResponse, CreateDelegationToken>(new()),
-        Serve.With<RenewDelegationTokenRequest, RenewDelegationTokenResponse, RenewDelegationToken>(new()),
-        Serve.With<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, ExpireDelegationToken>(new()),
-        Serve.With<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, DescribeDelegationToken>(new()),
+        Serve.With<DescribeAclsRequest, DescribeAclsResponse, DescribeAcls>(new(node.Cluster)),
+        Serve.ByController<CreateAclsRequest, CreateAclsResponse, CreateAcls>(link),
+        Serve.ByController<DeleteAclsRequest, DeleteAclsResponse, DeleteAcls>(link),
+        Serve.ByController<CreateDelegationTokenRequest, CreateDelegationTokenResponse, CreateDelegationToken>(link),
+        Serve.ByController<RenewDelegationTokenRequest, RenewDelegationTokenResponse, RenewDelegationToken>(link),
+        Serve.ByController<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, ExpireDelegationToken>(link),
+        Serve.With<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, DescribeDelegationToken>(new(node.Cluster, node.Security.TokenSecret)),
         Serve.With<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, DescribeUserScramCredentials>(new(node.Cluster)),
         Serve.ByController<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentials>(link),
     ];
-
-    public override string? WhyCannotStart(MetadataImage image) =>
-        image.Security.Acls.Count > 0 && AuthorizerCheck.NeedsAclEnforcement(node.Settings.Config.Static)
-            ? $"The cluster has {image.Security.Acls.Count} ACLs, which Ottla does not enforce: any client could do what they deny. "
-                + "Run Apache Kafka on this node, or remove authorizer.class.name to accept that."
-            : null;
 }

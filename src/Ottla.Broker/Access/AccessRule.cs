@@ -1,0 +1,87 @@
+using Ottla.Broker.Net;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>Authorizes the context's request, and runs the endpoint on as much of it as is allowed.</summary>
+internal delegate ValueTask<IMessage?> AccessRule(Endpoint endpoint, RequestContext context);
+
+/// <summary>The building blocks of <see cref="AccessRules"/>.</summary>
+internal static class Rules
+{
+    /// <summary>The API needs no right, or its handler checks each item. The declaration says which.</summary>
+    public static readonly AccessRule Unrestricted = static (endpoint, context) => endpoint.Run(context);
+
+    /// <summary>The error of a denied operation; none if it is allowed.</summary>
+    public static ErrorCode Check(this RequestContext context, Operation operation, ResourceType type, string name = AclRule.ClusterName) =>
+        context.Authorize(operation, type, name) ? ErrorCode.None : type switch
+        {
+            ResourceType.Topic => ErrorCode.TopicAuthorizationFailed,
+            ResourceType.Group => ErrorCode.GroupAuthorizationFailed,
+            ResourceType.TransactionalId => ErrorCode.TransactionalIdAuthorizationFailed,
+            _ => ErrorCode.ClusterAuthorizationFailed,
+        };
+
+    /// <summary>The same for a topic that is given by id or by name. An unknown id is refused here: the handler might know it a moment later.</summary>
+    public static ErrorCode CheckTopic(this RequestContext context, Operation operation, string? name, Uuid id) =>
+        context.TopicName(name, id) is { } known ? context.Check(operation, ResourceType.Topic, known) : ErrorCode.UnknownTopicId;
+
+    /// <summary>Null for an unknown id.</summary>
+    public static string? TopicName(this RequestContext context, string? name, Uuid id) => id.IsZero ? name ?? "" : context.Authorizer!.Image.Topics.Find(id)?.Name;
+
+    public static ValueTask<IMessage?> Deny(Endpoint endpoint, RequestContext context, ErrorCode error) =>
+        new(endpoint.Refuse(context, error) ?? throw new IOException($"{context.ApiKey} was denied, and its response has no field for the error"));
+
+    /// <summary>Refuses the whole request with the error that <paramref name="check"/> returns; otherwise continues with <paramref name="then"/>.</summary>
+    public static AccessRule Whole<TRequest>(Func<TRequest, RequestContext, ErrorCode> check, AccessRule? then = null) => (endpoint, context) =>
+        check((TRequest)context.Request!, context) is not ErrorCode.None and var error ? Deny(endpoint, context, error) : (then ?? Unrestricted)(endpoint, context);
+
+    public static AccessRule OnCluster(Operation operation) => Whole<IMessage>((_, context) => context.Check(operation, ResourceType.Cluster));
+
+    public static AccessRule OnGroup<TRequest>(Operation operation, Func<TRequest, string> group, AccessRule? then = null) =>
+        Whole<TRequest>((request, context) => context.Check(operation, ResourceType.Group, group(request)), then);
+
+    /// <summary>Write on the transactional id.</summary>
+    public static AccessRule OnTransaction<TRequest>(Func<TRequest, string> id, AccessRule? then = null) =>
+        Whole<TRequest>((request, context) => context.Check(Operation.Write, ResourceType.TransactionalId, id(request)), then);
+
+    /// <summary>Removes the denied entries from the request, runs the rest, and adds a result with the error for each denied one.</summary>
+    /// <param name="entries">The request's list.</param>
+    /// <param name="results">The response's list.</param>
+    /// <param name="check">The error of an entry, or none.</param>
+    /// <param name="denied">The result of a denied entry; null to use the endpoint's error response.</param>
+    public static AccessRule PerEntry<TRequest, TEntry, TResponse, TResult>(
+        Func<TRequest, List<TEntry>> entries, Func<TResponse, List<TResult>> results, Func<TEntry, RequestContext, ErrorCode> check,
+        Func<TEntry, ErrorCode, RequestContext, TResult>? denied = null)
+        where TResponse : class, IMessage, new() => async (endpoint, context) =>
+    {
+        var list = entries((TRequest)context.Request!);
+        var byError = list.ToLookup(entry => check(entry, context));
+        var refusals = new List<TResult>();
+        foreach (var group in byError.Where(group => group.Key != ErrorCode.None))
+        {
+            list.Clear();
+            list.AddRange(group);
+            refusals.AddRange(denied is null ? results((TResponse)endpoint.Refuse(context, group.Key)!) : group.Select(entry => denied(entry, group.Key, context)));
+        }
+
+        if (refusals.Count == 0) return await endpoint.Run(context).ConfigureAwait(false);
+        list.Clear();
+        list.AddRange(byError[ErrorCode.None]);
+
+        // An empty list may mean "all" to a handler.
+        var response = list.Count == 0 ? new TResponse() : (TResponse?)await endpoint.Run(context).ConfigureAwait(false);
+        if (response is not null) results(response).AddRange(refusals);
+        return response;
+    };
+
+    /// <summary>Edits the response of a rule, to leave out what the client may not see.</summary>
+    public static AccessRule Filtered<TResponse>(this AccessRule rule, Action<TResponse, RequestContext> filter) => async (endpoint, context) =>
+    {
+        var response = await rule(endpoint, context).ConfigureAwait(false);
+        if (response is TResponse typed) filter(typed, context);
+        return response;
+    };
+}

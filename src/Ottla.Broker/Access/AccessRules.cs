@@ -1,0 +1,56 @@
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
+using static Ottla.Broker.Access.Rules;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>Which rights each API needs, as in Apache Kafka. A node with an authorizer does not start if an API that it serves has no rule.</summary>
+/// <remarks>
+/// A broker checks a request that it forwards, and the controller checks it again for the same principal and address. Without an
+/// authorizer, endpoints are not wrapped and cost nothing.
+/// </remarks>
+internal static class AccessRules
+{
+    /// <summary>Null if no rule is declared.</summary>
+    public static AccessRule? Of(ApiKey key, bool atController) => IsBetweenNodes(key, atController) ? OnCluster(Operation.ClusterAction)
+        : TopicAccess.Of(key) ?? GroupAccess.Of(key) ?? TransactionAccess.Of(key) ?? ClusterAccess.Of(key, atController) ?? TokenAccess.Of(key);
+
+    public static Endpoints Guard(IEnumerable<Endpoint> endpoints, bool hasAuthorizer, bool atController) => new(endpoints.Select(endpoint =>
+    {
+        // Who may use tokens does not depend on an authorizer.
+        if (!hasAuthorizer && !TokenAccess.Covers(endpoint.Key)) return endpoint;
+        var rule = hasAuthorizer ? Of(endpoint.Key, atController) : TokenAccess.Of(endpoint.Key);
+        var needsAllAcls = !IsBetweenNodes(endpoint.Key, atController) && endpoint.Key != ApiKey.ApiVersions;
+        return new Guarded(endpoint, rule ?? throw new InvariantException($"{endpoint.Key} has no access rule"), needsAllAcls);
+    }));
+
+    private static bool IsBetweenNodes(ApiKey key, bool atController) => (atController && key == ApiKey.Fetch) || key
+        is ApiKey.Vote or ApiKey.BeginQuorumEpoch or ApiKey.EndQuorumEpoch or ApiKey.FetchSnapshot or ApiKey.UpdateRaftVoter or ApiKey.Envelope
+        or ApiKey.AlterPartition or ApiKey.BrokerRegistration or ApiKey.BrokerHeartbeat or ApiKey.ControllerRegistration or ApiKey.AllocateProducerIds
+        or ApiKey.AssignReplicasToDirs;
+
+    /// <param name="endpoint">What is guarded.</param>
+    /// <param name="rule">Its rule.</param>
+    /// <param name="needsAllAcls">
+    /// The request waits until a starting controller has caught up. Requests between nodes cannot wait, because catching up needs them.
+    /// </param>
+    private sealed class Guarded(Endpoint endpoint, AccessRule rule, bool needsAllAcls) : Endpoint(endpoint.Key, endpoint.Versions)
+    {
+        public override void Read(ref MessageReader body, RequestContext context) => endpoint.Read(ref body, context);
+
+        public override ValueTask<IMessage?> Run(RequestContext context) =>
+            needsAllAcls && context is { Authorizer.Loaded: { IsCompleted: false } loaded, Access.IsSuperUser: false } ? RunLater(loaded, context)
+            : rule(endpoint, context);
+
+        public override IMessage? Refuse(RequestContext context, ErrorCode error) => endpoint.Refuse(context, error);
+
+        private async ValueTask<IMessage?> RunLater(Task loaded, RequestContext context)
+        {
+            await loaded.WaitAsync(context.Ending).ConfigureAwait(false);
+            return await rule(endpoint, context).ConfigureAwait(false);
+        }
+    }
+}

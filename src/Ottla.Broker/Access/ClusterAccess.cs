@@ -1,0 +1,47 @@
+using Ottla.Broker.Net;
+using Ottla.Configuration.Effective;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
+using static Ottla.Broker.Access.Rules;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>The rights that the APIs for configs and for the cluster as a whole need.</summary>
+internal static class ClusterAccess
+{
+    public static AccessRule? Of(ApiKey key, bool atController) => key switch
+    {
+        // These need no right.
+        ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate or ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry => Unrestricted,
+        ApiKey.DescribeCluster => atController ? OnCluster(Operation.Alter) : Unrestricted,
+
+        ApiKey.DescribeAcls or ApiKey.DescribeLogDirs or ApiKey.ListPartitionReassignments or ApiKey.DescribeUserScramCredentials
+            or ApiKey.DescribeQuorum => OnCluster(Operation.Describe),
+        ApiKey.CreateAcls or ApiKey.DeleteAcls or ApiKey.AlterUserScramCredentials or ApiKey.AlterReplicaLogDirs or ApiKey.ElectLeaders
+            or ApiKey.AlterPartitionReassignments or ApiKey.UpdateFeatures or ApiKey.UnregisterBroker or ApiKey.UnregisterController
+            or ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter => OnCluster(Operation.Alter),
+        ApiKey.DescribeClientQuotas or ApiKey.ListConfigResources => OnCluster(Operation.DescribeConfigs),
+        ApiKey.AlterClientQuotas => OnCluster(Operation.AlterConfigs),
+
+        ApiKey.DescribeConfigs => PerEntry(
+            (DescribeConfigsRequest request) => request.Resources, (DescribeConfigsResponse response) => response.Results,
+            (resource, context) => CheckConfigs(Operation.DescribeConfigs, resource.ResourceType, resource.ResourceName, context)),
+        ApiKey.AlterConfigs => PerEntry(
+            (AlterConfigsRequest request) => request.Resources, (AlterConfigsResponse response) => response.Responses,
+            (resource, context) => CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)),
+        ApiKey.IncrementalAlterConfigs => PerEntry(
+            (IncrementalAlterConfigsRequest request) => request.Resources, (IncrementalAlterConfigsResponse response) => response.Responses,
+            (resource, context) => atController && resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger
+                ? context.Check(Operation.ClusterAction, ResourceType.Cluster)
+                : CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)),
+        _ => null,
+    };
+
+    private static ErrorCode CheckConfigs(Operation operation, sbyte type, string name, RequestContext context) => (ConfigResourceType)type switch
+    {
+        ConfigResourceType.Topic => context.Check(operation, ResourceType.Topic, name),
+        ConfigResourceType.Group => context.Check(operation, ResourceType.Group, name),
+        _ => context.Check(operation, ResourceType.Cluster),
+    };
+}

@@ -1,0 +1,121 @@
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
+using static Ottla.Broker.Access.Rules;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>The rights that the APIs for consumer groups and their offsets need.</summary>
+internal static class GroupAccess
+{
+    public static AccessRule? Of(ApiKey key) => key switch
+    {
+        ApiKey.FindCoordinator => FindCoordinator(),
+        ApiKey.JoinGroup => OnGroup<JoinGroupRequest>(Operation.Read, request => request.GroupId),
+        ApiKey.SyncGroup => OnGroup<SyncGroupRequest>(Operation.Read, request => request.GroupId),
+        ApiKey.Heartbeat => OnGroup<HeartbeatRequest>(Operation.Read, request => request.GroupId),
+        ApiKey.LeaveGroup => OnGroup<LeaveGroupRequest>(Operation.Read, request => request.GroupId),
+        ApiKey.ConsumerGroupHeartbeat => OnGroup<ConsumerGroupHeartbeatRequest>(Operation.Read, request => request.GroupId,
+            Whole<ConsumerGroupHeartbeatRequest>((request, context) => CheckDescribe(request.SubscribedTopicNames ?? [], context))),
+        ApiKey.OffsetCommit => OnGroup<OffsetCommitRequest>(Operation.Read, request => request.GroupId, PerEntry(
+            (OffsetCommitRequest request) => request.Topics, (OffsetCommitResponse response) => response.Topics,
+            (topic, context) => context.CheckTopic(Operation.Read, topic.Name, topic.TopicId))),
+        ApiKey.OffsetFetch => OffsetFetch(),
+        ApiKey.OffsetDelete => OnGroup<OffsetDeleteRequest>(Operation.Delete, request => request.GroupId, PerEntry(
+            (OffsetDeleteRequest request) => request.Topics, (OffsetDeleteResponse response) => response.Topics,
+            (topic, context) => context.Check(Operation.Read, ResourceType.Topic, topic.Name), NotDeleted)),
+        ApiKey.DescribeGroups => PerEntry(
+            (DescribeGroupsRequest request) => request.Groups, (DescribeGroupsResponse response) => response.Groups,
+            (group, context) => context.Check(Operation.Describe, ResourceType.Group, group)),
+        ApiKey.ConsumerGroupDescribe => PerEntry(
+            (ConsumerGroupDescribeRequest request) => request.GroupIds, (ConsumerGroupDescribeResponse response) => response.Groups,
+            (group, context) => context.Check(Operation.Describe, ResourceType.Group, group)).Filtered<ConsumerGroupDescribeResponse>(HideAssignments),
+        ApiKey.DeleteGroups => PerEntry(
+            (DeleteGroupsRequest request) => request.GroupsNames, (DeleteGroupsResponse response) => response.Results,
+            (group, context) => context.Check(Operation.Delete, ResourceType.Group, group)),
+        ApiKey.ListGroups => Unrestricted.Filtered<ListGroupsResponse>((response, context) =>
+        {
+            if (!context.Allows(Operation.Describe, ResourceType.Cluster))
+                response.Groups.RemoveAll(group => !context.Allows(Operation.Describe, ResourceType.Group, group.GroupId));
+        }),
+        _ => null,
+    };
+
+    /// <summary>Describe on all of these topics.</summary>
+    public static ErrorCode CheckDescribe(IEnumerable<string> topics, RequestContext context) =>
+        topics.All(topic => context.Authorize(Operation.Describe, ResourceType.Topic, topic)) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed;
+
+    private static AccessRule FindCoordinator()
+    {
+        var batched = PerEntry((FindCoordinatorRequest request) => request.CoordinatorKeys, (FindCoordinatorResponse response) => response.Coordinators, CheckKey);
+        return (endpoint, context) => context.ApiVersion >= 4 ? batched(endpoint, context)
+            : CheckKey(((FindCoordinatorRequest)context.Request!).Key, context) is not ErrorCode.None and var error
+                ? new(new FindCoordinatorResponse { ErrorCode = error, ErrorMessage = error.UsualMessage(), NodeId = -1, Port = -1 })
+            : endpoint.Run(context);
+
+        static ErrorCode CheckKey(string key, RequestContext context) => ((FindCoordinatorRequest)context.Request!).KeyType switch
+        {
+            0 => context.Check(Operation.Describe, ResourceType.Group, key),
+            1 => context.Check(Operation.Describe, ResourceType.TransactionalId, key),
+            _ => context.Check(Operation.ClusterAction, ResourceType.Cluster),
+        };
+    }
+
+    /// <summary>A topic that the client may not describe gets an error if the request names it, and is left out otherwise.</summary>
+    private static AccessRule OffsetFetch()
+    {
+        var single = OnGroup<OffsetFetchRequest>(Operation.Describe, request => request.GroupId).Filtered<OffsetFetchResponse>(HideOffsets);
+        var batched = PerEntry(
+            (OffsetFetchRequest request) => request.Groups, (OffsetFetchResponse response) => response.Groups,
+            (group, context) => context.Check(Operation.Describe, ResourceType.Group, group.GroupId)).Filtered<OffsetFetchResponse>(HideOffsetsOfGroups);
+        return (endpoint, context) => (context.ApiVersion < 8 ? single : batched)(endpoint, context);
+    }
+
+    private static void HideOffsets(OffsetFetchResponse response, RequestContext context)
+    {
+        if (((OffsetFetchRequest)context.Request!).Topics is null) response.Topics.RemoveAll(topic => !context.Allows(Operation.Describe, ResourceType.Topic, topic.Name));
+        foreach (var topic in response.Topics)
+        {
+            if (topic.Partitions is [{ ErrorCode: ErrorCode.GroupAuthorizationFailed }, ..] || context.Authorize(Operation.Describe, ResourceType.Topic, topic.Name)) continue;
+            topic.Partitions = topic.Partitions.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartition
+                { PartitionIndex = partition.PartitionIndex, CommittedOffset = -1, Metadata = "", ErrorCode = ErrorCode.TopicAuthorizationFailed });
+        }
+    }
+
+    private static void HideOffsetsOfGroups(OffsetFetchResponse response, RequestContext context)
+    {
+        var askedForAll = ((OffsetFetchRequest)context.Request!).Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet();
+        foreach (var group in response.Groups)
+        {
+            if (askedForAll.Contains(group.GroupId))
+                group.Topics.RemoveAll(topic => context.TopicName(topic.Name, topic.TopicId) is not { } name || !context.Allows(Operation.Describe, ResourceType.Topic, name));
+            foreach (var topic in group.Topics)
+            {
+                var error = context.CheckTopic(Operation.Describe, topic.Name, topic.TopicId);
+                if (error == ErrorCode.None) continue;
+                topic.Partitions = topic.Partitions.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+                    { PartitionIndex = partition.PartitionIndex, CommittedOffset = -1, Metadata = "", ErrorCode = error });
+            }
+        }
+    }
+
+    private static void HideAssignments(ConsumerGroupDescribeResponse response, RequestContext context) => response.Groups = response.Groups.ConvertAll(group =>
+    {
+        var topics = group.Members.SelectMany(member => member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions));
+        return CheckDescribe(topics.Select(topic => topic.TopicName).Distinct(), context) == ErrorCode.None ? group : new()
+        {
+            GroupId = group.GroupId,
+            ErrorCode = ErrorCode.TopicAuthorizationFailed,
+            ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.",
+        };
+    });
+
+    private static OffsetDeleteResponse.OffsetDeleteResponseTopic NotDeleted(OffsetDeleteRequest.OffsetDeleteRequestTopic topic, ErrorCode error, RequestContext _) => new()
+    {
+        Name = topic.Name,
+        Partitions = topic.Partitions.ConvertAll(partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition
+            { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
+    };
+}

@@ -1,0 +1,91 @@
+using Ottla.Broker.Fetching;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
+using static Ottla.Broker.Access.Rules;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>The rights that the APIs for topics and records need.</summary>
+internal static class TopicAccess
+{
+    public static AccessRule? Of(ApiKey key) => key switch
+    {
+        // Their handlers check Describe on each topic, and Create before a topic is created automatically.
+        ApiKey.Metadata or ApiKey.DescribeTopicPartitions => Unrestricted,
+        ApiKey.Produce => Produce,
+        ApiKey.Fetch => Fetch,
+        ApiKey.ListOffsets => PerEntry(
+            (ListOffsetsRequest request) => request.Topics, (ListOffsetsResponse response) => response.Topics,
+            (topic, context) => context.Check(Operation.Describe, ResourceType.Topic, topic.Name)),
+        ApiKey.OffsetForLeaderEpoch => PerEntry(
+            (OffsetForLeaderEpochRequest request) => request.Topics, (OffsetForLeaderEpochResponse response) => response.Topics,
+            (topic, context) => context.Allows(Operation.ClusterAction, ResourceType.Cluster) ? ErrorCode.None
+                : context.Check(Operation.Describe, ResourceType.Topic, topic.Topic)),
+        ApiKey.DeleteRecords => PerEntry(
+            (DeleteRecordsRequest request) => request.Topics, (DeleteRecordsResponse response) => response.Topics,
+            (topic, context) => context.Check(Operation.Delete, ResourceType.Topic, topic.Name)),
+        ApiKey.DescribeProducers => PerEntry(
+            (DescribeProducersRequest request) => request.Topics, (DescribeProducersResponse response) => response.Topics,
+            (topic, context) => context.Check(Operation.Read, ResourceType.Topic, topic.Name)),
+        ApiKey.CreatePartitions => PerEntry(
+            (CreatePartitionsRequest request) => request.Topics, (CreatePartitionsResponse response) => response.Results,
+            (topic, context) => context.Check(Operation.Alter, ResourceType.Topic, topic.Name)),
+        ApiKey.CreateTopics => PerEntry(
+            (CreateTopicsRequest request) => request.Topics, (CreateTopicsResponse response) => response.Topics,
+            (topic, context) => CreateTopics.IsAuthorized(topic.Name, context) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed)
+            .Filtered<CreateTopicsResponse>(HideConfigs),
+        ApiKey.DeleteTopics => DeleteTopics(),
+        _ => null,
+    };
+
+    /// <summary>The handler checks Write on each topic.</summary>
+    private static ValueTask<IMessage?> Produce(Endpoint endpoint, RequestContext context)
+    {
+        var request = (ProduceRequest)context.Request!;
+        if (request.TransactionalId is not { } id || context.Authorize(Operation.Write, ResourceType.TransactionalId, id)) return endpoint.Run(context);
+        return request.Acks != 0 ? Deny(endpoint, context, ErrorCode.TransactionalIdAuthorizationFailed)
+            : throw new IOException("A request with acks=0 was denied; only closing the connection tells the client");
+    }
+
+    /// <summary>The handler checks a consumer's Read on each topic. A follower's fetch moves the high watermark (CVE-2018-1288).</summary>
+    private static ValueTask<IMessage?> Fetch(Endpoint endpoint, RequestContext context)
+    {
+        var request = (FetchRequest)context.Request!;
+        return FetchSource.ReplicaOf(request) < 0 || context.Authorize(Operation.ClusterAction, ResourceType.Cluster) ? endpoint.Run(context)
+            : new(ErrorAnswers.Fetched(request, ErrorCode.TopicAuthorizationFailed));
+    }
+
+    private static void HideConfigs(CreateTopicsResponse response, RequestContext context)
+    {
+        foreach (var topic in response.Topics)
+        {
+            if (topic.ErrorCode != ErrorCode.None || context.Allows(Operation.DescribeConfigs, ResourceType.Topic, topic.Name)) continue;
+            (topic.TopicConfigErrorCode, topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (ErrorCode.TopicAuthorizationFailed, -1, -1, []);
+        }
+    }
+
+    private static AccessRule DeleteTopics()
+    {
+        var byName = PerEntry(
+            (DeleteTopicsRequest request) => request.TopicNames, (DeleteTopicsResponse response) => response.Responses,
+            (name, context) => context.Check(Operation.Delete, ResourceType.Topic, name));
+        var byNameOrId = PerEntry(
+            (DeleteTopicsRequest request) => request.Topics, (DeleteTopicsResponse response) => response.Responses,
+            (topic, context) => context.CheckTopic(Operation.Delete, topic.Name, topic.TopicId), NotDeleted);
+        return (endpoint, context) =>
+            (context.Allows(Operation.Delete, ResourceType.Cluster) ? Unrestricted : context.ApiVersion < 6 ? byName : byNameOrId)(endpoint, context);
+    }
+
+    /// <summary>The name behind an id is shown only to a client that may describe the topic.</summary>
+    private static DeleteTopicsResponse.DeletableTopicResult NotDeleted(DeleteTopicsRequest.DeleteTopicState topic, ErrorCode error, RequestContext context) => new()
+    {
+        Name = topic.Name ?? (context.TopicName(null, topic.TopicId) is { } name && context.Allows(Operation.Describe, ResourceType.Topic, name) ? name : null),
+        TopicId = topic.TopicId,
+        ErrorCode = error,
+        ErrorMessage = error.UsualMessage(),
+    };
+}

@@ -1,0 +1,62 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
+using static Ottla.Broker.Access.Rules;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>The rights that the APIs for producer ids and transactions need.</summary>
+internal static class TransactionAccess
+{
+    public static AccessRule? Of(ApiKey key) => key switch
+    {
+        ApiKey.InitProducerId => Whole<InitProducerIdRequest>((request, context) =>
+            request.TransactionalId is { } id ? context.Check(Operation.Write, ResourceType.TransactionalId, id)
+            : context.Access!.MayWriteAnyTopic() ? ErrorCode.None
+            : context.Check(Operation.IdempotentWrite, ResourceType.Cluster)),
+        ApiKey.AddPartitionsToTxn => AddPartitions(),
+        ApiKey.AddOffsetsToTxn => OnTransaction<AddOffsetsToTxnRequest>(
+            request => request.TransactionalId, OnGroup<AddOffsetsToTxnRequest>(Operation.Read, request => request.GroupId)),
+        ApiKey.EndTxn => OnTransaction<EndTxnRequest>(request => request.TransactionalId),
+        ApiKey.TxnOffsetCommit => OnTransaction<TxnOffsetCommitRequest>(
+            request => request.TransactionalId,
+            OnGroup<TxnOffsetCommitRequest>(Operation.Read, request => request.GroupId, PerEntry(
+                (TxnOffsetCommitRequest request) => request.Topics, (TxnOffsetCommitResponse response) => response.Topics,
+                (topic, context) => context.CheckTopic(Operation.Read, topic.Name, topic.TopicId)))),
+
+        // Alter is for an operator who aborts a hanging transaction.
+        ApiKey.WriteTxnMarkers => Whole<WriteTxnMarkersRequest>((_, context) =>
+            context.Allows(Operation.Alter, ResourceType.Cluster) ? ErrorCode.None : context.Check(Operation.ClusterAction, ResourceType.Cluster)),
+        ApiKey.DescribeTransactions => PerEntry(
+            (DescribeTransactionsRequest request) => request.TransactionalIds, (DescribeTransactionsResponse response) => response.TransactionStates,
+            (id, context) => context.Check(Operation.Describe, ResourceType.TransactionalId, id))
+            .Filtered<DescribeTransactionsResponse>((response, context) => response.TransactionStates.ForEach(
+                state => state.Topics.RemoveAll(topic => !context.Allows(Operation.Describe, ResourceType.Topic, topic.Topic)))),
+        ApiKey.ListTransactions => Unrestricted.Filtered<ListTransactionsResponse>((response, context) =>
+            response.TransactionStates.RemoveAll(state => !context.Allows(Operation.Describe, ResourceType.TransactionalId, state.TransactionalId))),
+        _ => null,
+    };
+
+    /// <summary>Versions from 4 on are for brokers.</summary>
+    private static AccessRule AddPartitions()
+    {
+        var ofBroker = OnCluster(Operation.ClusterAction);
+        var ofClient = OnTransaction<AddPartitionsToTxnRequest>(request => request.V3AndBelowTransactionalId, AllTopicsOrNone);
+        return (endpoint, context) => (context.ApiVersion >= 4 ? ofBroker : ofClient)(endpoint, context);
+    }
+
+    private static ValueTask<IMessage?> AllTopicsOrNone(Endpoint endpoint, RequestContext context)
+    {
+        var denied = ((AddPartitionsToTxnRequest)context.Request!).V3AndBelowTopics.Select(topic => topic.Name)
+            .Where(topic => TopicNames.IsInternal(topic) || !context.Authorize(Operation.Write, ResourceType.Topic, topic)).ToHashSet();
+        if (denied.Count == 0) return endpoint.Run(context);
+
+        var response = (AddPartitionsToTxnResponse)endpoint.Refuse(context, ErrorCode.OperationNotAttempted)!;
+        foreach (var topic in response.ResultsByTopicV3AndBelow.Where(topic => denied.Contains(topic.Name)))
+            topic.ResultsByPartition.ForEach(partition => partition.PartitionErrorCode = ErrorCode.TopicAuthorizationFailed);
+        return new(response);
+    }
+}

@@ -1,0 +1,222 @@
+using System.Buffers.Binary;
+using System.Formats.Asn1;
+using System.Security.Cryptography.X509Certificates;
+using Ottla.Broker.Security;
+using Ottla.Configuration.Definitions;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Runtime.Network;
+using Ottla.Security;
+using Ottla.Security.Principals;
+using Ottla.Security.Sasl;
+using Ottla.Security.Tls;
+
+namespace Ottla.Broker.Net;
+
+/// <summary>The TLS handshake, the SASL login and the re-authentications (KIP-368) of one connection, which owns it.</summary>
+/// <remarks>
+/// Until the peer has authenticated it gets small frames, a deadline, one ApiVersions and no other API. Every failure closes the
+/// connection, so nothing that was sent behind a failed login runs. A session that has ended is closed at its next request, as in Kafka.
+/// </remarks>
+internal sealed class Authentication(ListenerSecurity security, IByteStream stream, RequestContext context, Endpoints endpoints) : IDisposable
+{
+    private static readonly TimeSpan _reauthenticationIntervalMin = TimeSpan.FromSeconds(1);
+
+    private readonly TimeProvider _time = security.Environment.Time;
+    private Stage _stage = security.Mechanisms.Count > 0 ? Stage.ApiVersions : Stage.Done;
+    private ITimer? _deadline;
+    private EnabledMechanism? _mechanism;
+    private ISaslServer? _exchange;
+    private bool _isLoggedIn;
+    private long _loggedInAt;
+    private long? _reauthenticatedAt;
+
+    /// <summary>0 if the session does not end.</summary>
+    private long _sessionMs;
+
+    private enum Stage
+    {
+        ApiVersions,
+        Handshake,
+        Exchange,
+
+        /// <summary>After SaslHandshake v0, SASL messages are frames without a request header.</summary>
+        BareExchange,
+        Done,
+    }
+
+    /// <summary>The limit on frames while a login is under way; null afterwards.</summary>
+    public int? LoginBytesMax => _stage == Stage.Done ? null : security.LoginBytesMax;
+
+    private string Method => _mechanism?.Name ?? "SASL";
+
+    /// <summary>Starts the deadline and runs the TLS handshake. False if the connection must be closed.</summary>
+    public async ValueTask<bool> Begin()
+    {
+        StartDeadline();
+        if (stream is not TlsStream tls) return true;
+        try
+        {
+            await tls.AuthenticateAsServer(security.Tls!.Current, security.ClientAuth).ConfigureAwait(false);
+        }
+        catch (TlsException failure)
+        {
+            return Fail("TLS", failure.Message);
+        }
+
+        if (_stage != Stage.Done) return true;
+        if (tls.PeerCertificate is { } certificate)
+        {
+            var subject = SubjectOf(certificate);
+            if (subject is null || security.PrincipalRules!.Map(subject) is not { } name) return Fail("TLS", $"no rule in {SslPrincipalRules.Name} matches", subject);
+            context.Principal = Principal.User(name);
+        }
+
+        _deadline!.Dispose();
+        security.Count(LoginOutcome.Succeeded);
+        return true;
+    }
+
+    /// <summary>Whether a frame goes to its handler. If not, it goes to <see cref="Step"/>.</summary>
+    public bool Admits(ReadOnlySpan<byte> frame)
+    {
+        if (_stage == Stage.Done && _sessionMs == 0) return true;
+        if (frame.Length < 2 * sizeof(short)) return false;
+        var key = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame);
+        if (_stage == Stage.Done)
+        {
+            return key == ApiKey.SaslHandshake ? _reauthenticatedAt is { } last && _time.GetElapsedTime(last) < _reauthenticationIntervalMin
+                : _time.GetElapsedTime(_loggedInAt).TotalMilliseconds < _sessionMs;
+        }
+
+        if (_stage != Stage.ApiVersions || key != ApiKey.ApiVersions) return false;
+
+        // A client whose version is too new asks again.
+        if (endpoints.Find(key)!.Versions.Contains(BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(short)..]))) _stage = Stage.Handshake;
+        return true;
+    }
+
+    /// <summary>Takes a frame of the login and queues its response. False if the connection must be closed once that is sent.</summary>
+    /// <exception cref="MalformedMessageException">The frame is not a request.</exception>
+    public async ValueTask<bool> Step(ReadOnlyMemory<byte> frame, AnswerQueue answers)
+    {
+        if (_stage == Stage.BareExchange)
+        {
+            var bare = await Evaluate(frame.ToArray(), answers).ConfigureAwait(false);
+            if (bare.ErrorCode == ErrorCode.None) answers.AddBare(bare.AuthBytes);
+            return bare.ErrorCode == ErrorCode.None;
+        }
+
+        var header = Read(frame, out var endpoint);
+        if (_stage != Stage.Exchange)
+        {
+            if (context.Request is SaslHandshakeRequest handshake) return Handshake(handshake, header, answers);
+            return Fail(Method, _isLoggedIn ? "the session has expired, and the client did not re-authenticate"
+                : $"the client sent {header.ApiKey} before a SASL handshake. Check its security.protocol", _isLoggedIn ? context.Principal.Name : null);
+        }
+
+        if (context.Request is not SaslAuthenticateRequest request)
+        {
+            if (endpoint?.Refuse(context, ErrorCode.IllegalSaslState) is { } refusal) Respond(answers, header, refusal);
+            return Fail(Method, $"the client sent {header.ApiKey} in the middle of the exchange");
+        }
+
+        var response = await Evaluate(request.AuthBytes.ToArray(), answers).ConfigureAwait(false);
+        Respond(answers, header, response);
+        return response.ErrorCode == ErrorCode.None;
+    }
+
+    public void Dispose()
+    {
+        _deadline?.Dispose();
+        _exchange?.Dispose();
+    }
+
+    /// <summary>Parses the body only if a response may follow.</summary>
+    private RequestHeader Read(ReadOnlyMemory<byte> frame, out Endpoint? endpoint)
+    {
+        var reader = new MessageReader(frame);
+        var header = RequestHeader.Read(ref reader);
+        endpoint = _stage == Stage.Exchange || header.ApiKey == ApiKey.SaslHandshake ? endpoints.Find(header.ApiKey) : null;
+        if (endpoint?.Versions.Contains(header.ApiVersion) == false) endpoint = null;
+        (context.ApiKey, context.ApiVersion, context.Request) = (header.ApiKey, header.ApiVersion, null);
+        endpoint?.Read(ref reader, context);
+        return header;
+    }
+
+    private bool Handshake(SaslHandshakeRequest request, RequestHeader header, AnswerQueue answers)
+    {
+        if (_isLoggedIn && request.Mechanism != _mechanism!.Name) return Fail(Method, "the client changed the mechanism to re-authenticate", context.Principal.Name);
+        var response = new SaslHandshakeResponse { Mechanisms = [.. security.Mechanisms.Select(mechanism => mechanism.Name)] };
+        _mechanism = security.Mechanisms.FirstOrDefault(mechanism => mechanism.Name == request.Mechanism);
+        if (_mechanism is null) response.ErrorCode = ErrorCode.UnsupportedSaslMechanism;
+        Respond(answers, header, response);
+        if (_mechanism is null) return Fail(Method, $"the mechanism {request.Mechanism} is not enabled; enabled are {string.Join(", ", response.Mechanisms)}");
+
+        _exchange = _mechanism.Begin();
+        _stage = header.ApiVersion == 0 ? Stage.BareExchange : Stage.Exchange;
+        if (!_isLoggedIn) return true;
+        _reauthenticatedAt = _time.GetTimestamp();
+        StartDeadline();
+        return true;
+    }
+
+    private async ValueTask<SaslAuthenticateResponse> Evaluate(byte[] message, AnswerQueue answers)
+    {
+        try
+        {
+            var step = await _exchange!.Evaluate(message).ConfigureAwait(false);
+            if (step.Principal is not null) Complete(step.Principal, step.ExpiresAtMs);
+            return new() { ErrorMessage = null, AuthBytes = step.Challenge, SessionLifetimeMs = step.Principal is null ? 0 : _sessionMs };
+        }
+        catch (SaslException failure)
+        {
+            Fail(Method, failure.Detail ?? failure.Message, failure.User);
+            await answers.Flush().ConfigureAwait(false);
+            await Task.Delay(security.FailureDelay, _time, context.Stopping).ConfigureAwait(false);
+            return new() { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = Quote.Within(failure.Message) };
+        }
+    }
+
+    private void Complete(Principal principal, long? expiresAtMs)
+    {
+        var before = context.Principal;
+        if (_isLoggedIn && (principal.Type, principal.Name) != (before.Type, before.Name))
+        {
+            throw new SaslException($"Cannot change principals during re-authentication from {before.Type}.{before.Name}: {principal.Type}.{principal.Name}")
+                { User = principal.Name };
+        }
+
+        var limitMs = _mechanism!.SessionMsMax;
+        _sessionMs = expiresAtMs is not { } expiry ? limitMs : Math.Clamp(expiry - security.Environment.UnixMs, 1, limitMs > 0 ? limitMs : long.MaxValue);
+        security.Count(_isLoggedIn ? LoginOutcome.Reauthenticated : LoginOutcome.Succeeded);
+        (context.Principal, _isLoggedIn, _loggedInAt, _stage) = (principal, true, _time.GetTimestamp(), Stage.Done);
+        Dispose();
+        _exchange = null;
+    }
+
+    private void StartDeadline() => _deadline = _time.CreateTimer(_ => stream.Close(), null, security.Timeout, Timeout.InfiniteTimeSpan);
+
+    private bool Fail(string method, string reason, string? user = null)
+    {
+        security.Count(_isLoggedIn ? LoginOutcome.ReauthenticationFailed : LoginOutcome.Failed);
+        security.Log.LoginFailed(user, context.ClientHost, security.Name, method, reason);
+        return false;
+    }
+
+    private static void Respond(AnswerQueue answers, RequestHeader header, IMessage response) =>
+        answers.Add(header.CorrelationId, HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0, header.ApiVersion, response);
+
+    private static string? SubjectOf(X509Certificate2 certificate)
+    {
+        try
+        {
+            return DistinguishedName.Format(certificate.SubjectName);
+        }
+        catch (AsnContentException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Logging;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>A certificate that a listener uses.</summary>
+/// <param name="Listener">The listener's name.</param>
+/// <param name="Store">`keystore` or `truststore`.</param>
+/// <param name="Certificate">The one of that store that expires first.</param>
+internal sealed record WatchedCertificate(string Listener, string Store, X509Certificate2 Certificate)
+{
+    public DateTimeOffset Expiry => Certificate.NotAfter.ToUniversalTime();
+}
+
+/// <summary>Reloads the key stores and trust stores of a node when their files change, and warns of certificates that expire soon.</summary>
+/// <remarks>Any thread. Its timer exists only once a listener uses TLS, and its callback may block on the disk.</remarks>
+internal sealed partial class CertificateWatch(TimeProvider time, ILogger log) : IDisposable
+{
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _warningInterval = TimeSpan.FromDays(1);
+
+    /// <summary>For short-lived certificates, the warning starts in the last fifth of their lifetime instead.</summary>
+    private static readonly TimeSpan _warningPeriod = TimeSpan.FromDays(30);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, ReloadableTls> _listeners = [];
+    private readonly Dictionary<(string Listener, string Store), (DateTimeOffset Expiry, long At)> _warned = [];
+    private ITimer? _timer;
+
+    public List<WatchedCertificate> Certificates =>
+    [
+        .. from listener in Listeners
+           from store in new[] { (Name: "keystore", All: listener.Value.Current.Chain), (Name: "truststore", All: listener.Value.Current.Trusted) }
+           where store.All.Count > 0
+           select new WatchedCertificate(listener.Key, store.Name, store.All.MinBy(certificate => certificate.NotAfter)!),
+    ];
+
+    public List<KeyValuePair<string, ReloadableTls>> Listeners
+    {
+        get
+        {
+            lock (_gate) return [.. _listeners];
+        }
+    }
+
+    public void Watch(string listener, ReloadableTls tls)
+    {
+        lock (_gate)
+        {
+            _listeners[listener] = tls;
+            _timer ??= time.CreateTimer(_ => Poll(), null, _pollInterval, _pollInterval);
+        }
+
+        WarnOfExpiry();
+    }
+
+    /// <summary>Runs a reload and logs its result. After a failure, the listener keeps its current certificates.</summary>
+    public void Reload(string listener, Func<bool> reload)
+    {
+        try
+        {
+            if (reload()) LogReloaded(log, listener);
+        }
+        catch (SecurityConfigException invalid)
+        {
+            LogNotReloaded(log, listener, invalid.Message);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _timer?.Dispose();
+    }
+
+    private void Poll()
+    {
+        foreach (var (listener, tls) in Listeners) Reload(listener, tls.ReloadChangedFiles);
+        WarnOfExpiry();
+    }
+
+    private void WarnOfExpiry()
+    {
+        foreach (var watched in Certificates)
+        {
+            var (listener, store, certificate) = watched;
+            var left = watched.Expiry - time.GetUtcNow();
+            if (left > _warningPeriod || left > (certificate.NotAfter - certificate.NotBefore) / 5) continue;
+            lock (_gate)
+            {
+                if (_warned.TryGetValue((listener, store), out var last) && last.Expiry == watched.Expiry && time.GetElapsedTime(last.At) < _warningInterval) continue;
+                _warned[(listener, store)] = (watched.Expiry, time.GetTimestamp());
+            }
+
+            LogExpiry(log, certificate.Subject, store, listener, left > TimeSpan.Zero ? "expires" : "expired", watched.Expiry);
+        }
+    }
+
+    [LoggerMessage(EventId = 1605, Level = LogLevel.Information, Message = "Reloaded the TLS certificates of listener {Listener}. Open connections are not affected")]
+    private static partial void LogReloaded(ILogger logger, string listener);
+
+    [LoggerMessage(EventId = 1606, Level = LogLevel.Error, Message = "Listener {Listener} keeps its previous TLS certificates. {Reason}")]
+    private static partial void LogNotReloaded(ILogger logger, string listener, string reason);
+
+    [LoggerMessage(EventId = 1607, Level = LogLevel.Warning,
+        Message = "The certificate {Subject} in the {Store} of listener {Listener} {Verb} on {Expiry:yyyy-MM-dd HH:mm} UTC. Replace the file; no restart is needed")]
+    private static partial void LogExpiry(ILogger logger, string subject, string store, string listener, string verb, DateTimeOffset expiry);
+}

@@ -1,0 +1,110 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+using Ottla.Configuration.Catalogs;
+using Ottla.Security.Jaas;
+using Ottla.Security.Sasl;
+using Ottla.Security.Settings;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>Validates the JSON Web Tokens of one OAUTHBEARER listener: signature, times, issuer and audience.</summary>
+/// <remarks>Any thread. Only the provider's keys count: a key or a URL in a token's header is never used. No message quotes a token.</remarks>
+internal sealed class JwtValidator : ITokenValidator, IDisposable
+{
+    private const string Prefix = "sasl.oauthbearer.";
+    private const string UnsecuredHandler = "OAuthBearerUnsecuredValidatorCallbackHandler";
+
+    /// <summary>Asymmetric only: with HMAC, a public key could be used as the secret.</summary>
+    private static readonly string[] _algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
+    private static readonly JsonWebTokenHandler _handler = new();
+
+    private readonly SecurityEnvironment _environment;
+    private readonly string? _issuer;
+    private readonly string[] _audiences;
+    private readonly string _subjectClaim;
+    private readonly long _skewSeconds;
+
+    /// <exception cref="SecurityConfigException">The settings would accept tokens that anyone can get, without saying so.</exception>
+    public JwtValidator(SecurityProperties properties, JaasModule module, ILogger log)
+    {
+        _environment = properties.Environment;
+        var handler = properties.BuiltInClass("sasl.server.callback.handler.class", "OAuthBearerValidatorCallbackHandler", UnsecuredHandler);
+        properties.BuiltInClass(Prefix + "jwt.validator.class", "DefaultJwtValidator", "BrokerJwtValidator");
+        _issuer = properties.Text(Prefix + "expected.issuer");
+        _audiences = properties.List(Prefix + "expected.audience");
+        _subjectClaim = properties.Text(Prefix + "sub.claim.name") ?? "sub";
+        _skewSeconds = properties.Number(Prefix + "clock.skew.seconds", 30);
+        if (properties.Text(SigningKeys.UrlName) is null)
+        {
+            if (handler == UnsecuredHandler || (handler is null && properties.Bool(OwnConfig.UnsignedTokensName))) return;
+            throw properties.Invalid(SigningKeys.UrlName,
+                $"it is required to verify tokens. For development only, {OwnConfig.UnsignedTokensName}=true accepts unsigned tokens");
+        }
+
+        Require("audience", _audiences.Length > 0);
+        Require("issuer", _issuer is not null);
+        Keys = new(properties, module, log);
+
+        void Require(string claim, bool isSet)
+        {
+            if (!isSet && !properties.Bool($"{Prefix}allow.unverified.{claim}"))
+                throw properties.Invalid($"{Prefix}expected.{claim}", $"it is required, unless {Prefix}allow.unverified.{claim}=true");
+        }
+    }
+
+    /// <summary>Null if unsigned tokens are accepted.</summary>
+    public SigningKeys? Keys { get; }
+
+    public async ValueTask<TokenVerdict> Validate(string token)
+    {
+        await _environment.Workers;
+        try
+        {
+            var jwt = _handler.ReadJsonWebToken(token);
+            return await VerifySignature(jwt).ConfigureAwait(false) is { } problem ? TokenVerdict.Invalid(problem) : VerifyClaims(jwt);
+        }
+        catch (Exception malformed) when (malformed is ArgumentException or FormatException or SecurityTokenException or InvalidOperationException)
+        {
+            return TokenVerdict.Invalid("the token is not a valid JWT");
+        }
+    }
+
+    public void Dispose() => Keys?.Dispose();
+
+    private async ValueTask<string?> VerifySignature(JsonWebToken jwt)
+    {
+        if (jwt.IsEncrypted) return "encrypted tokens are not supported";
+        if (Keys is null) return jwt.Alg == SecurityAlgorithms.None ? null : "the token is signed, but no JWKS URL is configured";
+        if (!_algorithms.Contains(jwt.Alg)) return "the token is unsigned, or not signed with an RSA or EC key";
+        if (await Keys.Find(jwt.Kid).ConfigureAwait(false) is not { Length: > 0 } keys) return "the provider has no key with the token's key id";
+
+#pragma warning disable CA5404 // The claims are checked by VerifyClaims, on the node's clock.
+        var parameters = new TokenValidationParameters
+        {
+            IssuerSigningKeys = keys,
+            ValidAlgorithms = _algorithms,
+            RequireSignedTokens = true,
+            ValidateLifetime = false,
+            ValidateIssuer = false,
+            ValidateAudience = false,
+        };
+#pragma warning restore CA5404
+        return (await _handler.ValidateTokenAsync(jwt, parameters).ConfigureAwait(false)).IsValid ? null : "the token's signature is invalid";
+    }
+
+    private TokenVerdict VerifyClaims(JsonWebToken jwt)
+    {
+        var now = _environment.UnixMs / 1000.0;
+        if (!jwt.TryGetPayloadValue<double>("exp", out var expiry)) return TokenVerdict.Invalid("the token has no exp claim");
+        if (Keys is not null && !jwt.TryGetPayloadValue<double>("iat", out _)) return TokenVerdict.Invalid("the token has no iat claim");
+        if (now - _skewSeconds >= expiry) return TokenVerdict.Invalid("the token has expired");
+        if (jwt.TryGetPayloadValue<double>("nbf", out var start) && now + _skewSeconds < start) return TokenVerdict.Invalid("the token is not valid yet");
+        if (_issuer is not null && jwt.Issuer != _issuer) return TokenVerdict.Invalid($"the token's issuer is not {_issuer}");
+        if (_audiences.Length > 0 && !jwt.Audiences.Any(_audiences.Contains))
+            return TokenVerdict.Invalid($"the token's audience is none of {string.Join(", ", _audiences)}");
+        return jwt.TryGetPayloadValue<object>(_subjectClaim, out var claim) && claim is string subject && !string.IsNullOrWhiteSpace(subject)
+            ? new(subject.Trim(), (long)Math.Min(expiry * 1000, long.MaxValue / 2), null)
+            : TokenVerdict.Invalid($"the token has no {_subjectClaim} claim");
+    }
+}

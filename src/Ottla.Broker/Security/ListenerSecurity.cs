@@ -1,0 +1,109 @@
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Patterns;
+using Ottla.Configuration.Settings;
+using Ottla.Security.Jaas;
+using Ottla.Security.Principals;
+using Ottla.Security.Sasl;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>A SASL mechanism that a listener enables.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Begin">Starts an exchange.</param>
+/// <param name="SessionMsMax">`connections.max.reauth.ms`; 0 for no limit.</param>
+internal sealed record EnabledMechanism(string Name, Func<ISaslServer> Begin, long SessionMsMax);
+
+internal enum LoginOutcome
+{
+    Succeeded,
+    Failed,
+    Reauthenticated,
+    ReauthenticationFailed,
+}
+
+/// <summary>How the connections of one listener authenticate. Any thread.</summary>
+internal sealed class ListenerSecurity
+{
+    private const string ClientAuthName = "ssl.client.auth";
+    private const string MechanismsName = "sasl.enabled.mechanisms";
+
+    private readonly long[] _logins = new long[Enum.GetValues<LoginOutcome>().Length];
+
+    /// <exception cref="SecurityConfigException">A setting is invalid or missing.</exception>
+    public ListenerSecurity(string name, SecurityProtocol protocol, SecurityProperties properties, SaslServerParts parts, SecurityLog log)
+    {
+        (Name, Protocol, Log, Environment) = (name, protocol, log, properties.Environment);
+        Timeout = properties.Duration(OwnConfig.AuthenticationTimeoutName, 30_000);
+        FailureDelay = TimeSpan.FromMilliseconds(properties.Number("connection.failed.authentication.delay.ms", 100));
+        LoginBytesMax = (int)Math.Clamp(properties.Number("sasl.server.max.receive.size", 512 << 10), 1, int.MaxValue);
+        if (UsesTls(protocol))
+        {
+            Tls = new(properties);
+            PrincipalRules = RulesOf(properties);
+
+            // As in Kafka, SASL_SSL ignores the setting without the listener's prefix (KIP-684).
+            var clientAuth = UsesSasl(protocol) ? properties.PrefixedText(ClientAuthName) : properties.Text(ClientAuthName);
+            ClientAuth = Enum.Parse<ClientAuth>(clientAuth ?? "none", ignoreCase: true);
+        }
+
+        if (!UsesSasl(protocol)) return;
+        Mechanisms = [.. properties.List(MechanismsName, SaslMechanisms.Default).Distinct().Select(mechanism => Enable(mechanism, properties, parts))];
+        if (Mechanisms.Count == 0) throw properties.Invalid(MechanismsName, $"listener {name} uses SASL, so it needs at least one mechanism");
+    }
+
+    public string Name { get; }
+
+    public SecurityProtocol Protocol { get; }
+
+    public SecurityLog Log { get; }
+
+    public SecurityEnvironment Environment { get; }
+
+    /// <summary>For the TLS handshake and the SASL login together.</summary>
+    public TimeSpan Timeout { get; }
+
+    public TimeSpan FailureDelay { get; }
+
+    /// <summary>The largest frame before a login.</summary>
+    public int LoginBytesMax { get; }
+
+    /// <summary>Null without TLS.</summary>
+    public ReloadableTls? Tls { get; }
+
+    public ClientAuth ClientAuth { get; }
+
+    public SslPrincipalRules? PrincipalRules { get; }
+
+    /// <summary>Empty without SASL.</summary>
+    public IReadOnlyList<EnabledMechanism> Mechanisms { get; } = [];
+
+    public static bool UsesTls(SecurityProtocol protocol) => protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
+
+    public static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
+
+    public void Count(LoginOutcome outcome) => Interlocked.Increment(ref _logins[(int)outcome]);
+
+    public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _logins[(int)outcome]);
+
+    private static SslPrincipalRules RulesOf(SecurityProperties properties)
+    {
+        try
+        {
+            return new(properties[SslPrincipalRules.Name] ?? "", JavaPattern.Translate);
+        }
+        catch (FormatException invalid)
+        {
+            throw properties.Invalid(SslPrincipalRules.Name, invalid.Message, invalid);
+        }
+    }
+
+    private EnabledMechanism Enable(string mechanism, SecurityProperties ofListener, SaslServerParts parts)
+    {
+        SaslMechanisms.RequireKnown(ofListener, MechanismsName, mechanism);
+        var properties = ofListener.OfMechanism(mechanism);
+        var begin = SaslMechanisms.CreateServer(mechanism, properties, JaasLogin.OfServer(properties, mechanism, Name), parts);
+        return new(mechanism, begin, properties.Number("connections.max.reauth.ms", 0));
+    }
+}

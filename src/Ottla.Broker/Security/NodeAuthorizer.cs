@@ -1,0 +1,73 @@
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Service;
+using Ottla.Protocol.Primitives;
+using Ottla.Security;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>The authorizer of a node, with the ACLs of the committed metadata. Any thread.</summary>
+/// <remarks>It must be the first subscriber, so that an ACL is enforced before any response shows it.</remarks>
+internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMetadataSubscriber
+{
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long[] _denials = new long[Enum.GetValues<ResourceType>().Length];
+    private volatile MetadataImage _image = MetadataImage.Empty;
+
+    public Authorizer Acls { get; } =
+        new(config[AuthorizerCheck.SuperUsers], bool.TryParse(config[AuthorizerCheck.AllowEveryone], out var allows) && allows);
+
+    /// <summary>The newest committed metadata, for the names of topics that a request gives by id.</summary>
+    public MetadataImage Image => _image;
+
+    /// <summary>Completes when the node has every ACL that was committed before it started.</summary>
+    public Task Loaded => _loaded.Task;
+
+    /// <summary>Whether an image is at least as new as this run of the node. Set before the first image arrives.</summary>
+    public Func<MetadataImage, bool> IsCurrent { get; set; } = static _ => true;
+
+    public ClientAccess AccessOf(Principal principal, string host) => new(this, Acls.RequesterOf(principal, host));
+
+    public long DenialsOf(ResourceType type) => Volatile.Read(ref _denials[(int)type]);
+
+    public void Audit(Requester requester, Operation operation, ResourceType type, string name, ApiKey api, AccessDecision decision)
+    {
+        if (!decision.IsAllowed) Interlocked.Increment(ref _denials[(int)type]);
+        log.Decided(requester, operation, type, name, api, decision);
+    }
+
+    public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
+    {
+        if (delta.SecurityChanged)
+        {
+            var (removed, added) = delta.AclChanges();
+            Acls.Update(removed, added);
+        }
+
+        _image = image;
+        if (!Loaded.IsCompleted && IsCurrent(image)) _loaded.SetResult();
+    }
+}
+
+/// <summary>The rights of one principal at one address. Immutable; each check uses the current ACLs.</summary>
+internal sealed class ClientAccess(NodeAuthorizer authorizer, Requester requester)
+{
+    public bool IsSuperUser => requester.IsSuperUser;
+
+    public Func<string, bool> MayDescribeTopic => field ??= topic => Allows(Operation.Describe, ResourceType.Topic, topic);
+
+    /// <summary>A check that is neither logged nor counted: for filtering a list, or for one of several ways to a right.</summary>
+    public bool Allows(Operation operation, ResourceType type, string name) => authorizer.Acls.Authorize(requester, operation, type, name).IsAllowed;
+
+    /// <summary>A check whose denial the client will get as an error.</summary>
+    public bool Authorize(Operation operation, ResourceType type, string name, ApiKey api)
+    {
+        var decision = authorizer.Acls.Authorize(requester, operation, type, name);
+        authorizer.Audit(requester, operation, type, name, api, decision);
+        return decision.IsAllowed;
+    }
+
+    public bool MayWriteAnyTopic() => authorizer.Acls.MayWriteAnyTopic(requester);
+}

@@ -1,0 +1,211 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Patterns;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+using Ottla.Network;
+using Ottla.Runtime.Logging;
+using Ottla.Security;
+using Ottla.Security.Jaas;
+using Ottla.Security.Sasl;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>Everything that a node's security settings set up: its listeners, its connections to other nodes, and its authorizer.</summary>
+/// <remarks>
+/// It is created before the node opens any data, so an invalid setting stops the start with nothing changed. Any thread. For a node
+/// without security it loads no library and starts no timer.
+/// </remarks>
+internal sealed partial class NodeSecurity : IDisposable
+{
+    private readonly SecurityEnvironment _environment;
+    private readonly SecurityLog _log;
+    private readonly SaslServerParts _saslParts;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, ListenerSecurity> _listeners = [];
+    private readonly List<JwtValidator> _validators = [];
+    private EffectiveConfig _config;
+
+    private NodeSecurity(BrokerSettings settings, BrokerHost host)
+    {
+        _config = settings.Config;
+        _environment = new(host.Files, host.Time)
+        {
+            SystemProperties = host.SystemProperties,
+            Random = host.SecureRandom,
+            Workers = new(host.Loops, host.Loops.LendsThreads ? CryptoWorkers.DefaultCount : 1),
+        };
+        _log = new(host.Logs, host.Time);
+        Certificates = new(host.Time, _log.Authentication);
+        TokenSecret = DelegationTokenSecret.Of(_config.Static);
+        _saslParts = new(new ScramAccounts(() => CommittedImage(), TokenSecret, _environment), CreateValidator, JavaPattern.Translate);
+        if (AuthorizerCheck.IsConfigured(_config.Static)) Authorizer = new(_config.Static, _log);
+        ToBrokers = ToControllers = new(host.Transport, host.Time, host.Random, host.Fault);
+    }
+
+    /// <summary>Null if no authorizer is configured.</summary>
+    public NodeAuthorizer? Authorizer { get; }
+
+    /// <summary>Null if delegation tokens are disabled.</summary>
+    public DelegationTokenSecret? TokenSecret { get; }
+
+    public CertificateWatch Certificates { get; }
+
+    /// <summary>For connections to the inter-broker listener of other brokers.</summary>
+    public NetworkPlatform ToBrokers { get; private set; }
+
+    /// <summary>For connections to the first controller listener.</summary>
+    public NetworkPlatform ToControllers { get; private set; }
+
+    /// <summary>Where SCRAM users and tokens are looked up. Set before the first connection is accepted.</summary>
+    public Func<MetadataImage> CommittedImage { get; set; } = static () => MetadataImage.Empty;
+
+    public List<ListenerSecurity> Listeners
+    {
+        get
+        {
+            lock (_gate) return [.. _listeners.Values];
+        }
+    }
+
+    /// <summary>Loads key stores, JAAS configurations and the keys of identity providers.</summary>
+    /// <exception cref="BrokerStartException">A setting is invalid or missing.</exception>
+    public static async Task<NodeSecurity> Load(BrokerSettings settings, BrokerHost host, CancellationToken cancellation)
+    {
+        var security = new NodeSecurity(settings, host);
+        try
+        {
+            security.Configure(settings.Node);
+            foreach (var validator in security._validators) await (validator.Keys?.Load() ?? Task.CompletedTask).WaitAsync(cancellation).ConfigureAwait(false);
+            return security;
+        }
+        catch (Exception failure) when (failure is SecurityConfigException or OperationCanceledException)
+        {
+            security.Dispose();
+            if (failure is OperationCanceledException) throw;
+            throw new BrokerStartException(failure.Message, failure);
+        }
+    }
+
+    /// <summary>Null for PLAINTEXT. A listener that is added while the node runs is set up here.</summary>
+    /// <exception cref="SecurityConfigException">A setting of a new listener is invalid or missing.</exception>
+    public ListenerSecurity? Of(ListenerAddress listener)
+    {
+        if (listener.Protocol == SecurityProtocol.Plaintext) return null;
+        lock (_gate)
+        {
+            if (_listeners.TryGetValue(listener.Name, out var known) && known.Protocol == listener.Protocol) return known;
+            var created = _listeners[listener.Name] = new(listener.Name, listener.Protocol, PropertiesOf(listener.Name, _config), _saslParts, _log);
+            if (created.Tls is { } tls) Certificates.Watch(listener.Name, tls);
+            return created;
+        }
+    }
+
+    /// <summary>Why a change of dynamic configs must be refused; null if it may be stored. Reads files.</summary>
+    /// <param name="after">The configs with the change.</param>
+    /// <param name="changed">The names that the change sets or deletes.</param>
+    public string? Validate(EffectiveConfig after, IReadOnlyList<string> changed)
+    {
+        try
+        {
+            foreach (var (listener, tls) in Certificates.Listeners)
+            {
+                if (changed.Any(name => IsTlsSetting(name, listener))) tls.Validate(PropertiesOf(listener, after));
+            }
+
+            return null;
+        }
+        catch (SecurityConfigException invalid)
+        {
+            return invalid.Message;
+        }
+    }
+
+    /// <summary>Applies committed dynamic configs. Every listener that has dynamic TLS settings, or had them, reads its files again.</summary>
+    public void Apply(BrokerSettings settings)
+    {
+        EffectiveConfig before;
+        lock (_gate) (before, _config) = (_config, settings.Config);
+        foreach (var (listener, tls) in Certificates.Listeners)
+        {
+            if (!before.Broker.Keys.Concat(settings.Config.Broker.Keys).Any(name => IsTlsSetting(name, listener))) continue;
+            Certificates.Reload(listener, () =>
+            {
+                tls.Reload(PropertiesOf(listener, settings.Config));
+                return true;
+            });
+        }
+    }
+
+    public void Dispose()
+    {
+        Certificates.Dispose();
+        lock (_gate) _validators.ForEach(validator => validator.Dispose());
+    }
+
+    private void Configure(NodeSettings node)
+    {
+        if (TokenSecret is not null) PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
+        foreach (var listener in node.Listeners) Of(listener);
+        if (node.ControllerListenerNames is [var ofControllers, ..])
+            ToControllers = ToControllers with { Security = ClientOf(ofControllers, node.ControllerProtocol, "sasl.mechanism.controller.protocol") };
+        if (node.IsBroker && node.Listeners.FirstOrDefault(listener => listener.Name == node.InterBrokerListenerName) is { } ofBrokers)
+            ToBrokers = ToBrokers with { Security = ClientOf(ofBrokers.Name, ofBrokers.Protocol, "sasl.mechanism.inter.broker.protocol") };
+    }
+
+    /// <summary>A node connects to a listener of other nodes with the key store and the login module of its own listener of that name.</summary>
+    private ClientSecurity? ClientOf(string listener, SecurityProtocol protocol, string mechanismName)
+    {
+        if (protocol == SecurityProtocol.Plaintext) return null;
+        var properties = PropertiesOf(listener, _config);
+        var own = _listeners.GetValueOrDefault(listener);
+        ReloadableTls? tls = own?.Tls;
+        if (tls is null && ListenerSecurity.UsesTls(protocol)) Certificates.Watch(listener, tls = new(properties, isServer: false));
+
+        ISaslClient? sasl = null;
+        if (ListenerSecurity.UsesSasl(protocol))
+        {
+            var mechanism = properties.Text(mechanismName) ?? SaslMechanisms.Default;
+            SaslMechanisms.RequireKnown(properties, mechanismName, mechanism);
+            if (own is not null && !own.Mechanisms.Any(enabled => enabled.Name == mechanism))
+                throw properties.Invalid(mechanismName, $"{mechanism} is not in sasl.enabled.mechanisms of listener {listener}");
+            var ofMechanism = properties.OfMechanism(mechanism);
+            sasl = SaslMechanisms.CreateClient(mechanism, ofMechanism, JaasLogin.OfServer(ofMechanism, mechanism, listener));
+        }
+
+        var failures = new SparseLog(_environment.Time, TimeSpan.FromSeconds(10));
+        return new(tls is null ? null : () => tls.Current, sasl)
+        {
+            Failed = reason =>
+            {
+                if (failures.MaySay(out var suppressed)) LogPeerFailure(_log.Authentication, listener, reason, suppressed);
+            },
+        };
+    }
+
+    private JwtValidator CreateValidator(SecurityProperties properties, JaasModule module)
+    {
+        var validator = new JwtValidator(properties, module, _log.Authentication);
+        _validators.Add(validator);
+        if (validator.Keys is null) LogUnsigned(_log.Authentication, properties.PrefixedName("*"));
+        return validator;
+    }
+
+    private SecurityProperties PropertiesOf(string listener, EffectiveConfig config) => new(
+        name => config.Broker.GetValueOrDefault(name) ?? config.Cluster.GetValueOrDefault(name) ?? config.Static[name], _environment, PrefixOf(listener));
+
+    private static string PrefixOf(string listener) => $"{ListenerConfigs.Prefix}{listener.ToLowerInvariant()}.";
+
+    private static bool IsTlsSetting(string name, string listener) =>
+        name.StartsWith("ssl.", StringComparison.Ordinal) || name.StartsWith(PrefixOf(listener) + "ssl.", StringComparison.Ordinal);
+
+    [LoggerMessage(EventId = 1608, Level = LogLevel.Error,
+        Message = "Cannot connect to another node with the settings of listener {Listener}. {Reason} ({Suppressed} similar messages suppressed)")]
+    private static partial void LogPeerFailure(ILogger logger, string listener, string reason, int suppressed);
+
+    [LoggerMessage(EventId = 1609, Level = LogLevel.Warning, Message = "{Settings}: unsigned tokens are accepted, so anyone can log in as any user")]
+    private static partial void LogUnsigned(ILogger logger, string settings);
+}

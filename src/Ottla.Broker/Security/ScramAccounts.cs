@@ -1,0 +1,46 @@
+using System.Runtime.CompilerServices;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Security;
+using Ottla.Security.Sasl;
+using Ottla.Security.Settings;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>The SCRAM users and the delegation tokens of the committed metadata.</summary>
+/// <param name="image">Returns the newest committed metadata.</param>
+/// <param name="secret">Null if tokens are disabled.</param>
+/// <param name="environment">Time, randomness and workers.</param>
+internal sealed class ScramAccounts(Func<MetadataImage> image, DelegationTokenSecret? secret, SecurityEnvironment environment) : IScramAccounts
+{
+    private const int SaltBytes = 24;
+
+    /// <summary>The keys of a token by mechanism code, derived at its first login. They go when its record does.</summary>
+    private readonly ConditionalWeakTable<DelegationTokenRecord, ScramKeySet?[]> _tokenKeys = [];
+
+    public async ValueTask<ScramAccount?> Find(ScramHash hash, string name, bool isToken)
+    {
+        var security = image().Security;
+        if (!isToken)
+        {
+            return security.Scram.GetValueOrDefault(new(hash.Code, name)) is { } user
+                ? new(new(user.Salt, user.Iterations, user.StoredKey, user.ServerKey), Principal.User(name))
+                : null;
+        }
+
+        if (secret is null || !security.Tokens.TryGetValue(name, out var token) || token.ExpirationTimestamp <= environment.UnixMs
+            || Principal.Parse(token.Owner) is not { } owner)
+            return null;
+        var keys = _tokenKeys.GetValue(token, static _ => new ScramKeySet?[ScramHash.Sha512.Code + 1]);
+        if (keys[hash.Code] is null) await environment.Workers;
+        return new(keys[hash.Code] ??= Derive(hash, name), owner with { IsTokenAuthenticated = true }, token.ExpirationTimestamp);
+    }
+
+    /// <summary>The password of a token is its HMAC in Base64.</summary>
+    private ScramKeySet Derive(ScramHash hash, string tokenId)
+    {
+        var salt = environment.RandomBytes(SaltBytes);
+        var salted = hash.SaltPassword(Convert.ToBase64String(secret!.HmacOf(tokenId)), salt, ScramHash.IterationsMin);
+        return hash.KeysOf(salted, salt, ScramHash.IterationsMin);
+    }
+}

@@ -1,0 +1,107 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Microsoft.IdentityModel.Tokens;
+using Ottla.Security.Jaas;
+using Ottla.Security.OAuth;
+using Ottla.Security.Settings;
+
+namespace Ottla.Broker.Security;
+
+/// <summary>The public keys of an identity provider (JWKS).</summary>
+/// <remarks>
+/// Any thread. The keys are fetched at startup, at a fixed interval, and when a token names an unknown key. While the provider fails, the
+/// last keys stay in use.
+/// </remarks>
+internal sealed partial class SigningKeys : IDisposable
+{
+    public const string UrlName = "sasl.oauthbearer.jwks.endpoint.url";
+
+    /// <summary>Anybody can present an unknown key id, so this limits how often that reaches the provider.</summary>
+    private static readonly TimeSpan _unknownKeyPause = TimeSpan.FromSeconds(10);
+
+    private readonly SecurityProperties _properties;
+    private readonly OAuthEndpoint _endpoint;
+    private readonly ILogger _log;
+    private readonly ITimer _timer;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+    private volatile SecurityKey[] _keys = [];
+    private Task<string?>? _refresh;
+    private long? _lastUnknownKey;
+
+    /// <exception cref="SecurityConfigException">The URL is invalid or not allowed.</exception>
+    public SigningKeys(SecurityProperties properties, JaasModule module, ILogger log)
+    {
+        (_properties, _log) = (properties, log);
+        _endpoint = new(properties, UrlName, "sasl.oauthbearer.jwks.endpoint.retry.", module);
+        var interval = properties.Duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000);
+        _timer = properties.Environment.Time.CreateTimer(_ => Refresh(), null, interval, interval);
+    }
+
+    /// <exception cref="SecurityConfigException">The provider gave no keys.</exception>
+    public async Task Load()
+    {
+        if (await Refresh().ConfigureAwait(false) is { } failure) throw _properties.Invalid(UrlName, failure);
+    }
+
+    /// <summary>The keys with an id, or all keys if the token names none.</summary>
+    public async ValueTask<SecurityKey[]> Find(string? keyId)
+    {
+        if (Matching() is { Length: > 0 } known) return known;
+        await RefreshForUnknownKey().ConfigureAwait(false);
+        return Matching();
+
+        SecurityKey[] Matching() => Array.FindAll(_keys, key => string.IsNullOrEmpty(keyId) || key.KeyId == keyId);
+    }
+
+    public void Dispose()
+    {
+        _timer.Dispose();
+        _stopping.Cancel();
+    }
+
+    private Task RefreshForUnknownKey()
+    {
+        var time = _properties.Environment.Time;
+        lock (_gate)
+        {
+            if (_lastUnknownKey is { } last && time.GetElapsedTime(last) < _unknownKeyPause) return _refresh!;
+            _lastUnknownKey = time.GetTimestamp();
+            return Refresh();
+        }
+    }
+
+    /// <summary>Returns why it failed, or null.</summary>
+    private Task<string?> Refresh()
+    {
+        lock (_gate) return _refresh is { IsCompleted: false } ? _refresh : _refresh = Fetch();
+    }
+
+    private async Task<string?> Fetch()
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        string failure;
+        try
+        {
+            var set = new JsonWebKeySet(await _endpoint.Request(null, null, _stopping.Token).ConfigureAwait(false));
+            SecurityKey[] keys = [.. set.GetSigningKeys().Where(key => key is AsymmetricSecurityKey)];
+            if (keys.Length > 0) _keys = keys;
+            if (keys.Length > 0) return null;
+            failure = "the key set has no RSA or EC key for signatures";
+        }
+        catch (Exception unreachable) when (unreachable is IOException or OperationCanceledException)
+        {
+            failure = $"cannot fetch the keys: {unreachable.Message}";
+        }
+        catch (Exception invalid) when (invalid is ArgumentException or JsonException or InvalidOperationException)
+        {
+            failure = "the response is not a JSON Web Key Set";
+        }
+
+        if (_keys.Length > 0 && !_stopping.IsCancellationRequested) LogKept(_log, _properties.NameOf(UrlName), failure);
+        return failure;
+    }
+
+    [LoggerMessage(EventId = 1604, Level = LogLevel.Warning, Message = "{Property}: {Failure}. The previous keys stay in use")]
+    private static partial void LogKept(ILogger logger, string property, string failure);
+}

@@ -1,0 +1,43 @@
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Service;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Wiring;
+
+/// <summary>Connects a node's security to its metadata, on brokers and controllers alike.</summary>
+internal sealed class SecurityWiring : IDisposable
+{
+    private readonly NodeParts _node;
+    private readonly ITimer? _tokenSweep;
+
+    /// <summary>Must be created before anything else subscribes to the metadata.</summary>
+    public SecurityWiring(NodeParts node)
+    {
+        _node = node;
+        node.Security.CommittedImage = () => node.Controller.Image;
+        node.Dynamic.Changed += node.Security.Apply;
+        if (node.Security.Authorizer is { } authorizer)
+        {
+            authorizer.IsCurrent = HasOwnRegistration;
+            node.Controller.Subscribe(authorizer);
+        }
+
+        if (node.Security.TokenSecret is null || !node.Settings.Node.IsController) return;
+        var interval = TimeSpan.FromMilliseconds(Math.Min(node.Settings.Config.ValueOf("delegation.token.expiry.check.interval.ms").AsLong(), int.MaxValue));
+        _tokenSweep = node.Host.Time.CreateTimer(_ => RemoveExpiredTokens(), null, interval, interval);
+    }
+
+    public void Dispose() => _tokenSweep?.Dispose();
+
+    /// <summary>Before controllers registered (KIP-919), one that is not a broker can only wait for any committed metadata.</summary>
+    private bool HasOwnRegistration(MetadataImage image) =>
+        image.Cluster.Broker(_node.Settings.NodeId)?.IncarnationId == _node.Member.Incarnation
+        || image.Cluster.Controllers.GetValueOrDefault(_node.Settings.NodeId.Value)?.IncarnationId == _node.Member.Incarnation
+        || (!_node.Settings.Node.IsBroker && image.Features.MetadataVersion is { ControllersRegister: false });
+
+    private void RemoveExpiredTokens()
+    {
+        if (_node.Controller.Leader.Id != _node.Settings.NodeId || _node.Controller.Image.Security.Tokens.IsEmpty) return;
+        Unawaited.Watch(_node.Controller.Run(controller => controller.Tokens.RemoveExpired(), Asker.Self("removing expired delegation tokens")), _node.Host.Fault);
+    }
+}

@@ -1,0 +1,44 @@
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Effective;
+
+namespace Ottla.Configuration.Settings;
+
+/// <summary>Refuses security properties with a name that nothing reads: ignoring one could leave a listener open.</summary>
+/// <remarks>On a node without any security they only get the warning for unknown names, unless they look like the authorizer's.</remarks>
+internal static class SecurityNameCheck
+{
+    private static readonly string[] _prefixes = ["ssl.", "sasl.", "delegation.token.", "authorizer.", "super.", "allow.everyone.", "ottla.http.ssl."];
+
+    public static void Judge(EffectiveConfig config, NodeSettings node, Findings findings)
+    {
+        var isSecured = AuthorizerCheck.IsConfigured(config.Static) || node.ControllerProtocol != SecurityProtocol.Plaintext
+            || node.Listeners.Any(listener => listener.Protocol != SecurityProtocol.Plaintext);
+        foreach (var name in config.Static.Values.Keys)
+        {
+            var baseName = ListenerConfigs.BaseNameOf(name);
+            var isKnown = BrokerConfigs.Catalog.Knows(baseName) || OwnConfig.IsKnown(name) || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone;
+            if (isKnown)
+            {
+                if (isSecured && baseName != name && IsSecurity(baseName)) CheckListener(name, config, node, findings);
+                continue;
+            }
+
+            var nearest = NearestName.To(baseName);
+            var isSuspect = isSecured && (IsSecurity(baseName) || IsSecurity(nearest ?? "") || name.EndsWith("jaas.config", StringComparison.Ordinal));
+            if (isSuspect || nearest == AuthorizerCheck.Name || name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal))
+                findings.RefuseSecret(name, "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}"));
+        }
+    }
+
+    private static bool IsSecurity(string name) => _prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>A file that several roles share may configure listeners that are only in the protocol map.</summary>
+    private static void CheckListener(string name, EffectiveConfig config, NodeSettings node, Findings findings)
+    {
+        var listener = name[ListenerConfigs.Prefix.Length..name.IndexOf('.', ListenerConfigs.Prefix.Length)];
+        var upper = listener.ToUpperInvariant();
+        if (listener.Any(char.IsUpper)) findings.RefuseSecret(name, "the listener's name must be written in lower case");
+        else if (ListenerParser.ParseMap(config.ValueOf("listener.security.protocol.map").AsText()!, out _)?.Find(upper) is null && !node.IsControllerListener(upper))
+            findings.RefuseSecret(name, $"there is no listener {upper} in listener.security.protocol.map");
+    }
+}

@@ -1,0 +1,107 @@
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Records;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Metadata.Control;
+
+/// <summary>CreateAcls and DeleteAcls (KIP-801).</summary>
+/// <remarks>Owned by the metadata loop; decides and changes nothing, see <see cref="Controller"/>.</remarks>
+public sealed class AclControl
+{
+    private static readonly Verdict _noAuthorizer = new(ErrorCode.SecurityDisabled, "No Authorizer is configured.");
+
+    private readonly ControlState _state;
+
+    /// <summary>The ACLs of the image by content, for finding duplicates. Built at the first creation.</summary>
+    private HashSet<AclRule>? _existing;
+
+    internal AclControl(ControlState state) => _state = state;
+
+    private bool HasAuthorizer => !string.IsNullOrWhiteSpace(_state.Settings.Static["authorizer.class.name"]);
+
+    /// <summary>An ACL that exists already is no error.</summary>
+    public MetadataDecision<CreateAclsResponse> CreateAcls(CreateAclsRequest request)
+    {
+        var rules = request.Creations.ConvertAll(acl => new AclRule(
+            (ResourceType)acl.ResourceType, acl.ResourceName, (PatternType)acl.ResourcePatternType, acl.Principal, acl.Host,
+            (Operation)acl.Operation, (Effect)acl.PermissionType));
+        var ofAll = !HasAuthorizer ? _noAuthorizer
+            : rules.TrueForAll(rule => rule.IsConcrete) ? Verdict.Ok
+            : new(ErrorCode.UnknownServerError, "An ACL needs a specific resource type, pattern type, operation and permission type: not ANY, MATCH or UNKNOWN.");
+
+        _existing ??= [.. _state.Image.Security.Acls.Values.Select(AclRecords.RuleOf)];
+        var (response, records, created) = (new CreateAclsResponse(), new List<VersionedRecord>(), new HashSet<AclRule>());
+        foreach (var rule in rules)
+        {
+            var verdict = ofAll.IsOk ? Check(rule) : ofAll;
+            response.Results.Add(new() { ErrorCode = verdict.Code, ErrorMessage = verdict.Message });
+            if (verdict.IsOk && !_existing.Contains(rule) && created.Add(rule)) records.Add(new(AclRecords.RecordOf(NewId(), rule)));
+        }
+
+        return MetadataDecision.Of(records, response);
+    }
+
+    public MetadataDecision<DeleteAclsResponse> DeleteAcls(DeleteAclsRequest request)
+    {
+        var (response, deleted) = (new DeleteAclsResponse(), new HashSet<Uuid>());
+        var all = _state.Image.Security.Acls.Values.Select(record => (record.Id, Rule: AclRecords.RuleOf(record))).ToList();
+        var byName = all.ToLookup(acl => acl.Rule.Name, StringComparer.Ordinal);
+        var matched = 0;
+        foreach (var asked in request.Filters)
+        {
+            var filter = new AclFilter(
+                (ResourceType)asked.ResourceTypeFilter, asked.ResourceNameFilter, (PatternType)asked.PatternTypeFilter, asked.PrincipalFilter, asked.HostFilter,
+                (Operation)asked.Operation, (Effect)asked.PermissionType);
+            var verdict = !HasAuthorizer ? _noAuthorizer : filter.IsValid ? Verdict.Ok : new(ErrorCode.InvalidRequest, "The filter contains UNKNOWN elements.");
+            var candidates = filter.Name is null || filter.Pattern == PatternType.Match ? all : byName[filter.Name];
+            var found = verdict.IsOk ? candidates.Where(acl => filter.Matches(acl.Rule)).ToList() : [];
+            if (matched + found.Count > ControlLimits.RecordsPerBatchMax)
+            {
+                verdict = new(ErrorCode.InvalidRequest, $"Cannot remove more than {ControlLimits.RecordsPerBatchMax} ACLs in one request. Use narrower filters.");
+                found = [];
+            }
+
+            matched += found.Count;
+            deleted.UnionWith(found.Select(acl => acl.Id));
+            response.FilterResults.Add(new() { ErrorCode = verdict.Code, ErrorMessage = verdict.Message, MatchingAcls = found.ConvertAll(acl => Deleted(acl.Rule)) });
+        }
+
+        return MetadataDecision.Of([.. deleted.Select(id => new VersionedRecord(new RemoveAccessControlEntryRecord { Id = id }))], response);
+    }
+
+    internal void Replay(MetadataDelta delta)
+    {
+        if (_existing is null || !delta.SecurityChanged) return;
+        var (removed, added) = delta.AclChanges();
+        _existing.ExceptWith(removed);
+        _existing.UnionWith(added);
+    }
+
+    private Verdict Check(AclRule rule) => rule.WhyInvalid() is { } reason ? new(ErrorCode.InvalidRequest, reason)
+        : rule.Host.Contains('/', StringComparison.Ordinal) && !_state.Version.HasNetworkAcls
+            ? new(ErrorCode.UnsupportedVersion, $"metadata.version {_state.Version} does not support networks as ACL hosts. Upgrade it with: features upgrade")
+        : Verdict.Ok;
+
+    private Uuid NewId()
+    {
+        Uuid id;
+        do id = Uuid.Random(_state.Random);
+        while (_state.Image.Security.Acls.ContainsKey(id));
+        return id;
+    }
+
+    private static DeleteAclsResponse.DeleteAclsMatchingAcl Deleted(AclRule rule) => new()
+    {
+        ErrorMessage = null,
+        ResourceType = (sbyte)rule.Type,
+        ResourceName = rule.Name,
+        PatternType = (sbyte)rule.Pattern,
+        Principal = rule.Principal,
+        Host = rule.Host,
+        Operation = (sbyte)rule.Operation,
+        PermissionType = (sbyte)rule.Effect,
+    };
+}

@@ -1,0 +1,115 @@
+using System.Security.Cryptography;
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Records;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+using Ottla.Security;
+
+namespace Ottla.Metadata.Control;
+
+/// <summary>Creates, renews and expires delegation tokens (KIP-48, KIP-373). The caller has checked that the requester may ask.</summary>
+/// <remarks>Owned by the metadata loop; decides and changes nothing, see <see cref="Controller"/>.</remarks>
+public sealed class TokenControl
+{
+    private readonly ControlState _state;
+    private readonly DelegationTokenSecret? _secret;
+
+    internal TokenControl(ControlState state) => (_state, _secret) = (state, DelegationTokenSecret.Of(state.Settings.Static));
+
+    private ErrorCode WhyDisabled => _secret is null ? ErrorCode.DelegationTokenAuthDisabled
+        : _state.Version.HasDelegationTokens ? ErrorCode.None
+        : ErrorCode.UnsupportedVersion;
+
+    public static Principal OwnerOf(CreateDelegationTokenRequest request, Principal requester) =>
+        string.IsNullOrEmpty(request.OwnerPrincipalName) ? requester : new(request.OwnerPrincipalType ?? Principal.UserType, request.OwnerPrincipalName);
+
+    /// <summary>A response without a token.</summary>
+    public static CreateDelegationTokenResponse Response(CreateDelegationTokenRequest request, short version, Principal requester, ErrorCode error) => new()
+    {
+        ErrorCode = error,
+        PrincipalType = OwnerOf(request, requester).Type,
+        PrincipalName = OwnerOf(request, requester).Name,
+        TokenRequesterPrincipalType = version >= 3 ? requester.Type : "",
+        TokenRequesterPrincipalName = version >= 3 ? requester.Name : "",
+        IssueTimestampMs = -1,
+        ExpiryTimestampMs = -1,
+        MaxTimestampMs = -1,
+    };
+
+    public MetadataDecision<CreateDelegationTokenResponse> Create(CreateDelegationTokenRequest request, short version)
+    {
+        var error = request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType) ? ErrorCode.InvalidPrincipalType : WhyDisabled;
+        var response = Response(request, version, _state.Requester, error);
+        if (error != ErrorCode.None) return MetadataDecision.Nothing(response);
+
+        Span<byte> id = stackalloc byte[16];
+        _state.Settings.SecureRandom(id);
+        var end = After(Limited(request.MaxLifetimeMs, "delegation.token.max.lifetime.ms"));
+        var token = new DelegationTokenRecord
+        {
+            TokenId = Uuid.Read(id).ToString(),
+            Owner = OwnerOf(request, _state.Requester).ToString(),
+            Requester = _state.Requester.ToString(),
+            Renewers = request.Renewers.ConvertAll(renewer => new Principal(renewer.PrincipalType, renewer.PrincipalName).ToString()),
+            IssueTimestamp = _state.UnixMs,
+            MaxTimestamp = end,
+            ExpirationTimestamp = Math.Min(end, RenewedUntil(-1)),
+        };
+        (response.TokenId, response.Hmac) = (token.TokenId, _secret!.HmacOf(token.TokenId));
+        (response.IssueTimestampMs, response.ExpiryTimestampMs, response.MaxTimestampMs) = (token.IssueTimestamp, token.ExpirationTimestamp, end);
+        return MetadataDecision.Of([new(token)], response);
+    }
+
+    public MetadataDecision<RenewDelegationTokenResponse> Renew(RenewDelegationTokenRequest request)
+    {
+        if (Find(request.Hmac, allowsExpired: false, out var error) is not { } token)
+            return MetadataDecision.Nothing(new RenewDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 });
+        var renewed = Until(token, RenewedUntil(request.RenewPeriodMs));
+        return MetadataDecision.Of([new(renewed)], new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp });
+    }
+
+    /// <summary>A negative period removes the token now.</summary>
+    public MetadataDecision<ExpireDelegationTokenResponse> Expire(ExpireDelegationTokenRequest request)
+    {
+        if (Find(request.Hmac, allowsExpired: request.ExpiryTimePeriodMs < 0, out var error) is not { } token)
+            return MetadataDecision.Nothing(new ExpireDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 });
+        if (request.ExpiryTimePeriodMs < 0) return MetadataDecision.Of([Removal(token)], new ExpireDelegationTokenResponse { ExpiryTimestampMs = _state.UnixMs });
+        var changed = Until(token, After(request.ExpiryTimePeriodMs));
+        return MetadataDecision.Of([new(changed)], new ExpireDelegationTokenResponse { ExpiryTimestampMs = changed.ExpirationTimestamp });
+    }
+
+    public MetadataDecision<Done> RemoveExpired() =>
+        MetadataDecision.InParts([.. _state.Image.Security.Tokens.Values.Where(token => token.ExpirationTimestamp < _state.UnixMs).Select(Removal)], Done.Instance);
+
+    private DelegationTokenRecord? Find(ReadOnlyMemory<byte> hmac, bool allowsExpired, out ErrorCode error)
+    {
+        if ((error = WhyDisabled) != ErrorCode.None) return null;
+        var token = _state.Image.Security.Tokens.Values.FirstOrDefault(token => CryptographicOperations.FixedTimeEquals(_secret!.HmacOf(token.TokenId), hmac.Span));
+        error = token is null ? ErrorCode.DelegationTokenNotFound
+            : !DelegationTokenSecret.MayRenew(_state.Requester, token) ? ErrorCode.DelegationTokenOwnerMismatch
+            : token.ExpirationTimestamp < _state.UnixMs && !allowsExpired ? ErrorCode.DelegationTokenExpired
+            : ErrorCode.None;
+        return error == ErrorCode.None ? token : null;
+    }
+
+    private long RenewedUntil(long periodMs) => After(Limited(periodMs, "delegation.token.expiry.time.ms"));
+
+    /// <summary>The config is both the default and the maximum.</summary>
+    private long Limited(long askedMs, string config) => Math.Min(askedMs > 0 ? askedMs : long.MaxValue, _state.Effective().ValueOf(config).AsLong());
+
+    private long After(long ms) => _state.UnixMs + Math.Min(ms, long.MaxValue - _state.UnixMs);
+
+    private static VersionedRecord Removal(DelegationTokenRecord token) => new(new RemoveDelegationTokenRecord { TokenId = token.TokenId });
+
+    private static DelegationTokenRecord Until(DelegationTokenRecord token, long expiry) => new()
+    {
+        TokenId = token.TokenId,
+        Owner = token.Owner,
+        Requester = token.Requester,
+        Renewers = token.Renewers,
+        IssueTimestamp = token.IssueTimestamp,
+        MaxTimestamp = token.MaxTimestamp,
+        ExpirationTimestamp = Math.Min(token.MaxTimestamp, expiry),
+    };
+}
