@@ -1,5 +1,6 @@
 using Ottla.Broker.Metrics;
 using Ottla.Log;
+using Ottla.Security.Tls;
 
 namespace Ottla.Broker;
 
@@ -7,6 +8,7 @@ namespace Ottla.Broker;
 /// <remarks>Any thread. There from before the node's start on, which may wait for others for as long as they take.</remarks>
 public sealed class NodeStatus
 {
+    private readonly TaskCompletionSource<Func<string, TlsContext>> _tls = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Func<string?> _missing = static () => "The node has not started yet.";
     private volatile RunningNode? _node;
 
@@ -21,6 +23,11 @@ public sealed class NodeStatus
 
     /// <summary>The segments of a topic's partitions on this node, by partition; none before it is up.</summary>
     public IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic) => _node?.Segments(topic) ?? [];
+
+    /// <summary>The current TLS context of a listener, or of `ottla.http.listener` by that name. Waits until the node has loaded it.</summary>
+    public async Task<TlsContext> TlsOf(string listener) => (await _tls.Task.ConfigureAwait(false))(listener);
+
+    internal void TlsIsLoaded(Func<string, TlsContext> contextOf) => _tls.TrySetResult(contextOf);
 
     /// <summary>The start, or the stop, has come to there.</summary>
     internal void WaitsFor(string what) => _missing = () => what;

@@ -2,8 +2,18 @@ using Ottla.Client;
 using Ottla.Configuration.Settings;
 using Ottla.Console.Live;
 using Ottla.Network;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
 
 namespace Ottla.Console;
+
+/// <summary>How the console turns a user's name and password into a connection of that Kafka principal.</summary>
+/// <param name="BootstrapServers">Addresses of a SASL listener; empty while the node is starting.</param>
+/// <param name="Mechanisms">PLAIN and SCRAM mechanisms of that listener, in the order in which they are tried.</param>
+/// <param name="Environment">For nonces.</param>
+/// <param name="Tls">Returns the current context; null for SASL_PLAINTEXT.</param>
+public sealed record KafkaLogin(
+    Func<IReadOnlyList<NodeAddress>> BootstrapServers, IReadOnlyList<string> Mechanisms, SecurityEnvironment Environment, Func<TlsContext>? Tls);
 
 /// <summary>Which cluster a console shows, and what it may do there.</summary>
 /// <param name="BootstrapServers">Asked for with each connection: a node that shows itself may not know its port yet. Empty while it has
@@ -19,6 +29,18 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
 
     /// <summary>Who may log in: `ottla.console.users`. Empty where nobody has to.</summary>
     public IReadOnlyList<ConsoleUser> Users { get; init; } = [];
+
+    /// <summary>Lets users log in as Kafka principals, and then a login is always required; null if they cannot.</summary>
+    public KafkaLogin? KafkaLogin { get; init; }
+
+    /// <summary>Whether <see cref="BootstrapServers"/> and <see cref="Connection"/> lead into the cluster. If not, every user needs a Kafka login.</summary>
+    public bool HasOwnIdentity { get; init; } = true;
+
+    /// <summary>`ottla.http.metrics.token`; null if the nodes require none.</summary>
+    public string? MetricsToken { get; init; }
+
+    /// <summary>Verifies nodes that serve HTTPS; null to use the trust store of <see cref="Connection"/>.</summary>
+    public Func<Task<TlsContext>>? MetricsTls { get; init; }
 
     /// <summary>Where brokers serve `/metrics`, by their id, for those that don't tell it themselves.</summary>
     public IReadOnlyDictionary<int, NodeAddress> Metrics { get; init; } = new Dictionary<int, NodeAddress>();

@@ -17,4 +17,10 @@ public sealed record PlainAnswer(int Status, string ContentType, Func<Stream, Ca
 /// <summary>GET of one path. It names nothing of ASP.NET, and is served without it until somebody wants more of the address.</summary>
 /// <param name="Path">Exact.</param>
 /// <param name="Answer">Of the query, without its question mark.</param>
-public sealed record PlainPage(string Path, Func<string, PlainAnswer> Answer);
+public sealed record PlainPage(string Path, Func<string, PlainAnswer> Answer)
+{
+    /// <summary>Null if anyone may read the page.</summary>
+    public AccessToken? Token { get; init; }
+
+    internal PlainAnswer Serve(string query, string? authorization) => Token?.Refuse(authorization) ?? Answer(query);
+}

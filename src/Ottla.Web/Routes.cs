@@ -32,9 +32,18 @@ public sealed class Routes
     /// <summary>Serves pages for machines.</summary>
     public Routes Add(IReadOnlyList<PlainPage> pages)
     {
-        foreach (var page in pages) Get(page.Path, context => Answer(context, page.Answer(context.Request.QueryString.Value is ['?', .. var query] ? query : "")));
+        foreach (var page in pages)
+        {
+            Get(page.Path, context =>
+                Answer(context, page.Serve(context.Request.QueryString.Value is ['?', .. var query] ? query : "", context.Request.Headers.Authorization)));
+        }
+
         return this;
     }
+
+    /// <summary>Serves GET of one path to those who have the token; to anyone if it is null.</summary>
+    public Routes Get(string path, AccessToken? token, RequestDelegate handler) =>
+        Get(path, context => token?.Refuse(context.Request.Headers.Authorization) is { } refusal ? Answer(context, refusal) : handler(context));
 
     /// <summary>The handler; else null and the methods that this path does have, none where it is unknown.</summary>
     internal RequestDelegate? Find(string method, string path, out IReadOnlyList<string> others)

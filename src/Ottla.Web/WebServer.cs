@@ -42,6 +42,9 @@ public sealed partial class WebServer : IAsyncDisposable
     /// <summary>Nobody but this machine reaches the address.</summary>
     public bool IsLoopback => Audience.IsLocal(Host);
 
+    /// <summary>Runs a TLS handshake on each new connection; it returns null, and closes the connection, if that fails. Set before <see cref="Begin"/>.</summary>
+    public Func<IByteStream, CancellationToken, Task<IByteStream?>>? Handshake { get; set; }
+
     /// <summary>Takes the address; port 0 takes a free one. Callers wait in the system's queue until <see cref="Begin"/>.</summary>
     /// <exception cref="IOException">It can't be had; the message says why.</exception>
     public static WebServer Listen(ITransport transport, string host, int port, TimeProvider time, ILoggerFactory logs) =>
@@ -69,6 +72,7 @@ public sealed partial class WebServer : IAsyncDisposable
 
     private async Task Receive(Doorkeeper door, Func<Task> serve)
     {
+        var stopping = _stopping.Token;
         while (await _socket.Accept().ConfigureAwait(false) is { } stream) _ = Attend(stream);
         _guests.Writer.TryComplete();
 
@@ -76,6 +80,12 @@ public sealed partial class WebServer : IAsyncDisposable
         {
             // the thread that polls the sockets of all clients must not wait for the start of a web server
             await Task.Yield();
+            if (Handshake is not null)
+            {
+                if (await Handshake(stream, stopping).ConfigureAwait(false) is not { } secured) return;
+                stream = secured;
+            }
+
             if (await door.Attend(stream).ConfigureAwait(false) is not { } guest) return;
             lock (_opening)
             {

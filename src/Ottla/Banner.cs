@@ -9,7 +9,7 @@ namespace Ottla;
 /// <summary>What a node says of itself when it is up.</summary>
 internal static partial class Banner
 {
-    public static void Print(ILogger log, BrokerSettings settings, BrokerServer broker, WebServer? web)
+    public static void Print(ILogger log, BrokerSettings settings, BrokerServer broker, WebServer? web, bool hasConsole)
     {
         var listeners = string.Join(", ", broker.Listeners);
         var directories = string.Join(", ", settings.Node.LogDirs.Select(Path.GetFullPath));
@@ -18,10 +18,13 @@ internal static partial class Banner
         LogUp(log, Verbs.Version, settings.Node.Id.Value, broker.ClusterId, listeners, milliseconds);
         var partitions = broker.PartitionCount;
         LogData(log, directories, partitions);
-        LogTalk(log, address);
+        var isSecured = settings.Node.Listeners.Any(listener => listener.Protocol != SecurityProtocol.Plaintext
+            && broker.Listeners is [var first, ..] && first.StartsWith(listener.Name + "://", StringComparison.Ordinal));
+        var target = isSecured ? $"{address} --command-config CLIENT.properties" : address;
+        LogTalk(log, target);
         if (web is null) return;
-        var http = new HostAndPort(web.Host is "" or "0.0.0.0" or "::" ? "localhost" : web.Host, web.Port).ToString();
-        if (NodeWeb.ShowsConsole(settings.Node, web)) LogConsole(log, http);
+        var http = $"{(settings.Node.HttpUsesTls ? "https" : "http")}://{new HostAndPort(web.Host is "" or "0.0.0.0" or "::" ? "localhost" : web.Host, web.Port)}";
+        if (hasConsole) LogConsole(log, http);
         LogWeb(log, http);
     }
 
@@ -34,9 +37,9 @@ internal static partial class Banner
     [LoggerMessage(EventId = 3, Level = LogLevel.Information, Message = "Try it: ottla topics --bootstrap-server {Address} --list. Stop it: Ctrl-C or SIGTERM")]
     private static partial void LogTalk(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "Readiness: http://{Address}/health/ready. Prometheus metrics: http://{Address}/metrics")]
+    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "Readiness: {Address}/health/ready. Prometheus metrics: {Address}/metrics")]
     private static partial void LogWeb(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "Web console: http://{Address}")]
+    [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "Web console: {Address}")]
     private static partial void LogConsole(ILogger logger, string address);
 }

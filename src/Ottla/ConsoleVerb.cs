@@ -50,7 +50,9 @@ internal sealed class ConsoleVerb : IVerb
             using var logs = new LogSink(context.Time, Microsoft.Extensions.Logging.LogLevel.Information, new StandardOutput());
             var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
             await using var web = WebServer.Listen(context.Transport, "127.0.0.1", port, context.Time, logs);
-            web.Begin(() => new Routes().AddConsole(new ConsoleOptions(() => addresses, platform) { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics }, logs));
+            var options = new ConsoleOptions(() => addresses, platform)
+                { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics, MetricsToken = context.MetricsToken };
+            web.Begin(() => new Routes().AddConsole(options, logs));
             context.Out.WriteLine($"Web console for {servers}: http://127.0.0.1:{web.Port}   (press Ctrl-C to stop)");
             context.Flush();
             await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, context.Cancelled).ConfigureAwait(false);

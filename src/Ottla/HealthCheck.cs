@@ -1,4 +1,9 @@
 using Ottla.Configuration.Settings;
+using Ottla.Network;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
+using Ottla.Network.Pages;
+using Ottla.Runtime.Platform;
 
 namespace Ottla;
 
@@ -6,13 +11,42 @@ namespace Ottla;
 /// <remarks>Only the settings know where the node listens: the first listener may be bound to a container's own name, or stand in a file that was mounted.</remarks>
 internal static class HealthCheck
 {
-    /// <summary>The options of `ottla cluster cluster-id` by which the node is asked; null where it listens nowhere.</summary>
-    public static string[]? Question(NodeSettings node)
+    private const int TimeoutMs = 4_000;
+
+    /// <summary>Returns the exit status.</summary>
+    public static async Task<int> Run(BrokerSettings settings)
     {
-        if (node.BrokerListeners.FirstOrDefault() is { } forClients) return ["cluster-id", "--bootstrap-server", AddressOf(forClients)];
-        return node.ControllerListeners.FirstOrDefault() is { } forNodes ? ["cluster-id", "--bootstrap-controller", AddressOf(forNodes)] : null;
+        var node = settings.Node;
+        if (node.BrokerListeners.FirstOrDefault(listener => listener.Protocol == SecurityProtocol.Plaintext) is { } forClients)
+            return await Tool.Run("cluster", ["cluster-id", "--bootstrap-server", AddressOf(forClients)]);
+        var listener = node.BrokerListeners.Concat(node.ControllerListeners).First();
+        return listener.Protocol == SecurityProtocol.Plaintext && !AuthorizerCheck.IsConfigured(settings.Config.Static)
+            ? await Tool.Run("cluster", ["cluster-id", "--bootstrap-controller", AddressOf(listener)])
+            : await Probe(listener, node);
     }
 
-    private static string AddressOf(ListenerAddress listener) =>
-        new HostAndPort(listener.Host is "" or "0.0.0.0" or "::" ? "localhost" : listener.Host, listener.Port).ToString();
+    /// <summary>Needs no credentials. The readiness page is preferred, because a TLS listener logs a plaintext request as a failed login.</summary>
+    private static async Task<int> Probe(ListenerAddress listener, NodeSettings node)
+    {
+        using var transport = new OsTransport();
+        using var late = new CancellationTokenSource(TimeSpan.FromMilliseconds(TimeoutMs), TimeProvider.System);
+        try
+        {
+            if (node is { HttpListener: { } http, HttpUsesTls: false })
+                return (await NodePage.Get(transport, new(HostOf(http.Host), http.Port), "/health/ready", 1 << 16, late.Token)).IsOk ? 0 : 1;
+            var platform = new NetworkPlatform(transport, TimeProvider.System, Machine.NewRandom());
+            var opened = await Connection.Open(new(HostOf(listener.Host), listener.Port), new() { ClientId = "ottla-health" }, platform, late.Token);
+            opened.Connection?.Dispose();
+            return opened.Error is null or { Failure: LinkFailure.OtherProtocol } ? 0 : throw new IOException(opened.Error.Text);
+        }
+        catch (Exception failure) when (failure is IOException or OperationCanceledException)
+        {
+            System.Console.Error.WriteLine($"The node does not respond: {failure.Message}");
+            return 1;
+        }
+    }
+
+    private static string HostOf(string bound) => bound is "" or "0.0.0.0" or "::" ? "localhost" : bound;
+
+    private static string AddressOf(ListenerAddress listener) => new HostAndPort(HostOf(listener.Host), listener.Port).ToString();
 }

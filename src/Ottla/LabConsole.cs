@@ -1,11 +1,14 @@
 using Ottla.Cli;
+using Ottla.Cli.Options;
 using Ottla.Client.Settings;
+using Ottla.Configuration.Catalogs;
 using Ottla.Console;
 using Ottla.Console.Live;
 using Ottla.Lab;
 using Ottla.Network;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Platform;
+using Ottla.Security.Tls;
 using Ottla.Web;
 
 namespace Ottla;
@@ -23,8 +26,21 @@ internal static class LabConsole
         {
             Lab = new LabControls(() => lab.Nodes, lab.Run, token),
         };
+        if (lab.SecuredNodeFile is { } file) options = WithLogin(options, PropertyList.ReadFile(file, context), context);
         web.Begin(() => new Routes().AddConsole(options, logs));
         // behind the # it stays in the browser: it is in no log and no Referer
         return new LabWindow($"http://127.0.0.1:{web.Port}/live#{token}", web);
+    }
+
+    /// <summary>Other users of this machine can reach the console, so it must not act as the admin for them.</summary>
+    private static ConsoleOptions WithLogin(ConsoleOptions options, Dictionary<string, string> node, CliContext context)
+    {
+        var tls = new TlsContext(new(name => name.StartsWith("ssl.truststore.", StringComparison.Ordinal) ? node.GetValueOrDefault(name) : null, context.Security));
+        return options with
+        {
+            HasOwnIdentity = false,
+            KafkaLogin = new(options.BootstrapServers, node["sasl.enabled.mechanisms"].Split(','), context.Security, () => tls),
+            MetricsToken = node[OwnConfig.MetricsTokenName],
+        };
     }
 }

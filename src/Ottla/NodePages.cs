@@ -1,5 +1,7 @@
 using Ottla.Broker;
 using Ottla.Broker.Metrics;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Settings;
 using Ottla.Console;
 using Ottla.Web;
 
@@ -10,12 +12,15 @@ internal static class NodePages
 {
     private const int Unavailable = 503;
 
-    public static IReadOnlyList<PlainPage> Of(NodeStatus node) =>
+    public static IReadOnlyList<PlainPage> Of(NodeStatus node, AccessToken? token) =>
     [
         new("/health/live", static _ => PlainAnswer.Line(200, "alive")),
         new("/health/ready", _ => node.Missing is { } missing ? PlainAnswer.Line(Unavailable, missing) : PlainAnswer.Line(200, "ready")),
-        new("/metrics", query => Metrics(node, query)),
+        new("/metrics", query => Metrics(node, query)) { Token = token },
     ];
+
+    /// <summary>`ottla.http.metrics.token`; null if it is not set.</summary>
+    public static string? TokenOf(BrokerSettings settings) => settings.Config.Static[OwnConfig.MetricsTokenName]?.Trim() is { Length: > 0 } token ? token : null;
 
     private static PlainAnswer Metrics(NodeStatus node, string query)
     {

@@ -12,14 +12,14 @@ namespace Ottla;
 internal static class NodeRoutes
 {
     /// <param name="console">Null where the node shows none.</param>
-    public static Routes Make(NodeStatus node, ConsoleOptions? console, ILoggerFactory logs)
+    public static Routes Make(NodeStatus node, ConsoleOptions? console, AccessToken? token, ILoggerFactory logs)
     {
         var routes = new Routes()
             .AddSegments(() => node.Identity, topic =>
             [
                 .. node.Segments(topic).Select(found => new SegmentRow(
                     found.Partition, found.Segment.BaseOffset.Value, found.Segment.EndOffset.Value, found.Segment.Bytes, found.Segment.NewestMs, found.Segment.DueMs)),
-            ]);
+            ], token);
         return console is null ? routes : routes.AddConsole(console, logs);
     }
 }

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker;
-using Ottla.Client.Settings;
+using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Console;
-using Ottla.Network;
+using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
+using Ottla.Security.Tls;
 using Ottla.Web;
 
 namespace Ottla;
@@ -12,15 +13,19 @@ namespace Ottla;
 /// <summary>Opens the address of `ottla.http.listener`.</summary>
 internal static partial class NodeWeb
 {
+    private static readonly TimeSpan _handshakeTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>Takes the address of `ottla.http.listener` and serves; null where there is none, or where nobody asked for the one that is
     /// taken.</summary>
     /// <param name="settings">Of the node.</param>
     /// <param name="host">What it runs on.</param>
     /// <param name="advertised">Where clients reach the node, once it is up; none before.</param>
     /// <param name="begun">Told when the first caller comes, for whom the web server is loaded.</param>
+    /// <param name="console">Null if no console is served.</param>
     /// <exception cref="BrokerStartException">The address was asked for and can't be had.</exception>
-    public static WebServer? Open(BrokerSettings settings, BrokerHost host, Func<IReadOnlyList<string>> advertised, Action begun)
+    public static WebServer? Open(BrokerSettings settings, BrokerHost host, Func<IReadOnlyList<string>> advertised, Action begun, out ConsoleOptions? console)
     {
+        console = null;
         var node = settings.Node;
         if (node.HttpListener is not { } address) return null;
         var logs = host.Logs;
@@ -29,24 +34,22 @@ internal static partial class NodeWeb
         try
         {
             var server = WebServer.Listen(host.Transport, address.Host, address.Port, host.Time, logs);
-            var console = !ShowsConsole(node, server) ? null : new ConsoleOptions(Brokers, new NetworkPlatform(host.Transport, host.Time, host.Random, host.Fault))
-            {
-                IsReadOnly = node.Console.IsReadOnly, Users = node.Console.Users,
-                // its own address is known here, wherever others reach it
-                Metrics = new Dictionary<int, NodeAddress> { [settings.NodeId.Value] = new(address.Host is "" or "0.0.0.0" or "::" ? "127.0.0.1" : address.Host, server.Port) },
-            };
-            var asksNobody = !server.IsLoopback && node.Console.IsForAnybody;
+            console = new NodeConsole(settings, host, advertised).Options(server);
+            var asksNobody = !server.IsLoopback && node.Console.IsForAnybody && console?.KafkaLogin is null;
             if (asksNobody && console is not null) LogForAnybody(log, address.ToString());
-            else if (!server.IsLoopback && console is not null) LogWithoutTls(log, address.ToString());
-            else if (!server.IsLoopback && node.IsBroker) LogWithoutUsers(log, address.ToString());
+            else if (!server.IsLoopback && console is not null && !node.HttpUsesTls) LogWithoutTls(log, address.ToString());
+            else if (console is null && node.IsBroker) LogWhyNoConsole(log, node, address.ToString());
+            var token = NodePages.TokenOf(settings) is { } secret ? new AccessToken(secret) : null;
+            if (token is null && !server.IsLoopback && AuthorizerCheck.IsConfigured(settings.Config.Static)) LogOpenMetrics(log, address.ToString());
+            if (node.HttpUsesTls) server.Handshake = (stream, stopping) => Handshake(stream, host, stopping);
+
+            var shown = console;
             server.Begin(() =>
             {
                 begun();
-                return NodeRoutes.Make(host.Status, console, logs);
-            }, NodePages.Of(host.Status), asksNobody);
+                return NodeRoutes.Make(host.Status, shown, token, logs);
+            }, NodePages.Of(host.Status, token), asksNobody);
             return server;
-
-            IReadOnlyList<NodeAddress> Brokers() => [.. advertised().Select(AddressOf)];
         }
         catch (IOException refused)
         {
@@ -56,17 +59,51 @@ internal static partial class NodeWeb
         }
     }
 
-    /// <summary>Of `PLAINTEXT://127.0.0.1:9092`.</summary>
-    private static NodeAddress AddressOf(string listener) => BootstrapServers.Parse(listener[(listener.IndexOf("//", StringComparison.Ordinal) + 2)..])[0];
+    private static async Task<IByteStream?> Handshake(IByteStream plain, BrokerHost host, CancellationToken stopping)
+    {
+        var stream = new TlsStream(plain);
+        using var late = new CancellationTokenSource(_handshakeTimeout, host.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
+        try
+        {
+            var context = await host.Status.TlsOf(OwnConfig.HttpListenerName).WaitAsync(either.Token);
 
-    /// <summary>What others reach asks for a login. A controller has nothing that the console could ask.</summary>
-    public static bool ShowsConsole(NodeSettings node, WebServer server) => node.IsBroker && (server.IsLoopback || node.Console.IsForAnybody || node.Console.Users.Count > 0);
+            // As on SASL_SSL listeners, only a setting with this listener's prefix asks for client certificates.
+            var clientAuth = context.Properties.PrefixedText("ssl.client.auth")?.ToUpperInvariant() switch
+            {
+                null or "NONE" => ClientAuth.None,
+                "REQUESTED" => ClientAuth.Requested,
+                _ => ClientAuth.Required,
+            };
+            await using (either.Token.Register(stream.Close)) await stream.AuthenticateAsServer(context, clientAuth);
+            return stream;
+        }
+        catch (Exception failure) when (failure is IOException or OperationCanceledException)
+        {
+            stream.Dispose();
+            return null;
+        }
+    }
+
+    private static void LogWhyNoConsole(ILogger log, NodeSettings node, string address)
+    {
+        if (node.AdvertisedListeners.Any(listener => listener.Protocol == SecurityProtocol.Plaintext)) LogWithoutUsers(log, address);
+        else LogWithoutIdentity(log, address);
+    }
+
+    [LoggerMessage(EventId = 30, Level = LogLevel.Information,
+        Message = "No console at {Address}: it needs a listener with PLAIN or SCRAM for its users, or ottla.console.client.config with ottla.console.users")]
+    private static partial void LogWithoutIdentity(ILogger logger, string address);
+
+    [LoggerMessage(EventId = 31, Level = LogLevel.Warning,
+        Message = "/metrics and /segments at {Address} show the names of topics and groups to anyone. Set ottla.http.metrics.token to protect them")]
+    private static partial void LogOpenMetrics(ILogger logger, string address);
 
     [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "HTTP is disabled: {Address} is in use. Set ottla.http.listener=HOST:PORT to use another address")]
     private static partial void LogWithout(ILogger logger, string address);
 
     [LoggerMessage(EventId = 14, Level = LogLevel.Warning,
-        Message = "The console at {Address} has no TLS: passwords and sessions can be intercepted. Put it behind a TLS proxy, or use a tunnel")]
+        Message = "The console at {Address} has no TLS: passwords and sessions can be intercepted. Set ottla.http.listener=https://HOST:PORT, or use a TLS proxy")]
     private static partial void LogWithoutTls(ILogger logger, string address);
 
     [LoggerMessage(EventId = 16, Level = LogLevel.Warning,

@@ -36,7 +36,7 @@ internal static partial class Start
             return CouldNotStart;
         }
 
-        if (arguments.AsksForHealth) return HealthCheck.Question(settings.Node) is { } question ? await Tool.Run("cluster", question) : CouldNotStart;
+        if (arguments.AsksForHealth) return await HealthCheck.Run(settings);
 
         // opened now: with no descriptor left it could not be opened to say so
         using var standardError = System.Console.OpenStandardError();
@@ -69,10 +69,10 @@ internal static partial class Start
 
             BrokerServer? running = null;
             using var settling = new Settling();
-            await using var web = NodeWeb.Open(settings, host, () => running?.Listeners ?? [], settling.Begun);
+            await using var web = NodeWeb.Open(settings, host, () => running?.Listeners ?? [], settling.Begun, out var console);
             await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded: arguments is { IsEmbedded: true, Container: null }, stop.Token);
             running = broker;
-            Banner.Print(log, settings, broker, web);
+            Banner.Print(log, settings, broker, web, console is not null);
             if (arguments.Container is not null) ContainerStart.TellRunning(log, settings.NodeId.Value);
             settling.Begun();
             using var push = pushes ? MetricsPush.Begin(broker, settings, otlp, log) : null;

@@ -58,7 +58,7 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
         problem = file is null ? null : AddFile(builder, files, file);
         if (problem is not null) return null;
         builder.AddEnvironment(environment);
-        if (isContainer) builder.AddContainerDefaults(ContainerPlaces.DataDirectory(files));
+        if (isContainer) builder.AddContainerDefaults(ContainerPlaces.DataDirectory(files)).AddContainerSecurity(files, environment);
         else if (file is null) builder.AddEmbeddedDefaults();
         builder.ResolveReferences(files, environment).CheckLogDirectories(files);
         return new(file, file is null, BrokerSettings.Load(builder.Build()))

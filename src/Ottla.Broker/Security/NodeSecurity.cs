@@ -79,6 +79,7 @@ internal sealed partial class NodeSecurity : IDisposable
         try
         {
             security.Configure(settings.Node);
+            host.Status.TlsIsLoaded(name => security.Certificates.Listeners.Find(listener => listener.Key == name).Value.Current);
             foreach (var validator in security._validators) await (validator.Keys?.Load() ?? Task.CompletedTask).WaitAsync(cancellation).ConfigureAwait(false);
             return security;
         }
@@ -150,6 +151,7 @@ internal sealed partial class NodeSecurity : IDisposable
     {
         if (TokenSecret is not null) PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
         foreach (var listener in node.Listeners) Of(listener);
+        if (node.HttpUsesTls) Certificates.Watch(OwnConfig.HttpListenerName, new(PropertiesOf(OwnConfig.HttpListenerName, _config)));
         if (node.ControllerListenerNames is [var ofControllers, ..])
             ToControllers = ToControllers with { Security = ClientOf(ofControllers, node.ControllerProtocol, "sasl.mechanism.controller.protocol") };
         if (node.IsBroker && node.Listeners.FirstOrDefault(listener => listener.Name == node.InterBrokerListenerName) is { } ofBrokers)
@@ -197,7 +199,8 @@ internal sealed partial class NodeSecurity : IDisposable
     private SecurityProperties PropertiesOf(string listener, EffectiveConfig config) => new(
         name => config.Broker.GetValueOrDefault(name) ?? config.Cluster.GetValueOrDefault(name) ?? config.Static[name], _environment, PrefixOf(listener));
 
-    private static string PrefixOf(string listener) => $"{ListenerConfigs.Prefix}{listener.ToLowerInvariant()}.";
+    private static string PrefixOf(string listener) =>
+        listener == OwnConfig.HttpListenerName ? OwnConfig.HttpSslPrefix : $"{ListenerConfigs.Prefix}{listener.ToLowerInvariant()}.";
 
     private static bool IsTlsSetting(string name, string listener) =>
         name.StartsWith("ssl.", StringComparison.Ordinal) || name.StartsWith(PrefixOf(listener) + "ssl.", StringComparison.Ordinal);

@@ -138,7 +138,8 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         var addresses = cluster.Nodes.Where(node => node.Id == voter.Id).Select(node => node.Address).Prepend(voter.Address).Distinct();
         var errors = await Task.WhenAll(addresses.Select(async address =>
         {
-            var opened = await Connection.Open(address, _link, platform, cancellation).ConfigureAwait(false);
+            // A client's credentials are not for the controllers' listener.
+            var opened = await Connection.Open(address, _link, platform with { Security = null }, cancellation).ConfigureAwait(false);
             opened.Connection?.Dispose();
             return opened.Error;
         })).ConfigureAwait(false);

@@ -13,12 +13,19 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
     /// <summary>The one that a node tells others of, where they ask for it by its name.</summary>
     public const string HttpListenerName = "ottla.http.listener";
 
+    public const string HttpSslPrefix = "ottla.http.";
+    public const string MetricsTokenName = "ottla.http.metrics.token";
     public const string AuthenticationTimeoutName = "ottla.authentication.timeout.ms";
     public const string UnsignedTokensName = "ottla.sasl.oauthbearer.allow.unsigned";
 
     public static IReadOnlyList<OwnConfig> All { get; } =
     [
-        new(HttpListenerName, null, "HOST:PORT for the console, /metrics and /health. Defaults to 127.0.0.1:8080 when there is no properties file."),
+        new(HttpListenerName, null, "HOST:PORT for the console, /metrics and /health. Defaults to 127.0.0.1:8080 when there is no properties file. "
+            + "With https://HOST:PORT it uses the node's ssl.* settings, each of which can be overridden as ottla.http.ssl.*."),
+        new(MetricsTokenName, null, "If set, /metrics and /segments require this bearer token. Use the same one on all nodes."),
+        new(ConsoleSettings.ListenerName, null,
+            "The SASL listener on which console users log in as Kafka principals. Defaults to the first one for clients that enables PLAIN or SCRAM."),
+        new(ConsoleSettings.ClientConfigName, null, "A file of client properties with the identity that the console uses for the users in ottla.console.users."),
         new(ConsoleSettings.UsersName, null,
             "Console users: comma-separated entries from ottla console password. If not set, only local connections are allowed; * allows anyone."),
         new(ConsoleSettings.ReadOnlyName, "false", "Whether the console is read-only."),
@@ -30,7 +37,8 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             + "disables them."),
     ];
 
-    public static bool IsKnown(string name) => All.Any(config => config.Name == name);
+    public static bool IsKnown(string name) => All.Any(config => config.Name == name)
+        || (name.StartsWith(HttpSslPrefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[HttpSslPrefix.Length..]));
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -36,13 +36,13 @@ public sealed record ContainerVariables
         {
             ClusterId = id is null ? ClusterIdOfAll : variables[id].Trim(),
             ClusterIdFrom = id,
-            FormatOptions = options,
+            FormatOptions = [.. options, .. ContainerSecurity.FormatOptions(variables)],
             Notes = [.. Meaningless.Select(kind => kind.Tell(variables)).OfType<string>()],
             Errors = errors,
         };
     }
 
-    private static string? Value(IReadOnlyDictionary<string, string> variables, string name) =>
+    internal static string? Value(IReadOnlyDictionary<string, string> variables, string name) =>
         variables.TryGetValue(name, out var value) && !string.IsNullOrWhiteSpace(value) ? value.Trim() : null;
 
     private static string? OneOf(IReadOnlyDictionary<string, string> variables, string[] names, List<string> errors)
@@ -57,15 +57,13 @@ public sealed record ContainerVariables
 
     private static readonly Kind[] Meaningless =
     [
-        new("Ottla has no JVM and needs no heap limit.", "KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "JAVA_TOOL_OPTIONS"),
+        new("Ottla has no JVM and needs no heap limit.", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "JAVA_TOOL_OPTIONS"),
         new("Metrics are served over HTTP instead of JMX: set OTTLA_HTTP_LISTENER=0.0.0.0:PORT and read /metrics there.",
             "KAFKA_JMX_PORT", "KAFKA_JMX_OPTS", "KAFKA_JMX_HOSTNAME", "JMX_PORT"),
         new("Change log levels at runtime with kafka-configs --entity-type broker-loggers.",
             "KAFKA_LOG4J_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS", "KAFKA_TOOLS_LOG4J_LOGLEVEL"),
         new("Ottla does not use ZooKeeper. Without KAFKA_CONTROLLER_QUORUM_VOTERS this node is a single-node cluster.",
             "KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT"),
-        new("Authentication is not supported yet: any client that can reach this node can use it.",
-            "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD"),
     ];
 
     /// <summary>Variables that mean nothing here for one and the same reason.</summary>

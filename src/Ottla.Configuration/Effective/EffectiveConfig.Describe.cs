@@ -26,7 +26,7 @@ public sealed partial class EffectiveConfig
 
         found.UnionWith(_cluster.Keys);
         found.UnionWith(_broker.Keys);
-        return DescribeAll(found, names, name => BrokerEntry(name, withStatic: true));
+        return DescribeAll(found, names, name => (names is null ? null : AuthorizerEntry(name)) ?? BrokerEntry(name, withStatic: true));
     }
 
     /// <summary>The dynamic defaults of all brokers: only what somebody has set.</summary>
@@ -93,6 +93,11 @@ public sealed partial class EffectiveConfig
 
         return names;
     }
+
+    /// <summary>Kafka hides these, as it does every name outside its catalog. `acls --explain` needs them, and asks by name.</summary>
+    private ConfigEntry? AuthorizerEntry(string name) => name is "super.users" or "allow.everyone.if.no.acl.found" && _static[name] is { } value
+        ? new(name, value, ConfigSource.StaticBroker, true, false, ConfigType.String, [new(name, value, ConfigSource.StaticBroker)])
+        : null;
 
     private ConfigEntry BrokerEntry(string name, bool withStatic)
     {

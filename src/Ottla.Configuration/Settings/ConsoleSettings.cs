@@ -7,6 +7,8 @@ public sealed record ConsoleSettings
 {
     public const string ReadOnlyName = "ottla.console.readonly";
     public const string UsersName = "ottla.console.users";
+    public const string ListenerName = "ottla.console.listener";
+    public const string ClientConfigName = "ottla.console.client.config";
 
     /// <summary>In the place of all users.</summary>
     private const string Anybody = "*";

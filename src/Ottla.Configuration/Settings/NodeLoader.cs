@@ -10,6 +10,8 @@ namespace Ottla.Configuration.Settings;
 /// </summary>
 internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
 {
+    private const string Https = "https://";
+
     private readonly ConfigReader _reader = new(config);
 
     public NodeSettings? Load()
@@ -52,6 +54,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
             LogDirs = directories,
             MetadataLogDir = _reader.Text("metadata.log.dir") ?? directories[0],
             HttpListener = http,
+            HttpUsesTls = http is not null && config.Static["ottla.http.listener"]!.TrimStart().StartsWith(Https, StringComparison.OrdinalIgnoreCase),
             NeedsHttpListener = http is not null && config.Static.OriginOf("ottla.http.listener")!.Kind != OriginKind.BuiltIn,
             Metrics = metrics,
             Console = console,
@@ -105,9 +108,9 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
     {
         const string name = "ottla.http.listener";
         if (config.Static[name]?.Trim() is not { Length: > 0 } text) return null;
-        if (ParseAddress(text) is not { } address)
+        if (ParseAddress(text.StartsWith(Https, StringComparison.OrdinalIgnoreCase) ? text[Https.Length..] : text) is not { } address)
         {
-            findings.Refuse(name, "HOST:PORT, or empty to disable it");
+            findings.Refuse(name, "HOST:PORT, https://HOST:PORT, or empty to disable it");
             return null;
         }
 

@@ -54,6 +54,9 @@ public sealed record NodeSettings
     /// <summary>`ottla.http.listener`: console, metrics and health; null is off.</summary>
     public HostAndPort? HttpListener { get; init; }
 
+    /// <summary>That address starts with `https://`.</summary>
+    public bool HttpUsesTls { get; init; }
+
     /// <summary>Somebody asked for that address: the node does not start without it.</summary>
     public bool NeedsHttpListener { get; init; }
 

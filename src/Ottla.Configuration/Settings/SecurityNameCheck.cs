@@ -7,11 +7,11 @@ namespace Ottla.Configuration.Settings;
 /// <remarks>On a node without any security they only get the warning for unknown names, unless they look like the authorizer's.</remarks>
 internal static class SecurityNameCheck
 {
-    private static readonly string[] _prefixes = ["ssl.", "sasl.", "delegation.token.", "authorizer.", "super.", "allow.everyone.", "ottla.http.ssl."];
+    private static readonly string[] _prefixes = ["ssl.", "sasl.", "delegation.token.", "authorizer.", "super.", "allow.everyone."];
 
     public static void Judge(EffectiveConfig config, NodeSettings node, Findings findings)
     {
-        var isSecured = AuthorizerCheck.IsConfigured(config.Static) || node.ControllerProtocol != SecurityProtocol.Plaintext
+        var isSecured = AuthorizerCheck.IsConfigured(config.Static) || node.HttpUsesTls || node.ControllerProtocol != SecurityProtocol.Plaintext
             || node.Listeners.Any(listener => listener.Protocol != SecurityProtocol.Plaintext);
         foreach (var name in config.Static.Values.Keys)
         {
@@ -25,12 +25,15 @@ internal static class SecurityNameCheck
 
             var nearest = NearestName.To(baseName);
             var isSuspect = isSecured && (IsSecurity(baseName) || IsSecurity(nearest ?? "") || name.EndsWith("jaas.config", StringComparison.Ordinal));
-            if (isSuspect || nearest == AuthorizerCheck.Name || name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal))
+            if (isSuspect || nearest == AuthorizerCheck.Name || IsOfHttpSecurity(name))
                 findings.RefuseSecret(name, "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}"));
         }
     }
 
     private static bool IsSecurity(string name) => _prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static bool IsOfHttpSecurity(string name) =>
+        name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal) || name.StartsWith("ottla.http.metrics.", StringComparison.Ordinal);
 
     /// <summary>A file that several roles share may configure listeners that are only in the protocol map.</summary>
     private static void CheckListener(string name, EffectiveConfig config, NodeSettings node, Findings findings)

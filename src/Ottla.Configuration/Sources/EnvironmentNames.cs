@@ -26,14 +26,13 @@ public static class EnvironmentNames
     }
 
     // The image's own list, and what Kafka's start scripts read; the image's list has KAFKA_HEAP_OPT, which nobody sets.
-    private static bool SpeaksToScripts(string variable) => variable is
+    private static bool SpeaksToScripts(string variable) => Containers.ContainerSecurity.Reads(variable) || variable is
         "KAFKA_VERSION" or "KAFKA_HEAP_OPT" or "KAFKA_HEAP_OPTS" or "KAFKA_OPTS" or "KAFKA_JVM_PERFORMANCE_OPTS" or "KAFKA_GC_LOG_OPTS"
         or "KAFKA_JMX_OPTS" or "KAFKA_JMX_PORT" or "KAFKA_JMX_HOSTNAME" or "KAFKA_LOG4J_OPTS" or "KAFKA_LOG4J_CMD_OPTS"
         or "KAFKA_LOG4J_ROOT_LOGLEVEL" or "KAFKA_LOG4J_LOGGERS" or "KAFKA_TOOLS_LOG4J_LOGLEVEL" or "KAFKA_DEBUG" or "KAFKA_HOME"
         or "KAFKA_CLUSTER_ID" or "KAFKA_RELEASE" or "KAFKA_SCALA_VERSION"
         or "KAFKA_KRAFT_CLUSTER_ID" or "KAFKA_ENABLE_KRAFT" or "KAFKA_INITIAL_CONTROLLERS" or "KAFKA_SKIP_KRAFT_STORAGE_INIT" or "KAFKA_ZOOKEEPER_CONNECT"
-        or "KAFKA_CLIENT_USERS" or "KAFKA_CLIENT_PASSWORDS" or "KAFKA_INTER_BROKER_USER" or "KAFKA_INTER_BROKER_PASSWORD"
-        or "KAFKA_CONTROLLER_USER" or "KAFKA_CONTROLLER_PASSWORD" or "KAFKA_CERTIFICATE_PASSWORD" or "KAFKA_MOUNTED_CONF_DIR";
+        or "KAFKA_MOUNTED_CONF_DIR";
 
     private static string Translate(ReadOnlySpan<char> text)
     {

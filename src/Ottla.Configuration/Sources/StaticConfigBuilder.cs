@@ -71,6 +71,13 @@ public sealed class StaticConfigBuilder
         return this;
     }
 
+    /// <summary>Adds the key stores and users that the variables of Kafka's container images name. Call it once the listeners are known.</summary>
+    public StaticConfigBuilder AddContainerSecurity(IFileSystem files, IReadOnlyDictionary<string, string> environment)
+    {
+        new ContainerSecurity(_values, environment, files, _errors).Fill();
+        return this;
+    }
+
     /// <summary>
     /// Puts in what values say of the environment and of files (`config.providers`); the last call before <see cref="Build"/>, so that it
     /// sees all of them. Without it values stay as they were written.

@@ -23,6 +23,10 @@ internal static class Listing
         {
             return new Listing<T>([], 0, "The brokers have no authorizer, so every client is allowed every operation.");
         }
+        catch (BrokerException refused) when (refused.Code is ErrorCode.ClusterAuthorizationFailed)
+        {
+            return new Listing<T>([], 0, "You are not authorized to see this. It requires Describe or DescribeConfigs on the cluster.");
+        }
         catch (BrokerException refused) when (refused.Code is ErrorCode.UnsupportedVersion)
         {
             return new Listing<T>([], 0, "This cluster's brokers do not support this API.");

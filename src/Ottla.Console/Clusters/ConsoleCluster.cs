@@ -51,6 +51,11 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     /// <summary>Brokers and all topics, of a second ago at most: for 10,000 of them some 4 MB are read.</summary>
     public Task<ClusterMetadata> Metadata(CancellationToken cancellation) => _metadata.Get(Ask, cancellation);
 
+    public void Close()
+    {
+        if (_admin.IsValueCreated) _admin.Value.Dispose();
+    }
+
     /// <summary>Something was changed here: the next page has to show it.</summary>
     public void Forget() => _metadata.Forget();
 

@@ -16,13 +16,14 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     /// <summary>Who answers, as `CLUSTER/NODE`.</summary>
     public const string IdentityHeader = "Ottla-Node";
 
+    private const string Https = "https://";
     private const int AnswerBytesMax = 16 << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     /// <summary>How long an address, or that there is none, is believed.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(30);
 
-    private readonly SharedTable<int, (NodeAddress? Address, long At)> _found = new();
+    private readonly SharedTable<int, (Site? Site, long At)> _found = new();
 
     /// <summary>The body of an answer.</summary>
     /// <param name="broker">Whom to ask; its host is where a listener on all addresses is reached.</param>
@@ -33,38 +34,45 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     public async Task<ReadOnlyMemory<byte>> Get((int Id, string Host) broker, string path, string? clusterId, CancellationToken cancellation)
     {
         var isGiven = options.Metrics.TryGetValue(broker.Id, out var given);
-        var address = isGiven ? given : await Find(broker, cancellation).ConfigureAwait(false)
+        var site = isGiven ? new Site(given, IsHttps: false) : await Find(broker, cancellation).ConfigureAwait(false)
             ?? throw new RefusedException($"The metrics address of broker {broker.Id} is unknown. Set ottla.http.listener on it, or for Apache Kafka run "
                 + $"ottla console --metrics {broker.Id}=HOST:PORT.");
+        var url = $"{(site.IsHttps ? "https" : "http")}://{site.Address}";
         using var late = new CancellationTokenSource(Patience, cluster.Time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
         try
         {
-            var page = await NodePage.Get(options.Platform.Transport, address, path, AnswerBytesMax, ending.Token).ConfigureAwait(false);
-            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at http://{address} responded with: {page.Status}");
+            var tls = !site.IsHttps ? null : options.MetricsTls is { } own ? await own().ConfigureAwait(false)
+                : options.Connection?.Security?.Tls?.Invoke() ?? throw new IOException("the console has no TLS settings");
+            var page = await NodePage.Get(options.Platform.Transport, site.Address, path, AnswerBytesMax, tls, options.MetricsToken, ending.Token).ConfigureAwait(false);
+            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at {url} responded with: {page.Status}");
             if (!isGiven && !page.HasHeader(IdentityHeader, $"{clusterId}/{broker.Id}"))
-                throw new RefusedException($"http://{address} is not broker {broker.Id}: its ottla.http.listener is not reachable from here.");
+                throw new RefusedException($"{url} is not broker {broker.Id}: its ottla.http.listener is not reachable from here.");
             return page.Body;
         }
         catch (Exception failed) when (failed is IOException || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             var why = failed is OperationCanceledException ? $"no response within {Patience.TotalSeconds:0} s" : failed.Message;
-            throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at http://{address}: {why}");
+            throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at {url}: {why}");
         }
     }
 
-    private async Task<NodeAddress?> Find((int Id, string Host) broker, CancellationToken cancellation)
+    private async Task<Site?> Find((int Id, string Host) broker, CancellationToken cancellation)
     {
         var now = cluster.Time.GetTimestamp();
-        if (_found.TryGetValue(broker.Id, out var known) && cluster.Time.GetElapsedTime(known.At, now) < Remembered) return known.Address;
+        if (_found.TryGetValue(broker.Id, out var known) && cluster.Time.GetElapsedTime(known.At, now) < Remembered) return known.Site;
         var asking = cluster.Admin.DescribeConfigs([new ConfigResource(ConfigResourceType.Broker, $"{broker.Id}")], [OwnConfig.HttpListenerName], cancellation);
-        if (await cluster.Soon(asking).ConfigureAwait(false) is not [var described]) return known.Address;
+        if (await cluster.Soon(asking).ConfigureAwait(false) is not [var described]) return known.Site;
         var listener = described.Entries.FirstOrDefault(entry => entry.Name == OwnConfig.HttpListenerName)?.Value;
+        var isHttps = listener?.StartsWith(Https, StringComparison.OrdinalIgnoreCase) == true;
+        if (isHttps) listener = listener![Https.Length..];
         var colon = listener?.LastIndexOf(':') ?? -1;
-        NodeAddress? address = null;
+        Site? site = null;
         if (colon >= 0 && int.TryParse(listener.AsSpan(colon + 1), out var port))
-            address = new NodeAddress(listener![..colon].Trim('[', ']') is var host && host is "" or "0.0.0.0" or "::" ? broker.Host : host, port);
-        _found[broker.Id] = (address, now);
-        return address;
+            site = new(new(listener![..colon].Trim('[', ']') is var host && host is "" or "0.0.0.0" or "::" ? broker.Host : host, port), isHttps);
+        _found[broker.Id] = (site, now);
+        return site;
     }
+
+    private sealed record Site(NodeAddress Address, bool IsHttps);
 }

@@ -24,7 +24,7 @@ internal sealed class QuorumWatch(ConsoleOptions options)
     {
         var time = options.Platform.Time;
         var started = time.GetTimestamp();
-        var check = new QuorumCheck(options.Platform, CancellationToken.None);
+        var check = new QuorumCheck(options.Platform with { Security = options.Connection?.Security }, CancellationToken.None);
         var outage = _outage = await check.FindOutage(options.BootstrapServers(), trustsLeader: true).ConfigureAwait(false);
         if (outage is null) _lastWorking = started;
         return new QuorumAnswer(outage, _lastWorking is { } last ? (long)time.GetElapsedTime(last).TotalMilliseconds : null);

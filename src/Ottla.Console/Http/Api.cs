@@ -68,6 +68,7 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
     {
         RefusedException refused => (refused.Status, refused.Message),
         JsonException unreadable => (StatusCodes.Status400BadRequest, $"The request body is invalid: {unreadable.Message}"),
+        BrokerException failed when failed.Code.IsDenial() => (StatusCodes.Status403Forbidden, $"You are not authorized to do this: {WithCode(failed)}"),
         BrokerException failed => (StatusCodes.Status502BadGateway, WithCode(failed)),
         TimeoutException late => (StatusCodes.Status504GatewayTimeout, $"The cluster is not responding: {late.Message}"),
         _ => null,

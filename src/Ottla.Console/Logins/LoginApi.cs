@@ -18,31 +18,43 @@ internal sealed record LoginRequest(string User, string Password);
 /// Passwords are hashed one at a time, so that guesses cost one processor at most; whoever waited is judged anew when his turn comes.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore holds nothing of the system, and visitors may outlive the table of routes.")]
-internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimeProvider time, ILogger log)
+internal sealed partial class LoginApi(ConsoleOptions options, ApiTable own, Func<ConsoleOptions, ApiTable> createApi, ILogger log)
 {
-    private readonly Sessions _sessions = new(time);
-    private readonly Guesses _guesses = new(time);
+    private readonly Sessions _sessions = new(options.Platform.Time);
+    private readonly Guesses _guesses = new(options.Platform.Time);
     private readonly SemaphoreSlim _hashing = new(1);
 
-    /// <summary>Lets only those pass who are logged in, and says who it is.</summary>
-    public RequestDelegate Guard(RequestDelegate next) => users.Count == 0 ? next : Api.Stream(context =>
+    private bool IsRequired => options.Users.Count > 0 || options.KafkaLogin is not null;
+
+    /// <summary>Serves a route to logged-in users only, each with the Kafka identity of the session.</summary>
+    public RequestDelegate Guard(ApiRoute route) => !IsRequired ? own[route] : Api.Stream(async context =>
     {
-        var token = context.Request.Cookies[CookieOf(context.Request)];
-        if (token is null) throw new RefusedException("Log in first.", StatusCodes.Status401Unauthorized);
-        var user = _sessions.UserOf(token) ?? throw new RefusedException("Your session has expired. Log in again.", StatusCodes.Status401Unauthorized);
-        context.User = new ClaimsPrincipal(new GenericIdentity(user));
-        return next(context);
+        var token = context.Request.Cookies[CookieOf(context.Request)] ?? throw new RefusedException("Log in first.", StatusCodes.Status401Unauthorized);
+        if (_sessions.Find(token)?.Identity is { } identity && !await identity.IsStillValid().ConfigureAwait(false)) _sessions.End(token);
+        var session = _sessions.Find(token) ?? throw Expired();
+        context.User = new ClaimsPrincipal(new GenericIdentity(session.User));
+        try
+        {
+            await session.Api[route](context).ConfigureAwait(false);
+        }
+        catch (ObjectDisposedException) when (_sessions.Find(token) is null)
+        {
+            throw Expired();
+        }
+
+        static RefusedException Expired() => new("Your session has expired. Log in again.", StatusCodes.Status401Unauthorized);
     });
 
     public async Task Enter(HttpContext context)
     {
-        if (users.Count == 0) throw new RefusedException("This console does not require a login.");
+        if (!IsRequired) throw new RefusedException("This console does not require a login.");
         var login = await Api.Read(context, AnswerJson.Default.LoginRequest).ConfigureAwait(false);
         var address = context.Connection.RemoteIpAddress;
+        Session session;
         await _hashing.WaitAsync(context.RequestAborted).ConfigureAwait(false);
         try
         {
-            Judge(login, address, context.Response);
+            session = await Judge(login, address, context.Response).ConfigureAwait(false);
         }
         finally
         {
@@ -54,7 +66,7 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
         // behind a proxy with TLS the browser is to keep it from connections without
         var isSecure = context.Request.Headers.Origin.ToString().StartsWith("https://", StringComparison.OrdinalIgnoreCase);
         context.Response.Cookies.Append(
-            CookieOf(context.Request), _sessions.Begin(login.User), new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Path = "/", Secure = isSecure });
+            CookieOf(context.Request), _sessions.Begin(session), new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Path = "/", Secure = isSecure });
         await Api.Write(context, AnswerJson.Default.DoneAnswer, new DoneAnswer($"{login.User} is logged in.")).ConfigureAwait(false);
     }
 
@@ -69,7 +81,7 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
     /// <summary>Browsers keep one set of cookies for all ports of a host, where several nodes may be.</summary>
     private static string CookieOf(HttpRequest request) => $"ottla-{request.Host.Port ?? 80}";
 
-    private void Judge(LoginRequest login, IPAddress? address, HttpResponse response)
+    private async Task<Session> Judge(LoginRequest login, IPAddress? address, HttpResponse response)
     {
         if (_guesses.WaitOf(address) is { Ticks: > 0 } wait)
         {
@@ -78,18 +90,30 @@ internal sealed partial class LoginApi(IReadOnlyList<ConsoleUser> users, TimePro
             throw new RefusedException($"Too many failed logins. Try again in {seconds} s.", StatusCodes.Status429TooManyRequests);
         }
 
-        // a name that nobody has takes as long as a wrong password
-        var user = users.FirstOrDefault(user => user.Name == login.User);
-        if (Passwords.Matches(user ?? users[0], login.Password) && user is not null)
+        if (await Verify(login).ConfigureAwait(false) is { } session)
         {
             _guesses.Right(address);
-            return;
+            return session;
         }
 
         _guesses.Wrong(address);
         var from = address?.ToString() ?? "?";
         LogRefused(log, from);
         throw new RefusedException("Invalid user name or password.", StatusCodes.Status403Forbidden);
+    }
+
+    /// <summary>A Kafka login comes first, so that a principal never gets more than its own rights by also being a console user.</summary>
+    private async Task<Session?> Verify(LoginRequest login)
+    {
+        if (options.KafkaLogin is { } kafka && await KafkaIdentity.LogIn(kafka, options.Platform, login.User, login.Password).ConfigureAwait(false) is { } identity)
+            return new(login.User, createApi(identity.ApplyTo(options)), identity);
+
+        // A name that nobody has takes as long as a wrong password.
+        var user = options.Users.FirstOrDefault(user => user.Name == login.User);
+        if (options.Users.Count == 0 || !Passwords.Matches(user ?? options.Users[0], login.Password) || user is null) return null;
+        return options.HasOwnIdentity ? new(login.User, own, null) : throw new RefusedException(
+            $"{login.User} is a console user, but the console has no Kafka identity for such users. Set {ConsoleSettings.ClientConfigName}, or log in as a Kafka user.",
+            StatusCodes.Status403Forbidden);
     }
 
     [LoggerMessage(EventId = 1951, Level = LogLevel.Information, Message = "{User} logged in from {Host}")]

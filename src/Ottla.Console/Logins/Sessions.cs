@@ -1,6 +1,13 @@
+using Ottla.Console.Http;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Console.Logins;
+
+/// <summary>A logged-in user.</summary>
+/// <param name="User">The name.</param>
+/// <param name="Api">Serves the user's requests.</param>
+/// <param name="Identity">The user's own Kafka credentials; null if the console's identity is used, whose table is shared.</param>
+internal sealed record Session(string User, ApiTable Api, KafkaIdentity? Identity);
 
 /// <summary>Who is logged in, by the token that his browser keeps. They end with the process.</summary>
 /// <remarks>Any thread.</remarks>
@@ -13,23 +20,23 @@ internal sealed class Sessions(TimeProvider time)
     private static readonly TimeSpan Patience = TimeSpan.FromHours(8);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, (string User, DateTimeOffset Seen)> _sessions = [];
+    private readonly Dictionary<string, (Session Session, DateTimeOffset Seen)> _sessions = [];
 
     /// <summary>The new session's token.</summary>
-    public string Begin(string user)
+    public string Begin(Session session)
     {
         var token = Machine.NewToken();
         lock (_lock)
         {
-            if (_sessions.Count == CountMax) _sessions.Remove(_sessions.MinBy(entry => entry.Value.Seen).Key);
-            _sessions.Add(token, (user, time.GetUtcNow()));
+            if (_sessions.Count == CountMax) End(_sessions.MinBy(entry => entry.Value.Seen).Key);
+            _sessions.Add(token, (session, time.GetUtcNow()));
         }
 
         return token;
     }
 
     /// <summary>Whose session it is; null where it has ended, or never was.</summary>
-    public string? UserOf(string token)
+    public Session? Find(string token)
     {
         lock (_lock)
         {
@@ -37,17 +44,20 @@ internal sealed class Sessions(TimeProvider time)
             var now = time.GetUtcNow();
             if (now - session.Seen > Patience)
             {
-                _sessions.Remove(token);
+                End(token);
                 return null;
             }
 
             _sessions[token] = session with { Seen = now };
-            return session.User;
+            return session.Session;
         }
     }
 
     public void End(string token)
     {
-        lock (_lock) _sessions.Remove(token);
+        lock (_lock)
+        {
+            if (_sessions.Remove(token, out var ended) && ended.Session.Identity is not null) ended.Session.Api.Close();
+        }
     }
 }

@@ -16,25 +16,17 @@ internal sealed record PlaceAnswer(int Partition);
 /// <summary>Reads and writes records.</summary>
 /// <remarks>Reading is harmless: partitions are assigned, no group is joined, nothing is committed and no topic is made. Answers are lines of JSON
 /// that come as they are found, so a long search shows how far it is and ends when the page hangs up.</remarks>
-internal sealed class RecordsApi(ConsoleCluster cluster)
+internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits)
 {
     private const int PollMs = 500;
     private const int ProduceMax = 1_000;
-
-    private readonly Places _searches = new(64, "The console is at its limit of 64 concurrent searches. Stop one, or retry in a moment.");
-
-    /// <summary>Each may hold several records of 100 MB.</summary>
-    private readonly Places _largeSearches = new(2, "The next messages are very large, and only 2 searches can read such messages at a time. Stop one, or retry in a moment.");
-
-    /// <summary>Each may have 100 MB in memory while somebody takes it slowly.</summary>
-    private readonly Places _wholes = new(8, "The console is at its limit of 8 concurrent message downloads. Retry in a moment.");
 
     /// <summary>`topic=`, `partition=` (-1 is all), `from=` earliest, latest (the last records), end (those that come, or that came since a time in `value=`), offset or time with
     /// `value=`, `limit=`, `filter=`; `committed=1`, or `committed=marked` to see aborted ones and markers, named so; `as=json` or `as=csv` for a file. A form may bring
     /// the fields of <see cref="RecordDecoder"/>, and a `cursor` for paging (empty for the first page).</summary>
     public async Task Read(HttpContext context)
     {
-        using var place = _searches.Take();
+        using var place = limits.Searches.Take();
         var (request, cancellation) = (context.Request, context.RequestAborted);
         var limit = (int)Math.Clamp(request.Number("limit", 100), 1, SearchRange.LimitMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
@@ -44,7 +36,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
         var isolation = committed.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Find(cluster, request, isolation, cancellation).ConfigureAwait(false);
         if (form.TryGetValue("cursor", out var cursor)) range = range.Page(cursor.ToString(), isBackward: request.Query["from"] == "latest");
-        using var room = new ReaderRoom(_largeSearches);
+        using var room = new ReaderRoom(limits.LargeSearches);
         await using var reader = cluster.NewReader(isolation, showsAborted: committed == "marked", room.Admits);
         var answer = RecordWriter.For(context, request.Text("topic"));
         var search = new RecordSearch(reader, room, answer, filter, decoder, range, cluster.Time);
@@ -76,7 +68,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster)
     /// <summary>Key or value of one record, whole: `part=key` or the value. Decoded if a form has a schema; `decode=1` also removes the Schema Registry prefix from JSON.</summary>
     public async Task Download(HttpContext context)
     {
-        using var place = _wholes.Take();
+        using var place = limits.Downloads.Take();
         var request = context.Request;
         var decoder = RecordDecoder.From(await Form(request, context.RequestAborted).ConfigureAwait(false), request.Query["part"] == "key");
         var partition = new TopicPartition(request.Text("topic"), (int)request.Number("partition", 0));

@@ -3,6 +3,7 @@ using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Network;
+using Ottla.Security.Tls;
 
 namespace Ottla.Network.Connections;
 
@@ -52,6 +53,7 @@ public sealed partial class Connection : IDisposable
         _platform = platform;
         _owner = owner;
         Address = address;
+        CertificateExpiry = (stream as TlsStream)?.PeerCertificate?.NotAfter.ToUniversalTime();
         options.Traffic?.Opened();
         _timer = platform.Time.CreateTimer(static it => ((Connection)it!).EndIfLate(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -59,6 +61,9 @@ public sealed partial class Connection : IDisposable
     public NodeAddress Address { get; }
 
     public bool IsOpen => Volatile.Read(ref _broken) is null;
+
+    /// <summary>When the peer's TLS certificate expires; null without TLS.</summary>
+    public DateTimeOffset? CertificateExpiry { get; }
 
     /// <summary>What the peer serves.</summary>
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;

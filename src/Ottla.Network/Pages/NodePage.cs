@@ -1,5 +1,6 @@
 using System.Text;
 using Ottla.Runtime.Network;
+using Ottla.Security.Tls;
 
 namespace Ottla.Network.Pages;
 
@@ -27,14 +28,23 @@ public sealed class NodePage
     /// <param name="bytesMax">Of the whole answer.</param>
     /// <param name="cancellation">Ends it early.</param>
     /// <exception cref="IOException">Nobody answers there, or somebody who does not speak HTTP or says too much.</exception>
-    public static async Task<NodePage> Get(ITransport transport, NodeAddress address, string path, int bytesMax, CancellationToken cancellation)
+    public static Task<NodePage> Get(ITransport transport, NodeAddress address, string path, int bytesMax, CancellationToken cancellation) =>
+        Get(transport, address, path, bytesMax, null, null, cancellation);
+
+    /// <summary>The same over HTTPS if <paramref name="tls"/> is set, and with a bearer token if <paramref name="token"/> is.</summary>
+    /// <exception cref="IOException">There is no HTTP response, or the TLS handshake failed.</exception>
+    public static async Task<NodePage> Get(
+        ITransport transport, NodeAddress address, string path, int bytesMax, TlsContext? tls, string? token, CancellationToken cancellation)
     {
-        using var stream = await transport.Connect(address.Host, address.Port, cancellation).ConfigureAwait(false);
+        var plain = await transport.Connect(address.Host, address.Port, cancellation).ConfigureAwait(false);
+        using var stream = tls is null ? plain : new TlsStream(plain);
         await using var hangUp = cancellation.Register(stream.Close).ConfigureAwait(false);
         var answer = new MemoryStream();
         try
         {
-            await stream.Send(Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\nHost: {address}\r\nConnection: close\r\n\r\n")).ConfigureAwait(false);
+            if (stream is TlsStream secured) await secured.AuthenticateAsClient(tls!, address.Host).ConfigureAwait(false);
+            var authorization = token is null ? "" : $"Authorization: Bearer {token.ReplaceLineEndings("")}\r\n";
+            await stream.Send(Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\nHost: {address}\r\n{authorization}Connection: close\r\n\r\n")).ConfigureAwait(false);
             var buffer = new byte[ReceiveBytes];
             while (await stream.Receive(buffer).ConfigureAwait(false) is > 0 and var count)
             {

@@ -175,6 +175,10 @@ public static class ErrorCodes
         _ => null,
     };
 
+    /// <summary>Whether the authorizer denied the request.</summary>
+    public static bool IsDenial(this ErrorCode code) => code is ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
+        or ErrorCode.ClusterAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed or ErrorCode.DelegationTokenAuthorizationFailed;
+
     /// <summary>Whether a client may send the same request again and hope.</summary>
     public static bool IsRetriable(this ErrorCode code) => code is
         ErrorCode.CorruptMessage

@@ -36,6 +36,11 @@ public interface IFileSystem
     {
     }
 
+    /// <summary>Removes all permissions of other users from a file or directory. A file system without Unix permissions ignores the call.</summary>
+    void RestrictToOwner(string path)
+    {
+    }
+
     /// <summary>The whole file.</summary>
     /// <exception cref="IOException">There is none, or it is longer than <paramref name="maxBytes"/>.</exception>
     byte[] ReadAll(string path, int maxBytes);

@@ -34,6 +34,13 @@ public sealed partial class OsFileSystem : IFileSystem
 
     public void CreateDirectory(string path) => Guard(path, Directory.CreateDirectory);
 
+    public void RestrictToOwner(string path) => Guard(path, target =>
+    {
+        const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(target, File.GetUnixFileMode(target) & owner);
+        return target;
+    });
+
     public void DeleteFile(string path)
     {
         try

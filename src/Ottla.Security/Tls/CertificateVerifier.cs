@@ -6,9 +6,10 @@ namespace Ottla.Security.Tls;
 
 /// <summary>Decides whether a peer's certificate is trusted, by Java's rules: every certificate of a trust store is an anchor.</summary>
 /// <remarks>Any thread. Nothing is downloaded, and revocation is not checked, which is also Kafka's default.</remarks>
-/// <param name="trusted">Empty to trust the operating system's authorities.</param>
+/// <param name="trusted">The anchors.</param>
+/// <param name="trustsSystem">Whether the operating system's authorities are trusted as well.</param>
 /// <param name="time">For validity periods.</param>
-internal sealed class CertificateVerifier(IReadOnlyList<X509Certificate2> trusted, TimeProvider time)
+internal sealed class CertificateVerifier(IReadOnlyList<X509Certificate2> trusted, bool trustsSystem, TimeProvider time)
 {
     /// <summary>The platform reports these for an anchor that is not a self-signed root.</summary>
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
@@ -29,9 +30,9 @@ internal sealed class CertificateVerifier(IReadOnlyList<X509Certificate2> truste
             DisableCertificateDownloads = true,
             VerificationTime = time.GetUtcNow().UtcDateTime,
             VerificationTimeIgnored = false,
-            TrustMode = trusted.Count > 0 ? X509ChainTrustMode.CustomRootTrust : X509ChainTrustMode.System,
+            TrustMode = trustsSystem ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust,
         };
-        foreach (var certificate in trusted) policy.CustomTrustStore.Add(certificate);
+        foreach (var certificate in trusted) (trustsSystem ? policy.ExtraStore : policy.CustomTrustStore).Add(certificate);
         return policy;
     }
 
@@ -56,7 +57,7 @@ internal sealed class CertificateVerifier(IReadOnlyList<X509Certificate2> truste
             if (trusted.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span))) return null;
         }
 
-        if (trusted.Count == 0 && chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NoError)) return null;
+        if (trustsSystem && chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NoError)) return null;
         return new(TlsFailure.Untrusted, $"the certificate {leaf.Subject} was issued by {leaf.Issuer}, which is not trusted. "
             + "Add that authority's certificate to the trust store (ssl.truststore.location)");
     }

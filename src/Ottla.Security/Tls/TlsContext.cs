@@ -19,10 +19,10 @@ public enum ClientAuth
 public sealed class TlsContext
 {
     private readonly SslStreamCertificateContext? _identity;
-    private readonly CertificateVerifier _verifier;
     private readonly SslProtocols _protocols;
     private readonly CipherSuitesPolicy? _ciphers;
     private readonly bool _verifiesHost;
+    private CertificateVerifier _verifier;
 
     /// <exception cref="SecurityConfigException">A property is invalid, or a store cannot be loaded.</exception>
     public TlsContext(SecurityProperties properties)
@@ -35,7 +35,7 @@ public sealed class TlsContext
         _verifiesHost = VerifiesHost(properties);
         Chain = KeyStoreLoader.LoadKeyStore(properties);
         Trusted = KeyStoreLoader.LoadTrustStore(properties);
-        _verifier = new(Trusted, properties.Environment.Time);
+        _verifier = new(Trusted, trustsSystem: Trusted.Count == 0, properties.Environment.Time);
         try
         {
             if (Certificate is not null) _identity = SslStreamCertificateContext.Create(Certificate, [.. Chain.Skip(1)], offline: true);
@@ -62,6 +62,14 @@ public sealed class TlsContext
     public static TlsContext OfServer(SecurityProperties properties) => new TlsContext(properties) is { Certificate: not null } context ? context
         : throw new SecurityConfigException(properties.PrefixedName(KeyStoreLoader.KeyStoreLocation),
             $"a TLS listener needs a key store. Set this property or {KeyStoreLoader.KeyStoreLocation}");
+
+    /// <summary>For a node's connections to its own listener and its siblings, since a listener need not have a trust store.</summary>
+    public TlsContext TrustingOwnChain()
+    {
+        var copy = (TlsContext)MemberwiseClone();
+        copy._verifier = new([.. Trusted, .. Chain], trustsSystem: Trusted.Count == 0, Properties.Environment.Time);
+        return copy;
+    }
 
     /// <summary>The options of one handshake as a client.</summary>
     /// <param name="host">The name that was connected to.</param>

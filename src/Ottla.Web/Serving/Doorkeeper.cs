@@ -64,7 +64,7 @@ internal sealed partial class Doorkeeper(IReadOnlyList<PlainPage> pages, Audienc
             if (request is null && length > 0) return new(stream, head.AsMemory(0, length));
             if (request is null) break;
             var page = pages.First(page => page.Path == request.Path);
-            await Answer(stream, page.Answer(request.Query), request.IsLast).ConfigureAwait(false);
+            await Answer(stream, page.Serve(request.Query, request.Authorization), request.IsLast).ConfigureAwait(false);
             if (request.IsLast) break;
         }
 
@@ -101,7 +101,7 @@ internal sealed partial class Doorkeeper(IReadOnlyList<PlainPage> pages, Audienc
         using var closing = late.Token.Register(stream.Close);
         using var ending = stopping.Register(stream.Close);
         var head = new StringBuilder()
-            .Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {answer.Status} {(answer.Status == 200 ? "OK" : "Service Unavailable")}\r\n")
+            .Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {answer.Status} {answer.Status switch { 200 => "OK", 401 => "Unauthorized", _ => "Service Unavailable" }}\r\n")
             .Append(CultureInfo.InvariantCulture, $"Date: {time.GetUtcNow():R}\r\nContent-Type: {answer.ContentType}\r\nTransfer-Encoding: chunked\r\n")
             .Append("Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nCross-Origin-Resource-Policy: same-origin\r\n");
         if (isLast) head.Append("Connection: close\r\n");

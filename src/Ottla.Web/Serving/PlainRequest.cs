@@ -5,6 +5,8 @@ namespace Ottla.Web.Serving;
 /// <summary>A request as probes and Prometheus write it: GET without a body. Whatever is not quite that is the web server's to judge.</summary>
 internal sealed record PlainRequest(string Path, string Query, string Host, bool IsLast)
 {
+    public string? Authorization { get; private init; }
+
     /// <summary>Null where it is something else.</summary>
     /// <param name="head">All lines, without the empty one that ends them.</param>
     public static PlainRequest? Read(ReadOnlySpan<byte> head)
@@ -12,7 +14,7 @@ internal sealed record PlainRequest(string Path, string Query, string Host, bool
         if (!Ascii.IsValid(head) || !head.StartsWith("GET /"u8)) return null;
         var lines = Encoding.ASCII.GetString(head).Split("\r\n");
         if (lines[0].Split(' ') is not [_, var target, "HTTP/1.1"]) return null;
-        var (host, isLast) = ((string?)null, false);
+        var (host, authorization, isLast) = ((string?)null, (string?)null, false);
         foreach (var line in lines.AsSpan(1))
         {
             var colon = line.IndexOf(':');
@@ -22,6 +24,9 @@ internal sealed record PlainRequest(string Path, string Query, string Host, bool
             {
                 case "host" when host is null:
                     host = value;
+                    break;
+                case "authorization":
+                    authorization = value;
                     break;
                 case "connection" when value.Equals("close", StringComparison.OrdinalIgnoreCase):
                     isLast = true;
@@ -35,6 +40,7 @@ internal sealed record PlainRequest(string Path, string Query, string Host, bool
         }
 
         var question = target.IndexOf('?');
-        return host is null ? null : new(question < 0 ? target : target[..question], question < 0 ? "" : target[(question + 1)..], host, isLast);
+        return host is null ? null
+            : new(question < 0 ? target : target[..question], question < 0 ? "" : target[(question + 1)..], host, isLast) { Authorization = authorization };
     }
 }

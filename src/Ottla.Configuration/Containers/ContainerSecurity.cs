@@ -1,0 +1,145 @@
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Text;
+
+namespace Ottla.Configuration.Containers;
+
+/// <summary>Turns the TLS and SASL variables of Kafka's container images into configs. A config that is set explicitly wins.</summary>
+/// <remarks>
+/// apache/kafka and confluentinc/cp-kafka name files in /etc/kafka/secrets. bitnami/kafka has fixed file names and lists of users. Its
+/// well-known default password is not taken over.
+/// </remarks>
+internal sealed class ContainerSecurity(
+    Dictionary<string, StaticValue> values, IReadOnlyDictionary<string, string> variables, IFileSystem files, List<string> errors)
+{
+    private const string Secrets = "/etc/kafka/secrets/";
+    private const string PlainModule = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    private const string ScramModule = "org.apache.kafka.common.security.scram.ScramLoginModule";
+    private const int FileBytesMax = 1 << 20;
+
+    private static readonly string[] _bitnamiFolders = ["/bitnami/kafka/config/certs/", "/opt/bitnami/kafka/config/certs/"];
+
+    public static bool Reads(string variable) => variable.StartsWith("KAFKA_TLS_", StringComparison.Ordinal) || variable
+        is "KAFKA_SSL_KEYSTORE_FILENAME" or "KAFKA_SSL_TRUSTSTORE_FILENAME" or "KAFKA_CERTIFICATE_PASSWORD" or "KAFKA_CLIENT_LISTENER_NAME"
+        or "KAFKA_SSL_KEYSTORE_CREDENTIALS" or "KAFKA_SSL_KEY_CREDENTIALS" or "KAFKA_SSL_TRUSTSTORE_CREDENTIALS"
+        or "KAFKA_CLIENT_USERS" or "KAFKA_CLIENT_PASSWORDS" or "KAFKA_INTER_BROKER_USER" or "KAFKA_INTER_BROKER_PASSWORD"
+        or "KAFKA_CONTROLLER_USER" or "KAFKA_CONTROLLER_PASSWORD";
+
+    /// <summary>The options of `storage format` that give Bitnami's users SCRAM credentials.</summary>
+    public static IEnumerable<string> FormatOptions(IReadOnlyDictionary<string, string> variables) =>
+        from user in Clients(variables).Concat(Account(variables, "INTER_BROKER", "user")).DistinctBy(user => user.Name)
+        from mechanism in (string[])["SCRAM-SHA-256", "SCRAM-SHA-512"]
+        from word in (string[])["--add-scram", $"{mechanism}=[name=\"{user.Name}\",password=\"{user.Password}\"]"]
+        select word;
+
+    public void Fill()
+    {
+        foreach (var store in (ReadOnlySpan<string>)["keystore", "truststore", "key"])
+        {
+            var prefix = $"KAFKA_SSL_{store.ToUpperInvariant()}_";
+            if (Value(variables, prefix + "FILENAME") is { } name) Give($"ssl.{store}.location", Path.Combine(Secrets, name), prefix + "FILENAME");
+            if (Value(variables, prefix + "CREDENTIALS") is { } file) GiveContent($"ssl.{store}.password", Path.Combine(Secrets, file), prefix + "CREDENTIALS");
+        }
+
+        var listeners = Listeners();
+        if (listeners.Exists(listener => listener.Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl)) FillBitnamiStores(listeners);
+        if (Split(variables, "KAFKA_CLIENT_USERS").Length is > 0 and var users && users != Split(variables, "KAFKA_CLIENT_PASSWORDS").Length)
+            errors.Add("KAFKA_CLIENT_PASSWORDS must have one password for each user in KAFKA_CLIENT_USERS.");
+        foreach (var (name, protocol) in listeners)
+        {
+            if (protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl) FillBitnamiUsers(name, listeners);
+        }
+    }
+
+    private void FillBitnamiStores(List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
+        const string type = "KAFKA_TLS_TYPE", password = "KAFKA_CERTIFICATE_PASSWORD", clientAuth = "KAFKA_TLS_CLIENT_AUTH";
+        var isPem = Value(variables, type)?.ToUpperInvariant() == "PEM";
+        if (Find(isPem ? "kafka.keystore.pem" : "kafka.keystore.jks") is not { } keyStore) return;
+        if (isPem && Find("kafka.keystore.key") is { } key && !values.ContainsKey("ssl.keystore.location"))
+        {
+            GiveContent("ssl.keystore.certificate.chain", keyStore, type);
+            GiveContent("ssl.keystore.key", key, type);
+        }
+        else
+        {
+            Give("ssl.keystore.location", keyStore, type);
+        }
+
+        Give("ssl.truststore.location", Value(variables, "KAFKA_TLS_TRUSTSTORE_FILE") ?? Find(isPem ? "kafka.truststore.pem" : "kafka.truststore.jks"), type);
+        foreach (var name in (ReadOnlySpan<string>)["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"]) Give(name, Value(variables, password), password);
+        Give("ssl.client.auth", Value(variables, clientAuth) ?? "required", clientAuth);
+        foreach (var (name, _) in listeners)
+            Give($"listener.name.{name.ToLowerInvariant()}.ssl.client.auth", Value(variables, $"KAFKA_TLS_{name}_CLIENT_AUTH"), $"KAFKA_TLS_{name}_CLIENT_AUTH");
+
+        string? Find(string name) => _bitnamiFolders.Select(folder => folder + name).FirstOrDefault(files.FileExists);
+    }
+
+    private void FillBitnamiUsers(string listener, List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
+        var isOfControllers = ControllerNames().Contains(listener);
+        var isOfBrokers = listener == (Text("inter.broker.listener.name") ?? Text("security.inter.broker.protocol"))?.ToUpperInvariant();
+        var isOfClients = !isOfControllers && (!isOfBrokers || listener == Value(variables, "KAFKA_CLIENT_LISTENER_NAME")?.ToUpperInvariant()
+            || listeners.Count(other => !ControllerNames().Contains(other.Name)) == 1);
+        var own = isOfControllers ? Account(variables, "CONTROLLER", "controller_user") : isOfBrokers ? Account(variables, "INTER_BROKER", "user") : [];
+        var users = own.Concat(isOfClients ? Clients(variables) : []).DistinctBy(user => user.Name).ToList();
+        if (users.Count == 0) return;
+
+        const string source = "KAFKA_CLIENT_USERS";
+        var prefix = $"listener.name.{listener.ToLowerInvariant()}.";
+        var login = string.Concat(own.Select(user => $" username={Quoted(user.Name)} password={Quoted(user.Password)}"));
+        var accounts = string.Concat(users.Select(user => $" {Quoted("user_" + user.Name)}={Quoted(user.Password)}"));
+        Give("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", source);
+        Give(prefix + "plain.sasl.jaas.config", $"{PlainModule} required{login}{accounts};", source);
+        Give(prefix + "scram-sha-256.sasl.jaas.config", $"{ScramModule} required{login};", source);
+        Give(prefix + "scram-sha-512.sasl.jaas.config", $"{ScramModule} required{login};", source);
+
+        static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    }
+
+    /// <summary>The node's own listeners and those of the controllers. What is invalid is left out here and refused later.</summary>
+    private List<(string Name, SecurityProtocol Protocol)> Listeners()
+    {
+        var map = ListenerParser.ParseMap(Text("listener.security.protocol.map") ?? "", out _);
+        return
+        [
+            .. from name in (Text("listeners") ?? "").Split(',').Select(item => ListenerParser.ParseEndpoint(item.Trim())?.Name).Concat(ControllerNames()).Distinct()
+               where name is not null
+               select (name, map?.Find(name) ?? ListenerParser.ProtocolOf(name) ?? SecurityProtocol.Plaintext),
+        ];
+    }
+
+    private string[] ControllerNames() => (Text("controller.listener.names") ?? "").ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries);
+
+    private string? Text(string name) => values.GetValueOrDefault(name)?.Text.Trim();
+
+    private void Give(string name, string? text, string variable)
+    {
+        if (text is not null) values.TryAdd(name, new(text, ConfigOrigin.InEnvironment(variable)));
+    }
+
+    private void GiveContent(string name, string path, string variable)
+    {
+        try
+        {
+            if (!values.ContainsKey(name)) Give(name, TextDecoder.Decode(files.ReadAll(path, FileBytesMax)).Trim(), variable);
+        }
+        catch (Exception unreadable) when (unreadable is IOException or TextFormatException)
+        {
+            // The variable may hold the password itself by mistake, so neither the path nor the system's message is shown.
+            errors.Add($"{variable} must name a readable file in {Path.GetDirectoryName(Secrets)}, or in the folder of the certificates.");
+        }
+    }
+
+    private static IEnumerable<(string Name, string Password)> Clients(IReadOnlyDictionary<string, string> variables) =>
+        (Split(variables, "KAFKA_CLIENT_USERS") is { Length: > 0 } users ? users : ["user"]).Zip(Split(variables, "KAFKA_CLIENT_PASSWORDS"));
+
+    private static (string Name, string Password)[] Account(IReadOnlyDictionary<string, string> variables, string role, string defaultName) =>
+        Value(variables, $"KAFKA_{role}_PASSWORD") is { } password ? [(Value(variables, $"KAFKA_{role}_USER") ?? defaultName, password)] : [];
+
+    private static string[] Split(IReadOnlyDictionary<string, string> variables, string name) =>
+        Value(variables, name)?.Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    private static string? Value(IReadOnlyDictionary<string, string> variables, string name) => ContainerVariables.Value(variables, name);
+}

@@ -1,0 +1,100 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Ottla.Console.Access;
+using Ottla.Console.Clusters;
+using Ottla.Console.Groups;
+using Ottla.Console.Http;
+using Ottla.Console.Live;
+using Ottla.Console.Records;
+using Ottla.Console.Topics;
+using Ottla.Console.Transactions;
+
+namespace Ottla.Console;
+
+/// <summary>The routes under `/api` for one Kafka identity, with its own connections and caches. Nothing that it has read is shared.</summary>
+internal static class ConsoleApi
+{
+    public static ApiTable Create(ConsoleOptions options, SearchLimits limits, ILogger log)
+    {
+        var cluster = new ConsoleCluster(options);
+        var api = new Api(options.IsReadOnly, cluster.Forget, log);
+        var nodes = new NodeHttp(cluster, options);
+        var growth = new LogGrowth(cluster);
+        var traffic = new Traffic(cluster, nodes, growth);
+        var quorum = new QuorumWatch(options);
+        var overview = new OverviewApi(cluster, traffic, quorum);
+        var voters = new VotersApi(cluster);
+        var broker = new BrokerApi(cluster);
+        var topics = new TopicsApi(cluster, growth);
+        var moves = new TopicMoves(cluster);
+        var configs = new ConfigsApi(cluster);
+        var groups = new GroupsApi(cluster);
+        var transactions = new TransactionsApi(cluster);
+        var records = new RecordsApi(cluster, limits);
+        var lab = new LabApi(options.Lab);
+        var routes = new ApiTable(cluster.Close);
+        AddAccess(routes, api, cluster);
+        return routes
+            .Get("/api/overview", Api.Answer(AnswerJson.Default.OverviewAnswer, overview.Describe))
+            .Get("/api/quorum", Api.Answer(AnswerJson.Default.QuorumAnswer, quorum.Describe))
+            .Get("/api/history", Api.Answer(AnswerJson.Default.HistoryPointArray, new ClusterHistory(cluster, traffic, groups).List))
+            .Get("/api/broker", Api.Answer(AnswerJson.Default.BrokerAnswer, broker.Describe))
+            .Post("/api/broker/unregister", api.Change(AnswerJson.Default.BrokerRequest, broker.Unregister))
+            .Post("/api/voters/add", api.Change(AnswerJson.Default.VoterRequest, voters.Add))
+            .Post("/api/voters/remove", api.Change(AnswerJson.Default.VoterRequest, voters.Remove))
+            .Get("/api/live", Api.Stream(new LiveFeed(cluster, quorum).Stream))
+            .Get("/api/lab", Api.Answer(AnswerJson.Default.LabNodeRowArray, lab.List))
+            .Post("/api/lab", api.Change(AnswerJson.Default.LabRequest, lab.Run))
+            .Get("/api/topics", Api.Answer(AnswerJson.Default.TopicRowArray, topics.List))
+            .Get("/api/topics/details", Api.Answer(AnswerJson.Default.TopicDetailsArray, new TopicDetailsApi(cluster).List))
+            .Get("/api/topic", Api.Answer(AnswerJson.Default.TopicAnswer, topics.Describe))
+            .Get("/api/segments", Api.Answer(AnswerJson.Default.SegmentRowArray, new SegmentsApi(cluster, nodes).List))
+            .Post("/api/topics", api.Change(AnswerJson.Default.NewTopicRequest, topics.Create))
+            .Post("/api/topic/partitions", api.Change(AnswerJson.Default.GrowTopicRequest, topics.Grow))
+            .Post("/api/topic/purge", api.Change(AnswerJson.Default.NameRequest, topics.Purge))
+            .Post("/api/topic/delete", api.Change(AnswerJson.Default.NameRequest, topics.Delete))
+            .Post("/api/topic/elect", api.Change(AnswerJson.Default.NameRequest, moves.Elect))
+            .Post("/api/topic/plan", Api.Ask(AnswerJson.Default.PlanRequest, AnswerJson.Default.PlanRowArray, moves.Plan))
+            .Post("/api/topic/move", api.Change(AnswerJson.Default.MoveRequest, moves.Move))
+            .Post("/api/topic/stay", api.Change(AnswerJson.Default.NameRequest, moves.Cancel))
+            .Get("/api/configs", Api.Answer(AnswerJson.Default.ConfigRowArray, configs.Describe))
+            .Post("/api/configs", api.Change(AnswerJson.Default.ConfigRequest, configs.Alter))
+            .Get("/api/groups", Api.Answer(AnswerJson.Default.GroupRowArray, groups.List))
+            .Get("/api/group", Api.Answer(AnswerJson.Default.GroupAnswer, groups.Describe))
+            .Post("/api/group/preview", Api.Ask(AnswerJson.Default.ResetRequest, AnswerJson.Default.ResetRowArray, groups.Preview))
+            .Post("/api/group/reset", api.Change(AnswerJson.Default.ResetRequest, groups.Reset))
+            .Post("/api/group/forget", api.Change(AnswerJson.Default.ForgetRequest, groups.Forget))
+            .Post("/api/group/delete", api.Change(AnswerJson.Default.NameRequest, groups.Delete))
+            .Get("/api/transactions", Api.Answer(AnswerJson.Default.TransactionsAnswer, transactions.List))
+            .Get("/api/transactions/hanging", Api.Answer(AnswerJson.Default.HangingAnswer, transactions.Hanging))
+            .Post("/api/transaction/abort", api.Change(AnswerJson.Default.NameRequest, transactions.Abort))
+            .Post("/api/transactions/hanging/abort", api.Change(AnswerJson.Default.AbortHangingRequest, transactions.AbortHanging))
+            .Get("/api/records", Api.Stream(records.Read))
+            .Post("/api/records/search", Api.Stream(records.Read))
+            .Get("/api/place", Api.Answer(AnswerJson.Default.PlaceAnswer, records.Place))
+            .Get("/api/record", Api.Stream(records.Download))
+            .Post("/api/record", Api.Stream(records.Download))
+            .Post("/api/records", api.Change(AnswerJson.Default.ProduceRequest, records.Produce));
+    }
+
+    /// <summary>Who may use what.</summary>
+    private static void AddAccess(ApiTable routes, Api api, ConsoleCluster cluster)
+    {
+        var quotas = new QuotasApi(cluster);
+        var users = new UsersApi(cluster);
+        var acls = new AclsApi(cluster);
+        var subscriptions = new SubscriptionsApi(cluster);
+        routes
+            .Get("/api/quotas", Api.Answer(AnswerJson.Default.Quotas, quotas.List))
+            .Post("/api/quotas", api.Change(AnswerJson.Default.QuotaRequest, quotas.Alter))
+            .Get("/api/users", Api.Answer(AnswerJson.Default.Users, users.List))
+            .Post("/api/users", api.Change(AnswerJson.Default.PasswordRequest, users.SetPassword))
+            .Post("/api/user/delete", api.Change(AnswerJson.Default.NameRequest, users.Delete))
+            .Get("/api/acls", Api.Answer(AnswerJson.Default.Acls, acls.List))
+            .Post("/api/acls", api.Change(AnswerJson.Default.AclRow, acls.Create))
+            .Post("/api/acl/delete", api.Change(AnswerJson.Default.AclRow, acls.Delete))
+            .Get("/api/subscriptions", Api.Answer(AnswerJson.Default.Subscriptions, subscriptions.List))
+            .Post("/api/subscriptions", api.Change(AnswerJson.Default.SubscriptionRow, subscriptions.Alter))
+            .Post("/api/subscription/delete", api.Change(AnswerJson.Default.NameRequest, subscriptions.Delete));
+    }
+}

@@ -1,0 +1,28 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Ottla.Console.Http;
+
+internal sealed record ApiRoute(string Method, string Path);
+
+/// <summary>The handlers of the API for one Kafka identity. Built once, then only read.</summary>
+/// <param name="close">Closes that identity's connections.</param>
+internal sealed class ApiTable(Action close)
+{
+    private readonly Dictionary<ApiRoute, RequestDelegate> _handlers = [];
+
+    public IEnumerable<ApiRoute> Routes => _handlers.Keys;
+
+    public RequestDelegate this[ApiRoute route] => _handlers[route];
+
+    public ApiTable Get(string path, RequestDelegate handler) => Add(new(HttpMethods.Get, path), handler);
+
+    public ApiTable Post(string path, RequestDelegate handler) => Add(new(HttpMethods.Post, path), handler);
+
+    public void Close() => close();
+
+    private ApiTable Add(ApiRoute route, RequestDelegate handler)
+    {
+        _handlers.Add(route, handler);
+        return this;
+    }
+}

@@ -1,0 +1,68 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Console.Http;
+using Ottla.Network;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
+using Ottla.Security;
+using Ottla.Security.Sasl;
+
+namespace Ottla.Console.Logins;
+
+/// <summary>The credentials of a user who logged in as a Kafka principal. They are kept in memory until the session ends.</summary>
+/// <remarks>Any thread. A broker keeps serving a connection whose user was deleted, so the credentials are verified again from time to time.</remarks>
+internal sealed class KafkaIdentity
+{
+    private static readonly TimeSpan _verificationInterval = TimeSpan.FromMinutes(1);
+    private static readonly LinkOptions _link = new() { ClientId = "ottla-console", ConnectTimeoutMs = 8_000, RequestTimeoutMs = 8_000 };
+
+    private readonly KafkaLogin _login;
+    private readonly NetworkPlatform _platform;
+    private long _verifiedAt;
+
+    private KafkaIdentity(KafkaLogin login, NetworkPlatform platform) => (_login, _platform, _verifiedAt) = (login, platform, platform.Time.GetTimestamp());
+
+    /// <summary>Null if the cluster rejects the password for every mechanism.</summary>
+    /// <exception cref="RefusedException">No broker could be asked.</exception>
+    public static async Task<KafkaIdentity?> LogIn(KafkaLogin login, NetworkPlatform platform, string user, string password)
+    {
+        foreach (var mechanism in login.Mechanisms)
+        {
+            var security = new ClientSecurity(login.Tls, SaslMechanisms.CreatePasswordClient(mechanism, user, password, login.Environment));
+            var identity = new KafkaIdentity(login, platform with { Security = security });
+            if (await identity.Connect().ConfigureAwait(false) is not { } error) return identity;
+            if (error.Failure != LinkFailure.Authentication) throw new RefusedException($"Cannot verify the login: {error.Text}.", StatusCodes.Status502BadGateway);
+        }
+
+        return null;
+    }
+
+    /// <summary>The console's options for this user. It finds metrics addresses by DescribeConfigs, so it needs that right to see metrics.</summary>
+    public ConsoleOptions ApplyTo(ConsoleOptions options) => options with
+    {
+        BootstrapServers = _login.BootstrapServers,
+        Connection = new() { BootstrapServers = _login.BootstrapServers(), ClientId = _link.ClientId, Security = _platform.Security },
+        Metrics = new Dictionary<int, NodeAddress>(),
+    };
+
+    /// <summary>False only if a broker has rejected the credentials.</summary>
+    public async ValueTask<bool> IsStillValid()
+    {
+        var last = Volatile.Read(ref _verifiedAt);
+        if (_platform.Time.GetElapsedTime(last) < _verificationInterval || Interlocked.CompareExchange(ref _verifiedAt, _platform.Time.GetTimestamp(), last) != last)
+            return true;
+        return (await Connect().ConfigureAwait(false))?.Failure != LinkFailure.Authentication;
+    }
+
+    private async Task<LinkError?> Connect()
+    {
+        LinkError? error = null;
+        foreach (var address in _login.BootstrapServers())
+        {
+            var opened = await Connection.Open(address, _link, _platform, CancellationToken.None).ConfigureAwait(false);
+            opened.Connection?.Dispose();
+            if ((error = opened.Error) is null or { Failure: LinkFailure.Authentication }) return error;
+        }
+
+        return error ?? throw new RefusedException("The node is still starting. Try again in a moment.");
+    }
+}

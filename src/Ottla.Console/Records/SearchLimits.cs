@@ -1,0 +1,18 @@
+using Ottla.Console.Http;
+
+namespace Ottla.Console.Records;
+
+/// <summary>Bounds the memory of searches and downloads, for all users of a console together.</summary>
+internal sealed class SearchLimits
+{
+    public Places Searches { get; } =
+        new(64, "The console is at its limit of 64 concurrent searches. Stop one, or retry in a moment.");
+
+    /// <summary>Each may hold several records of 100 MB.</summary>
+    public Places LargeSearches { get; } =
+        new(2, "The next messages are very large, and only 2 searches can read such messages at a time. Stop one, or retry in a moment.");
+
+    /// <summary>Each may have 100 MB in memory while somebody takes it slowly.</summary>
+    public Places Downloads { get; } =
+        new(8, "The console is at its limit of 8 concurrent message downloads. Retry in a moment.");
+}

@@ -1,0 +1,25 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Ottla.Web;
+
+/// <summary>A shared secret that protects pages for machines. Clients send it as a bearer token, or as the password of Basic authentication.</summary>
+public sealed class AccessToken(string token)
+{
+    private readonly byte[] _token = Encoding.UTF8.GetBytes(token);
+
+    /// <summary>Null if the request may be served.</summary>
+    /// <param name="authorization">The request's Authorization header.</param>
+    public PlainAnswer? Refuse(string? authorization) => CryptographicOperations.FixedTimeEquals(SecretOf(authorization), _token) ? null
+        : PlainAnswer.Line(401, "This page requires the header Authorization: Bearer TOKEN, with the value of ottla.http.metrics.token.")
+            with { Headers = new Dictionary<string, string?> { ["WWW-Authenticate"] = "Bearer" } };
+
+    private static ReadOnlySpan<byte> SecretOf(string? authorization)
+    {
+        if (authorization?.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scheme, var value]) return [];
+        if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)) return Encoding.UTF8.GetBytes(value);
+        var decoded = new byte[value.Length];
+        if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || !Convert.TryFromBase64String(value, decoded, out var length)) return [];
+        return decoded.AsSpan(0, length)[(decoded.AsSpan(0, length).IndexOf((byte)':') + 1)..];
+    }
+}

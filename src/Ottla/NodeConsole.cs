@@ -1,0 +1,101 @@
+using Ottla.Broker;
+using Ottla.Client;
+using Ottla.Client.Settings;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Console;
+using Ottla.Network;
+using Ottla.Security.Settings;
+using Ottla.Web;
+
+namespace Ottla;
+
+/// <summary>Decides whether a node serves the console, and with which identity the console connects to the cluster.</summary>
+/// <remarks>
+/// The console is an ordinary client of a listener and never uses the node's own credentials, so the authorizer judges all that it does.
+/// It acts as the logged-in Kafka principal, as the identity in `ottla.console.client.config`, or as the anonymous user of a PLAINTEXT listener.
+/// </remarks>
+/// <param name="settings">The node's.</param>
+/// <param name="host">What it runs on.</param>
+/// <param name="advertised">Where clients reach the node, as `NAME://HOST:PORT`, once it is up.</param>
+internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func<IReadOnlyList<string>> advertised)
+{
+    private static readonly string[] _passwordMechanisms = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"];
+
+    private readonly NodeSettings _node = settings.Node;
+
+    private SecurityEnvironment Environment => field ??= new(host.Files, host.Time) { SystemProperties = host.SystemProperties };
+
+    /// <summary>Null if the node serves no console. A controller has nothing that the console could ask.</summary>
+    /// <exception cref="BrokerStartException">A console setting is invalid.</exception>
+    public ConsoleOptions? Options(WebServer server)
+    {
+        if (!_node.IsBroker) return null;
+        var plaintext = _node.AdvertisedListeners.FirstOrDefault(listener => listener.Protocol == SecurityProtocol.Plaintext);
+        var client = ReadClientConfig();
+        var hasOwnIdentity = client is not null || plaintext is not null;
+        var login = _node.Console.IsForAnybody && hasOwnIdentity ? null : FindLogin();
+        if (login is null && !(hasOwnIdentity && (server.IsLoopback || _node.Console.IsForAnybody || _node.Console.Users.Count > 0))) return null;
+
+        // Its own address is known here, wherever others reach it. With HTTPS only the advertised name fits the certificate.
+        var own = new NodeAddress(server.Host is "" or "0.0.0.0" or "::" ? "127.0.0.1" : server.Host, server.Port);
+        return new(() => client?.BootstrapServers ?? AddressesOf(plaintext), new(host.Transport, host.Time, host.Random, host.Fault))
+        {
+            Connection = client,
+            HasOwnIdentity = hasOwnIdentity,
+            KafkaLogin = login,
+            IsReadOnly = _node.Console.IsReadOnly,
+            Users = _node.Console.Users,
+            Metrics = _node.HttpUsesTls ? [] : new Dictionary<int, NodeAddress> { [settings.NodeId.Value] = own },
+            MetricsToken = NodePages.TokenOf(settings),
+            MetricsTls = _node.HttpUsesTls ? async () => (await host.Status.TlsOf(OwnConfig.HttpListenerName)).TrustingOwnChain() : null,
+        };
+    }
+
+    private KafkaLogin? FindLogin()
+    {
+        var wanted = settings.Config.Static[ConsoleSettings.ListenerName]?.Trim() is { Length: > 0 } name ? name.ToUpperInvariant() : null;
+        var listener = _node.AdvertisedListeners
+            .Where(listener => listener.Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl && MechanismsOf(listener).Length > 0)
+            .OrderBy(listener => listener.Name == _node.InterBrokerListenerName)
+            .FirstOrDefault(listener => wanted is null || listener.Name == wanted);
+        if (listener is null)
+        {
+            return wanted is null ? null
+                : throw new BrokerStartException($"Invalid configuration {ConsoleSettings.ListenerName}: {wanted} is not an advertised listener with PLAIN or SCRAM.");
+        }
+
+        // No connection is made before the node is up, and then the context has been loaded.
+        return new(() => AddressesOf(listener), MechanismsOf(listener), Environment,
+            listener.Protocol == SecurityProtocol.SaslSsl ? () => host.Status.TlsOf(listener.Name).GetAwaiter().GetResult().TrustingOwnChain() : null);
+    }
+
+    private string[] MechanismsOf(ListenerAddress listener)
+    {
+        const string name = "sasl.enabled.mechanisms";
+        return [.. _passwordMechanisms.Intersect((settings.Config.ListenerValueOf(listener.Name, name) ?? settings.Config.ValueOf(name)).AsList())];
+    }
+
+    private IReadOnlyList<NodeAddress> AddressesOf(ListenerAddress? listener) =>
+        [.. advertised().Where(address => address.StartsWith($"{listener?.Name}://", StringComparison.Ordinal)).SelectMany(BootstrapServers.Parse)];
+
+    private ClientOptions? ReadClientConfig()
+    {
+        const string name = ConsoleSettings.ClientConfigName;
+        var properties = new SecurityProperties(property => settings.Config.Static[property], Environment);
+        if (properties.Text(name) is not { } path) return null;
+        try
+        {
+            var file = new StaticConfigBuilder().AddFile(path, properties.ReadFile(name)).ResolveReferences(host.Files, Variables.OfProcess()).Build();
+            if (file.Errors is [var error, ..]) throw properties.Invalid(name, error);
+            var values = file.Values.ToDictionary(entry => entry.Key, entry => entry.Value.Text.Trim());
+            values.TryAdd("client.id", "ottla-console");
+            return ClientOptions.From(new ClientSettings(values) { SecurityEnvironment = Environment });
+        }
+        catch (Exception invalid) when (invalid is SecurityConfigException or SettingException)
+        {
+            throw new BrokerStartException(invalid is SettingException ? $"{name}={path}: {invalid.Message}" : invalid.Message, invalid);
+        }
+    }
+}
