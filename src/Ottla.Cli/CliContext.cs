@@ -67,6 +67,9 @@ public sealed class CliContext : IDisposable
     /// <summary>Files and Java system properties for TLS and SASL settings.</summary>
     public SecurityEnvironment Security => field ??= SecurityEnvironment.Of(Files, Time, Variables);
 
+    /// <summary>For nodes that protect `/metrics`: the variable that also sets `ottla.http.metrics.token` on a node.</summary>
+    public string? MetricsToken => Variables.GetValueOrDefault("OTTLA_HTTP_METRICS_TOKEN");
+
     /// <summary>The number of the user that the program runs as, where users have one.</summary>
     public uint? UserId { get; init; }
 

@@ -8,6 +8,7 @@ using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
 using Ottla.Cli.Tools.Moves;
 using Ottla.Cli.Tools.Performance;
+using Ottla.Cli.Tools.Securing;
 using Ottla.Cli.Tools.Shares;
 using Ottla.Cli.Tools.Shell;
 using Ottla.Cli.Tools.Verifiable;
@@ -25,6 +26,7 @@ public static class Verbs
             new("server-start", "run a node with the arguments of kafka-server-start.sh, including -daemon", null),
             new("server-stop", "stop the nodes on this machine gracefully", static () => new ServerStop()),
             new("storage", "format or inspect a node's log directories", static () => new Storage()),
+            new("security", "create certificates, an admin user and properties: ottla security init", static () => new SecurityTool(), IsOurs: true),
             new("lab", "run a local cluster and simulate failures: ottla lab 3", null, IsOurs: true),
             new("console", "serve the web console for any Kafka cluster", null, IsOurs: true),
         ]),

@@ -1,5 +1,6 @@
 using System.Text;
 using Ottla.Cli;
+using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Settings;
@@ -8,7 +9,7 @@ using Ottla.Network;
 namespace Ottla.Lab;
 
 /// <summary>Asks a lab's nodes over the network, as any client would, with a new client each time: nodes come and go here.</summary>
-internal sealed class ClusterProbe(CliContext context) : ILabProbe
+internal sealed class ClusterProbe(CliContext context, string? clientFile = null) : ILabProbe
 {
     /// <summary>Long enough for a node that has just started, short enough for somebody who waits at a prompt.</summary>
     private const string PatienceMs = "5000";
@@ -55,11 +56,12 @@ internal sealed class ClusterProbe(CliContext context) : ILabProbe
 
     private AdminClient Connect(IReadOnlyList<string> addresses)
     {
-        var properties = new Dictionary<string, string>
+        var properties = new Dictionary<string, string>(clientFile is null ? [] : PropertyList.ReadFile(clientFile, context))
         {
             ["bootstrap.servers"] = string.Join(',', addresses), ["default.api.timeout.ms"] = PatienceMs, ["request.timeout.ms"] = PatienceMs,
         };
-        return new AdminClient(ClientOptions.From(new ClientSettings(properties)), new NetworkPlatform(context.Transport, context.Time, context.Random));
+        var options = ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = context.Security });
+        return new AdminClient(options, new NetworkPlatform(context.Transport, context.Time, context.Random));
     }
 
     private static bool IsNoAnswer(Exception fault) => fault is BrokerException or IOException or TimeoutException or OperationCanceledException;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Cli.Tools.Securing;
 
 namespace Ottla.Lab;
 
@@ -41,6 +42,9 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
     /// <summary>All addresses for clients, as `--bootstrap-server` takes them.</summary>
     public string BootstrapServers => string.Join(',', Nodes.Select(node => node.Address));
 
+    /// <summary>The certificates and credentials of `--secure`; null for a lab without security.</summary>
+    public SecuritySetup? Security { get; init; }
+
     public int Replicas => Math.Min(ReplicasMax, Nodes.Count);
 
     /// <summary>The properties file of a node.</summary>
@@ -56,7 +60,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             node.id={node.Id}
             controller.quorum.voters={voters}
             controller.listener.names=CONTROLLER
-            listeners=PLAINTEXT://{Host}:{node.ClientPort}{controller}
+            listeners={(Security is null ? "PLAINTEXT" : SecuritySetup.ClientListener)}://{Host}:{node.ClientPort}{controller}
             log.dirs={node.DataDirectory}
             default.replication.factor={Replicas}
             min.insync.replicas={inSync}
@@ -67,7 +71,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             share.coordinator.state.topic.min.isr={inSync}
             group.initial.rebalance.delay.ms=0
             ottla.http.listener={Host}:{node.HttpPort}
-
+            {Security?.SettingsOf(node.Id)}
             """;
     }
 

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text;
 using Ottla.Cli;
+using Ottla.Cli.Tools.Securing;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Processes;
 
 namespace Ottla.Lab;
 
-/// <summary>`ottla lab [NODES] [--keep DIR]`: a cluster of processes on this machine, to try on it what happens when nodes fail.</summary>
+/// <summary>`ottla lab [NODES] [--keep DIR] [--secure]`: a cluster of processes on this machine, to try on it what happens when nodes fail.</summary>
 /// <remarks>
 /// Formats and starts the nodes, waits until they are one cluster, says what to type next, and takes commands at its prompt and from `ottla
 /// lab COMMAND` in another terminal, which finds it by a file with its port in the system's folder for such things. Ctrl-C, SIGTERM and
@@ -15,17 +16,19 @@ namespace Ottla.Lab;
 /// <param name="open">Shows a lab that is whole in a window of its own; null where there is none.</param>
 public sealed class LabVerb(IProcesses processes, string temporaryDirectory, string user, Func<LabView, CliContext, LabWindow>? open = null) : IVerb
 {
+    private const string Secure = "--secure";
     private const int NodesByDefault = 3;
     private const int PortsFileBytesMax = 4096;
     private const int Failed = 1;
 
     /// <summary>A node that does not start has said a few lines; one that has said more than this has them in its file.</summary>
     private const int OutputBytesMax = 1 << 20;
-    private const string Usage = "usage: ottla lab [NODES] [--keep DIR]     or, while one runs: ottla lab kill|stop|start|freeze N, ottla lab status";
+    private const string Usage = "usage: ottla lab [NODES] [--keep DIR] [--secure]     or, while one runs: ottla lab kill|stop|start|freeze N, ottla lab status";
 
     private const string Help = $"""
-        usage: ottla lab [NODES] [--keep DIR]
+        usage: ottla lab [NODES] [--keep DIR] [--secure]
         Starts a cluster on this machine, with one process per node, and suggests next steps. --keep keeps the nodes' data in DIR.
+        --secure turns on TLS, logins and ACLs, with the files of ottla security init.
 
         Commands, at its prompt or as `ottla lab COMMAND` in another terminal:
         {LabCommand.Usage}
@@ -49,7 +52,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
             }
 
             if (args.Length > 0 && LabCommand.Begins(args[0])) return await RunElsewhere(string.Join(' ', args), context).ConfigureAwait(false);
-            if (Read(args, out var nodes, out var keep) is { } problem)
+            if (Read([.. args.Where(arg => arg != Secure)], out var nodes, out var keep) is { } problem)
             {
                 context.Error.WriteLine(problem);
                 context.Error.WriteLine(Usage);
@@ -63,7 +66,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
             }
 
             var directory = Path.GetFullPath(keep ?? Path.Combine(temporaryDirectory, $"ottla-lab-{user}-{context.Random.Next():x}"));
-            return await RunHere(directory, nodes, keep is not null, context).ConfigureAwait(false);
+            return await RunHere(directory, nodes, keep is not null, args.Contains(Secure), context).ConfigureAwait(false);
         }
         catch (IOException fault)
         {
@@ -116,9 +119,9 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         return int.TryParse(text.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : null;
     }
 
-    private async Task<int> RunHere(string directory, int? nodes, bool keep, CliContext context)
+    private async Task<int> RunHere(string directory, int? nodes, bool keep, bool secure, CliContext context)
     {
-        if (Plan(directory, nodes, context, out var plan) is { } problem)
+        if (Plan(directory, nodes, secure, context, out var plan) is { } problem)
         {
             context.Error.WriteLine(problem);
             return Failed;
@@ -131,7 +134,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
             return Failed;
         }
 
-        var probe = new ClusterProbe(context);
+        var probe = new ClusterProbe(context, plan.Security?.AdminFile);
         using var cluster = new LabCluster(plan, processes, context.Time, probe);
         using var door = new LabDoor(context.Transport, cluster, context.Time);
         files.Replace(PortFile, Encoding.UTF8.GetBytes(door.Port.ToString(CultureInfo.InvariantCulture)));
@@ -172,21 +175,25 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
     }
 
     /// <summary>The lab that is kept in the directory, or a new one with free ports.</summary>
-    private static string? Plan(string directory, int? nodes, CliContext context, out LabPlan plan)
+    private static string? Plan(string directory, int? nodes, bool secure, CliContext context, out LabPlan plan)
     {
         var file = Path.Combine(directory, "lab.txt");
+        var security = new SecuritySetup(directory, context);
         plan = LabPlan.Of(directory, []);
         if (context.Files.FileExists(file))
         {
             if (LabPlan.Read(directory, Encoding.UTF8.GetString(context.Files.ReadAll(file, PortsFileBytesMax))) is not { } kept)
                 return $"{file} is not a valid lab file. Nothing was changed.";
-            plan = kept;
+            plan = kept with { Security = security.Exists ? security : null };
+            if (secure && !security.Exists) return $"The lab in {directory} was created without --secure.";
             return nodes is { } wanted && wanted != kept.Nodes.Count ? $"The lab in {directory} has {kept.Nodes.Count} nodes, not {wanted}." : null;
         }
 
         var ports = FreePorts.Find(context.Transport, nodes ?? NodesByDefault);
-        plan = LabPlan.Of(directory, ports);
+        if (security.Exists) return $"{directory} has the files of another secured cluster. Nothing was changed.";
+        plan = LabPlan.Of(directory, ports) with { Security = secure ? security : null };
         context.Files.CreateDirectory(directory);
+        plan.Security?.Create([.. plan.Nodes.Select(_ => LabPlan.Host)], plan.BootstrapServers, SecuritySetup.DefaultAdmin);
         context.Files.Replace(file, Encoding.UTF8.GetBytes(plan.ToText()));
         return null;
     }
@@ -198,7 +205,8 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         foreach (var node in plan.Nodes)
         {
             context.Files.CreateDirectory(node.Directory);
-            context.Files.Replace(node.PropertiesFile, Encoding.UTF8.GetBytes(plan.PropertiesOf(node)));
+            if (plan.Security is { } security) security.WriteSecret(node.PropertiesFile, plan.PropertiesOf(node));
+            else context.Files.Replace(node.PropertiesFile, Encoding.UTF8.GetBytes(plan.PropertiesOf(node)));
             if (context.Files.FileExists(Path.Combine(node.DataDirectory, "meta.properties"))) continue;
             using var output = new MemoryStream();
             using var error = new MemoryStream();

@@ -13,6 +13,9 @@ public sealed class LabView
     /// <summary>All nodes, as clients are told of them.</summary>
     public string BootstrapServers => _cluster.Plan.BootstrapServers;
 
+    /// <summary>The properties file of the first node if the lab is secured; otherwise null.</summary>
+    public string? SecuredNodeFile => _cluster.Plan.Security is null ? null : _cluster.Plan.Nodes[0].PropertiesFile;
+
     /// <summary>Each node and what it does: `running`, `frozen`, `stopped`, `killed` or `ended`.</summary>
     public IReadOnlyList<(int Id, string State)> Nodes => [.. _cluster.Nodes.Select(node => (node.Plan.Id, NameOf(node.State)))];
 

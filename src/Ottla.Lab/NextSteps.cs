@@ -1,3 +1,5 @@
+using Ottla.Cli.Tools.Securing;
+
 namespace Ottla.Lab;
 
 /// <summary>What a lab says once it runs: where everything is, and what a course about Kafka would type next.</summary>
@@ -5,18 +7,20 @@ internal static class NextSteps
 {
     public static string For(LabPlan plan)
     {
-        var first = plan.Nodes[0].Address;
+        var config = plan.Security is { } security ? $" --command-config {security.AdminFile}" : "";
+        var (first, all) = (plan.Nodes[0].Address + config, plan.BootstrapServers + config);
+        var login = plan.Security is null ? "" : $"\nLog in to the consoles as {SecuritySetup.DefaultAdmin}, with the password in {plan.Security.AdminFile}.";
         var nodes = string.Join('\n', plan.Nodes.Select(node => $"  node {node.Id}  {node.Address}  http://{LabPlan.Host}:{node.HttpPort}  {node.Directory}"));
         var which = plan.Nodes.Count > 1 ? "2" : "1";
         return $"""
             {(plan.Nodes.Count == 1 ? "One node is up:" : $"A cluster of {plan.Nodes.Count} nodes is up:")}
-            {nodes}
+            {nodes}{login}
 
             In another terminal:
               ottla topics --bootstrap-server {first} --create --topic orders --partitions 3 --replication-factor {plan.Replicas}
               ottla topics --bootstrap-server {first} --describe --topic orders
-              ottla console-producer --bootstrap-server {plan.BootstrapServers} --topic orders
-              ottla console-consumer --bootstrap-server {plan.BootstrapServers} --topic orders --from-beginning
+              ottla console-producer --bootstrap-server {all} --topic orders
+              ottla console-consumer --bootstrap-server {all} --topic orders --from-beginning
 
             Type these at this prompt, or after "ottla lab" in another terminal:
               kill {which}     then describe the topic again to see the new leaders and ISRs

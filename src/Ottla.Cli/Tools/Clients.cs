@@ -17,6 +17,11 @@ internal static class Clients
 {
     public static NetworkPlatform Platform(CliContext context) => new(context.Transport, context.Time, context.Random);
 
+    /// <summary>The same with the TLS and SASL settings of a properties file, for a tool that opens connections itself.</summary>
+    /// <exception cref="ToolException">The properties are invalid.</exception>
+    public static NetworkPlatform Platform(string nodes, string? file, CliContext context) => file is null ? Platform(context)
+        : Made(new(PropertyList.ReadFile(file, context)) { ["bootstrap.servers"] = nodes }, context, (_, options) => Platform(context) with { Security = options.Security });
+
     /// <exception cref="ToolException">It is none: not HOST:PORT,...</exception>
     public static void CheckAddress(string nodes)
     {
@@ -49,7 +54,7 @@ internal static class Clients
         properties[controllers ? "bootstrap.controllers" : "bootstrap.servers"] = nodes;
         if (timeoutMs is { } ms) properties["default.api.timeout.ms"] = ms.ToString(System.Globalization.CultureInfo.InvariantCulture);
         return Made(properties, context, (_, options) => new AdminClient(
-            options with { Waiting = new QuorumNotice(options.BootstrapServers, context, onQuorumOutage).Waiting }, Platform(context)));
+            options with { Waiting = new QuorumNotice(options, context, onQuorumOutage).Waiting }, Platform(context)));
     }
 
     /// <exception cref="ToolException">A setting is not allowed.</exception>
@@ -96,6 +101,6 @@ internal static class Clients
     {
         if (failed.InnerException is TlsException) return failed.Message;
         var name = failed.Code.ProtocolName();
-        return failed.Message != name ? $"{name}: {failed.Message}" : Failures.IsDenial(failed.Code) ? $"{name}: {failed.Code.UsualMessage()}" : name;
+        return failed.Message != name ? $"{name}: {failed.Message}" : failed.Code.IsDenial() ? $"{name}: {failed.Code.UsualMessage()}" : name;
     }
 }

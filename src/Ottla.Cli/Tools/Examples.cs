@@ -6,6 +6,7 @@ using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
 using Ottla.Cli.Tools.Moves;
 using Ottla.Cli.Tools.Performance;
+using Ottla.Cli.Tools.Securing;
 using Ottla.Cli.Tools.Shares;
 using Ottla.Cli.Tools.Shell;
 using Ottla.Cli.Tools.Verifiable;
@@ -77,6 +78,12 @@ internal static class Examples
         [
             ("allow a user to read a topic", $"acls {Node} --add --allow-principal User:ann --consumer --topic orders --group billing"),
             ("list ACLs", $"acls {Node} --list"),
+            ("find out why a user is denied", $"acls {Node} --explain --principal User:ann --operation Write --topic orders"),
+        ],
+        SecurityTool =>
+        [
+            ("secure three nodes", "security init --dir secure --nodes kafka1,kafka2,kafka3"),
+            ("renew a node's certificate", "security issue --dir secure --hosts kafka1 --out secure/node-1/keystore.pem"),
         ],
         DelegationTokens => [("list tokens", $"delegation-tokens {Node} --describe --command-config admin.properties")],
         ClientMetrics => [("have producers push all metrics every minute", $"client-metrics {Node} --alter --name all --metrics org.apache.kafka.producer. --interval 60000")],

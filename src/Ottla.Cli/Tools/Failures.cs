@@ -12,9 +12,6 @@ internal static class Failures
     public static string Of(BrokerException failed) =>
         failed.InnerException is TlsException ? $"{Package}SslAuthenticationException: {failed.Message}" : Of(failed.Code, Known(failed));
 
-    public static bool IsDenial(ErrorCode code) => code is ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
-        or ErrorCode.ClusterAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed or ErrorCode.DelegationTokenAuthorizationFailed;
-
     public static string Of(ErrorCode code, string? message) => $"{Package}{Name(code)}: {Message(code, message)}";
 
     public static string Message(BrokerException failed) => Message(failed.Code, Known(failed));
@@ -42,7 +39,7 @@ internal static class Failures
         ErrorCode.MessageTooLarge => "RecordTooLargeException",
         ErrorCode.KafkaStorageError => "KafkaStorageException",
         ErrorCode.InvalidTopicException or ErrorCode.NetworkException => code.ToString(),
-        _ when IsDenial(code) || code == ErrorCode.SaslAuthenticationFailed => code.ToString().Replace("Failed", "Exception", StringComparison.Ordinal),
+        _ when code.IsDenial() || code == ErrorCode.SaslAuthenticationFailed => code.ToString().Replace("Failed", "Exception", StringComparison.Ordinal),
         _ => $"{code}Exception",
     };
 

@@ -2,6 +2,8 @@ using System.Text;
 using Ottla.Cli.Options;
 using Ottla.Network;
 using Ottla.Network.Pages;
+using Ottla.Security.Settings;
+using Ottla.Security.Tls;
 
 namespace Ottla.Cli.Tools;
 
@@ -9,7 +11,6 @@ namespace Ottla.Cli.Tools;
 internal sealed class MetricsPage(string url, CliContext context)
 {
     private const int PageBytesMax = 64 << 20;
-    private const int DefaultPort = 80;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
@@ -17,21 +18,24 @@ internal sealed class MetricsPage(string url, CliContext context)
     /// <exception cref="ToolException">Nobody is there, or it is no such page.</exception>
     public async Task<IReadOnlyList<(string Name, string Value)>> Read()
     {
-        if (!Uri.TryCreate(url.Contains("://", StringComparison.Ordinal) ? url : $"http://{url}", UriKind.Absolute, out var address) || address.Scheme != "http")
+        if (!Uri.TryCreate(url.Contains("://", StringComparison.Ordinal) ? url : $"http://{url}", UriKind.Absolute, out var address)
+            || address.Scheme is not ("http" or "https"))
             throw new ToolException($"--jmx-url {url} is invalid: expected http://HOST:PORT");
-        var at = new NodeAddress(address.DnsSafeHost, address.IsDefaultPort ? DefaultPort : address.Port);
+        var at = new NodeAddress(address.DnsSafeHost, address.Port);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
         using var timer = context.Time.CreateTimer(_ => patience.Cancel(), null, _patience, Timeout.InfiniteTimeSpan);
         try
         {
-            var page = await NodePage.Get(context.Transport, at, address.AbsolutePath == "/" ? "/metrics" : address.AbsolutePath, PageBytesMax, patience.Token);
+            var tls = address.Scheme == "https" ? new TlsContext(new(_ => null, context.Security)) : null;
+            var path = address.AbsolutePath == "/" ? "/metrics" : address.AbsolutePath;
+            var page = await NodePage.Get(context.Transport, at, path, PageBytesMax, tls, context.MetricsToken, patience.Token);
             return page.IsOk ? Samples(page) : throw new ToolException($"{url} returned {page.Status}");
         }
         catch (OperationCanceledException) when (!context.Cancelled.IsCancellationRequested)
         {
             throw new ToolException($"{url} did not respond within {_patience.TotalSeconds:0} s");
         }
-        catch (IOException failed)
+        catch (Exception failed) when (failed is IOException or SecurityConfigException)
         {
             context.Cancelled.ThrowIfCancellationRequested();
             throw new ToolException($"Cannot read the metrics of {url}: {failed.Message}. Does the node have ottla.http.listener set to that address?");

@@ -20,6 +20,11 @@ internal sealed class AclsOptions(OptionParser parser)
 
     public Option List { get; } = parser.Flag("list", "List all ACLs, or only those of the given resources.");
 
+    public Option Explain { get; } = parser.Flag("explain",
+        "Say whether --principal may perform --operation on the given resources, and which ACL or setting decides. Not in Apache Kafka.");
+
+    public Option Host { get; } = parser.Value("host", "String: host", "With --explain: the client's IP address.");
+
     public Option Topic { get; } = parser.Value("topic", "String: topic", "A topic, or `*`. Can be repeated, like the other resource options.");
 
     public Option Cluster { get; } = parser.Flag("cluster", "The cluster itself.");
@@ -43,7 +48,7 @@ internal sealed class AclsOptions(OptionParser parser)
 
     public Option DenyPrincipal { get; } = parser.Value("deny-principal", "String: deny-principal", "The principal to deny. Deny takes precedence over allow.");
 
-    public Option Principal { get; } = parser.OptionalValue("principal", "String: principal", "With --list: only the ACLs of this principal.");
+    public Option Principal { get; } = parser.OptionalValue("principal", "String: principal", "With --list: only the ACLs of this principal. With --explain: the client.");
 
     public Option AllowHost { get; } = parser.Value("allow-host", "String: allow-host", "The host from which --allow-principal is allowed; any host by default.");
 
@@ -62,6 +67,15 @@ internal sealed class AclsOptions(OptionParser parser)
             throw new UsageException("Only one of --bootstrap-server or --bootstrap-controller must be specified");
         if (!options.Has(BootstrapServer) && !options.Has(BootstrapController))
             throw new UsageException("One of --bootstrap-server or --bootstrap-controller must be specified");
+        if (options.Has(Explain))
+        {
+            options.Exclude(Explain, List, Add, Remove, Producer, Consumer, AllowHost, AllowPrincipal, DenyHost, DenyPrincipal, PatternType);
+            if (options.All(Principal) is not [var principal] || !principal.Contains(':', StringComparison.Ordinal))
+                throw new UsageException("With --explain you must specify one --principal, such as User:alice");
+            return;
+        }
+
+        if (options.Has(Host)) throw new UsageException("The --host option is only available if --explain is set");
         if (new[] { List, Add, Remove }.Count(options.Has) != 1) throw new UsageException("Command must include exactly one action: --list, --add, --remove.");
         options.Exclude(List, Producer, Consumer, AllowHost, AllowPrincipal, DenyHost, DenyPrincipal);
         options.Exclude(Producer, Operation, DenyPrincipal, DenyHost);

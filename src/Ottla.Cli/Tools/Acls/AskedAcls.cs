@@ -58,6 +58,11 @@ internal sealed class AskedAcls(AclsOptions options, ParsedOptions given)
             .ToDictionary(r => r, r => (IReadOnlyList<AclEntry>)[.. (hasRole ? OfRoles(r.Type) : Named(r.Type)).Distinct().SelectMany(Of)]);
     }
 
+    /// <summary>The operations of `--operation`; for All, each operation that the resource type has.</summary>
+    /// <exception cref="UsageException">An operation is not one of the resource's.</exception>
+    public IEnumerable<AclOperation> EachOperation(AclResourceType type) =>
+        Named(type).SelectMany(operation => operation == AclOperation.All ? _operations[type].Where(each => each != AclOperation.All) : [operation]).Distinct();
+
     /// <summary>The cluster is a literal resource. As in Kafka, --remove with another pattern type does not touch it.</summary>
     private bool IsClusterSelected(AclPatternType pattern) => pattern == AclPatternType.Literal || !given.Has(options.Remove);
 

@@ -3,6 +3,7 @@ using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Settings;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Checkup;
 
@@ -34,8 +35,9 @@ internal sealed class Doctor : OptionTool
         var isWell = true;
         var servers = options.Text(_server)!;
         Clients.CheckAddress(servers);
-        var reachability = WayThere.Check(servers, context);
-        if (await new QuorumCheck(Clients.Platform(context), context.Cancelled).FindOutage(BootstrapServers.Parse(servers)) is { } outage)
+        var platform = Clients.Platform(servers, options.Text(_config), context);
+        var reachability = WayThere.Check(servers, platform, context);
+        if (await new QuorumCheck(platform, context.Cancelled).FindOutage(BootstrapServers.Parse(servers)) is { } outage)
         {
             // Every other check would time out or report a consequence of this.
             if (context.Format == OutputFormat.Json) Print(Finding.Bad(outage.Summary, outage.Details), context);
@@ -53,7 +55,7 @@ internal sealed class Doctor : OptionTool
         using var admin = Clients.Admin(servers, options.Text(_config), context, timeoutMs: PatienceMs);
         Func<Task<IReadOnlyList<Finding>>>[] checks =
         [
-            () => NodeChecks.Listeners(admin, context),
+            () => NodeChecks.Listeners(admin, platform, context),
             () => NodeChecks.Quorum(admin, context),
             () => PartitionChecks.Partitions(admin, context),
             () => PartitionChecks.InternalTopics(admin, context),
@@ -64,6 +66,10 @@ internal sealed class Doctor : OptionTool
             try
             {
                 foreach (var finding in await check()) isWell &= Print(finding, context);
+            }
+            catch (BrokerException failed) when (failed.Code.IsDenial())
+            {
+                Print(Finding.Remark($"a check was skipped: {Failures.Message(failed)}", "for all checks, run it as a user with Describe on the cluster"), context);
             }
             catch (BrokerException failed)
             {

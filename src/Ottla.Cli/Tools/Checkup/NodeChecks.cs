@@ -14,7 +14,7 @@ internal static class NodeChecks
     private const int ClockMs = 2_000;
 
     /// <summary>Clients connect to what brokers advertise, whatever they were told first: the trap that most people fall into.</summary>
-    public static async Task<IReadOnlyList<Finding>> Listeners(AdminClient admin, CliContext context)
+    public static async Task<IReadOnlyList<Finding>> Listeners(AdminClient admin, NetworkPlatform platform, CliContext context)
     {
         var cluster = await admin.Nodes.Describe(includeFenced: false, context.Cancelled);
         var findings = new List<Finding>();
@@ -23,9 +23,11 @@ internal static class NodeChecks
         foreach (var node in cluster.Nodes)
         {
             var address = new NodeAddress(node.Host, node.Port);
-            if (await WayThere.Try(address, context) is not { } error) continue;
+            var (error, expiry) = await WayThere.Try(address, platform, context);
+            if (SecurityChecks.Expiry($"the certificate of broker {node.Id}", expiry, context) is { } expiring) findings.Add(expiring);
+            if (error is null) continue;
             findings.Add(Finding.Bad($"broker {node.Id} advertises {address}, which this machine cannot reach: {error.Text}",
-                $"start broker {node.Id} if it is down. Otherwise "
+                SecurityChecks.Advice(error, platform) ?? $"start broker {node.Id} if it is down. Otherwise "
                 + $"set advertised.listeners of broker {node.Id} to a host and port that clients can reach; in containers and clouds this differs from the listen address"));
         }
 

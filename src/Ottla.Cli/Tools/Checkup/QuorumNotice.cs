@@ -1,11 +1,11 @@
+using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Network;
 
 namespace Ottla.Cli.Tools.Checkup;
 
 /// <summary>Reports why an admin call is waiting. The first wait starts a <see cref="QuorumCheck"/>, whose finding replaces the client's guess.</summary>
 /// <remarks>Any thread. Notices that arrive during the check are held until it ends.</remarks>
-internal sealed class QuorumNotice(IReadOnlyList<NodeAddress> servers, CliContext context, Action? onOutage)
+internal sealed class QuorumNotice(ClientOptions options, CliContext context, Action? onOutage)
 {
     private readonly Lock _lock = new();
     private Task<bool>? _hasOutage;
@@ -24,7 +24,8 @@ internal sealed class QuorumNotice(IReadOnlyList<NodeAddress> servers, CliContex
     {
         try
         {
-            if (await new QuorumCheck(Clients.Platform(context), context.Disposed).FindOutage(servers) is not { } outage) return false;
+            var platform = Clients.Platform(context) with { Security = options.Security };
+            if (await new QuorumCheck(platform, context.Disposed).FindOutage(options.BootstrapServers) is not { } outage) return false;
             context.Notify($"{outage.Summary}\n{outage.Details}");
             onOutage?.Invoke();
             return true;

@@ -13,7 +13,7 @@ internal static class WayThere
 
     /// <summary>What became of each address; one that answers is enough.</summary>
     /// <exception cref="ToolException">An address is none.</exception>
-    public static async Task<IReadOnlyList<Finding>> Check(string servers, CliContext context)
+    public static async Task<IReadOnlyList<Finding>> Check(string servers, NetworkPlatform platform, CliContext context)
     {
         IReadOnlyList<NodeAddress> addresses;
         try
@@ -25,26 +25,32 @@ internal static class WayThere
             throw new ToolException(unfit.Message);
         }
 
-        var results = await Task.WhenAll(addresses.Select(async address => (Address: address, Error: await Try(address, context))));
+        var results = await Task.WhenAll(addresses.Select(async address => (Address: address, (await Try(address, platform, context)).Error)));
         var isReached = results.Any(r => r.Error is null);
-        return [.. results.Select(r => r.Error is null ? Finding.Good($"{r.Address} responds as a Kafka broker")
-            : new Finding(isReached ? Verdict.Remark : Verdict.Bad, r.Error.Text, Advice(r.Error.Failure, r.Address)))];
+        var own = SecurityChecks.Expiry("the client certificate", platform.Security?.Tls?.Invoke().Certificate?.NotAfter.ToUniversalTime(), context);
+        return
+        [
+            .. own is null ? [] : new[] { own },
+            .. results.Select(r => r.Error is null ? Finding.Good($"{r.Address} responds as a Kafka broker")
+                : new Finding(isReached ? Verdict.Remark : Verdict.Bad, r.Error.Text, SecurityChecks.Advice(r.Error, platform) ?? Advice(r.Error.Failure, r.Address))),
+        ];
     }
 
-    /// <summary>Opens a connection and asks for versions; null where both went well.</summary>
-    public static async Task<LinkError?> Try(NodeAddress address, CliContext context)
+    /// <summary>Opens a connection, logs in and asks for versions. The error is null if all of that works.</summary>
+    public static async Task<(LinkError? Error, DateTimeOffset? CertificateExpiry)> Try(NodeAddress address, NetworkPlatform platform, CliContext context)
     {
-        var opened = await Connection.Open(address, new LinkOptions { ClientId = "ottla-doctor", ConnectTimeoutMs = PatienceMs, RequestTimeoutMs = PatienceMs },
-            Clients.Platform(context), context.Cancelled);
-        opened.Connection?.Dispose();
-        return opened.Error;
+        var opened = await Connection.Open(
+            address, new LinkOptions { ClientId = "ottla-doctor", ConnectTimeoutMs = PatienceMs, RequestTimeoutMs = PatienceMs }, platform, context.Cancelled);
+        using var connection = opened.Connection;
+        var error = connection is null || platform.Security?.Sasl is not null ? opened.Error : await SecurityChecks.RequiresSasl(connection, context);
+        return (error, connection?.CertificateExpiry);
     }
 
     public static string Advice(LinkFailure failure, NodeAddress address) => failure switch
     {
         LinkFailure.UnknownName => $"cannot resolve {address.Host}: check the spelling, or add the name to DNS or /etc/hosts",
         LinkFailure.Refused => $"the host is reachable, but nothing listens on port {address.Port}: check that the broker is running and that its listeners include this port",
-        LinkFailure.OtherProtocol => "check the broker's `listeners` and `listener.security.protocol.map` for a PLAINTEXT listener",
+        LinkFailure.OtherProtocol => "check the broker's `listeners` and `listener.security.protocol.map`, and pass the client's properties with --command-config",
         LinkFailure.TimedOut => "likely causes: a firewall that drops packets, a wrong address, or a broker that is frozen or overloaded. "
             + "A broker that is starting also does not respond until a majority of the controllers is up: see its log",
         LinkFailure.Unreachable => "the host is unreachable from this machine: check routes, VPN and firewalls",

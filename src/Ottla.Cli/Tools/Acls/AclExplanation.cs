@@ -1,0 +1,80 @@
+using System.Net;
+using Ottla.Cli.Formatters;
+using Ottla.Cli.Options;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Cli.Tools.Acls;
+
+/// <summary>`ottla acls --explain`: runs the brokers' own authorizer on the cluster's ACLs, and says what decides.</summary>
+internal static class AclExplanation
+{
+    /// <exception cref="UsageException">No resource is named, or the host is not an address.</exception>
+    public static async Task Print(AdminClient admin, AskedAcls asked, string principal, string? host, CliContext context)
+    {
+        var resources = asked.Resources();
+        if (resources.Count == 0) throw new UsageException("With --explain you must specify a resource, such as --topic, --group or --cluster");
+        IPAddress? address = null;
+        if (host is not null && !IPAddress.TryParse(host, out address)) throw new UsageException($"--host {host} is not an IP address");
+
+        var rules = new HashSet<AclRule>();
+        foreach (var resource in resources)
+            rules.UnionWith((await admin.Acls.List(new(resource with { Pattern = AclPatternType.Match }, AclEntry.Any), context.Cancelled)).Select(RuleOf));
+        var settings = await ReadSettings(admin, context);
+        var authorizer = new Authorizer(
+            settings?.GetValueOrDefault(AuthorizerCheck.SuperUsers), bool.TryParse(settings?.GetValueOrDefault(AuthorizerCheck.AllowEveryone), out var allows) && allows);
+        authorizer.Update([], rules);
+
+        var requester = authorizer.RequesterOf(Ottla.Security.Principal.Parse(principal.Trim())!, address?.ToString() ?? AclRule.Wildcard);
+        foreach (var resource in resources)
+        {
+            foreach (var operation in asked.EachOperation(resource.Type))
+                Print(resource, operation, authorizer.Authorize(requester, (Operation)operation, (ResourceType)resource.Type, resource.Name!), context);
+        }
+
+        if (host is null && rules.Any(rule => rule.Host != AclRule.Wildcard && (rule.Principal == requester.Principal || rule.Principal == "User:*")))
+            context.Warn("some ACLs apply only to certain hosts and were not considered. Give the client's address with --host");
+        if (settings?.ContainsValue(null) != false)
+            context.Warn($"the broker does not show {AuthorizerCheck.SuperUsers} and {AuthorizerCheck.AllowEveryone} to you, so they were assumed to be unset");
+    }
+
+    private static void Print(AclResource resource, AclOperation operation, AccessDecision decision, CliContext context)
+    {
+        var verdict = decision.IsAllowed ? "ALLOWED" : "DENIED";
+        context.Out.WriteLine(context.Format != OutputFormat.Json
+            ? $"{verdict,-8}{UpperName.Of(operation)} on {resource.Type} {resource.Name}: {decision.Explanation}"
+            : CompactJson.Of(json =>
+            {
+                json.WriteStartObject();
+                json.WriteBoolean("allowed", decision.IsAllowed);
+                json.WriteString("operation", UpperName.Of(operation));
+                json.WriteString("resourceType", UpperName.Of(resource.Type));
+                json.WriteString("name", resource.Name);
+                json.WriteString("reason", decision.Explanation);
+                json.WriteEndObject();
+            }));
+    }
+
+    /// <summary>The authorizer's settings on one broker. A value is null if the broker hides it, as Apache Kafka does; all are if it refuses.</summary>
+    private static async Task<Dictionary<string, string?>?> ReadSettings(AdminClient admin, CliContext context)
+    {
+        try
+        {
+            var node = (await admin.Nodes.Describe(cancellation: context.Cancelled)).Nodes[0];
+            var described = await admin.DescribeConfigs(
+                [new(ConfigResourceType.Broker, $"{node.Id}")], [AuthorizerCheck.SuperUsers, AuthorizerCheck.AllowEveryone], context.Cancelled);
+            return described is [{ Error: ErrorCode.None } broker] ? broker.Entries.ToDictionary(entry => entry.Name, entry => entry.Value) : null;
+        }
+        catch (BrokerException refused) when (refused.Code.IsDenial())
+        {
+            return null;
+        }
+    }
+
+    private static AclRule RuleOf(Acl acl) => new(
+        (ResourceType)acl.Resource.Type, acl.Resource.Name!, (PatternType)acl.Resource.Pattern, acl.Entry.Principal!, acl.Entry.Host!,
+        (Operation)acl.Entry.Operation, (Effect)acl.Entry.Permission);
+}

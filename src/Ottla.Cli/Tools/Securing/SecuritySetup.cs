@@ -1,0 +1,163 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Settings;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Platform;
+using Ottla.Runtime.Text;
+using Ottla.Security.Jaas;
+using Ottla.Security.KeyStores;
+
+namespace Ottla.Cli.Tools.Securing;
+
+/// <summary>The directory of a secured cluster: its authority, each node's key store and security settings, and the admin's properties.</summary>
+/// <remarks>
+/// Clients and brokers log in over SASL_SSL, and controllers require a node's certificate. The admin and the nodes are PLAIN users of the
+/// properties, so a new cluster needs no formatting options and an existing one needs no user in its metadata. Other users are SCRAM users.
+/// </remarks>
+public sealed class SecuritySetup(string directory, CliContext context)
+{
+    public const string ClientListener = "SASL_SSL";
+    public const string ControllerListener = "CONTROLLER";
+    public const string DefaultAdmin = "admin";
+    public const string NodeUser = "ottla-node";
+    public const int ValidDays = 825;
+
+    private const int AuthorityValidDays = 3650;
+    private const int PasswordBytes = 18;
+    private const int FileBytesMax = 1 << 20;
+
+    public string Directory { get; } = Path.GetFullPath(directory);
+
+    public string AuthorityFile => Path.Combine(Directory, "ca.pem");
+
+    public string AuthorityKeyFile => Path.Combine(Directory, "ca-key.pem");
+
+    /// <summary>For Kafka's Java clients and tools, and for Ottla's.</summary>
+    public string AdminFile => Path.Combine(Directory, "admin.properties");
+
+    public string LibrdkafkaFile => Path.Combine(Directory, "admin-librdkafka.properties");
+
+    public bool Exists => context.Files.FileExists(AuthorityKeyFile);
+
+    public string DirectoryOf(int node) => Path.Combine(Directory, $"node-{node}");
+
+    /// <summary>The security settings of a node, as lines of a properties file.</summary>
+    /// <exception cref="IOException">They cannot be read.</exception>
+    public string SettingsOf(int node) => Read(SettingsFile(node));
+
+    /// <summary>Writes all files. The authority's key comes last, so an interrupted run can be repeated.</summary>
+    /// <param name="hosts">The host of each node, from node 1 on.</param>
+    /// <param name="bootstrapServers">For the client properties.</param>
+    /// <param name="admin">The name of the super user.</param>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public void Create(IReadOnlyList<string> hosts, string bootstrapServers, string admin)
+    {
+        if (OpenSsl.IsMissing) throw new IOException(OpenSsl.Advice);
+        using var authority = CertificateAuthority.Create($"Ottla CA {NewSecret()[..8]}", TimeSpan.FromDays(AuthorityValidDays), context.Security);
+        var (adminPassword, nodePassword, metricsToken) = (NewSecret(), NewSecret(), NewSecret());
+        context.Files.CreateDirectory(Directory);
+        context.Files.Replace(AuthorityFile, Encoding.ASCII.GetBytes(authority.CertificatePem));
+        for (var node = 1; node <= hosts.Count; node++)
+        {
+            context.Files.CreateDirectory(DirectoryOf(node));
+            var (keyStore, trustStore) = (Path.Combine(DirectoryOf(node), "keystore.pem"), Path.Combine(DirectoryOf(node), "ca.pem"));
+            WriteSecret(keyStore, authority.Issue(NodeUser, NamesOf([hosts[node - 1]]), TimeSpan.FromDays(ValidDays)));
+            context.Files.Replace(trustStore, Encoding.ASCII.GetBytes(authority.CertificatePem));
+            var users = JaasModule.Format(
+                JaasModule.Plain, ("username", NodeUser), ("password", nodePassword), ($"user_{NodeUser}", nodePassword), ($"user_{admin}", adminPassword));
+            WriteSecret(SettingsFile(node), NodeSettings(keyStore, trustStore, users, admin, metricsToken));
+        }
+
+        WriteClientFiles(bootstrapServers, admin, adminPassword);
+        WriteSecret(AuthorityKeyFile, authority.KeyPem);
+    }
+
+    /// <summary>Writes a key store with a new certificate of the directory's authority.</summary>
+    /// <exception cref="IOException">The authority cannot be read, or the file cannot be written.</exception>
+    public void Issue(string name, IReadOnlyCollection<string> hosts, int days, string path)
+    {
+        if (OpenSsl.IsMissing) throw new IOException(OpenSsl.Advice);
+        try
+        {
+            using var authority = CertificateAuthority.Load(Read(AuthorityFile), Read(AuthorityKeyFile), context.Security);
+            WriteSecret(path, authority.Issue(name, hosts.Count == 0 ? [] : NamesOf(hosts), TimeSpan.FromDays(days)));
+        }
+        catch (Exception invalid) when (invalid is CryptographicException or ArgumentException or TextFormatException)
+        {
+            throw new IOException($"cannot use the authority in {Directory}: {invalid.Message}", invalid);
+        }
+    }
+
+    /// <summary>The file never has wider permissions, not even while it is written.</summary>
+    public void WriteSecret(string path, string text)
+    {
+        var temporary = path + ".new";
+        using (var file = context.Files.Open(temporary, OpenFor.WritingOrCreating))
+        {
+            context.Files.RestrictToOwner(temporary);
+            file.SetLength(0);
+            file.Write(0, Encoding.UTF8.GetBytes(text));
+            file.Flush();
+        }
+
+        context.Files.Rename(temporary, path);
+    }
+
+    /// <summary>Every node is also reached from its own machine.</summary>
+    private static string[] NamesOf(IEnumerable<string> hosts) => [.. hosts.Concat(["localhost", "127.0.0.1"]).Distinct(StringComparer.OrdinalIgnoreCase)];
+
+    private static string NodeSettings(string keyStore, string trustStore, string users, string admin, string metricsToken)
+    {
+        const string prefix = "listener.name.sasl_ssl.";
+        return Lines(
+            ("listener.security.protocol.map", $"{ClientListener}:SASL_SSL,{ControllerListener}:SSL"),
+            ("inter.broker.listener.name", ClientListener),
+            ("ssl.keystore.type", "PEM"),
+            ("ssl.keystore.location", keyStore),
+            ("ssl.truststore.type", "PEM"),
+            ("ssl.truststore.location", trustStore),
+            ("listener.name.controller.ssl.client.auth", "required"),
+            ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"),
+            ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+            (prefix + "plain.sasl.jaas.config", users),
+            (prefix + "scram-sha-512.sasl.jaas.config", JaasModule.Format(JaasModule.Scram)),
+            (prefix + "scram-sha-256.sasl.jaas.config", JaasModule.Format(JaasModule.Scram)),
+            (AuthorizerCheck.Name, AuthorizerCheck.Standard),
+            (AuthorizerCheck.SuperUsers, $"User:{admin};User:{NodeUser};User:CN={NodeUser}"),
+            (OwnConfig.MetricsTokenName, metricsToken));
+    }
+
+    private void WriteClientFiles(string bootstrapServers, string admin, string password)
+    {
+        WriteSecret(AdminFile, Lines(
+            ("bootstrap.servers", bootstrapServers),
+            ("security.protocol", "SASL_SSL"),
+            ("ssl.truststore.type", "PEM"),
+            ("ssl.truststore.location", AuthorityFile),
+            ("sasl.mechanism", "PLAIN"),
+            ("sasl.jaas.config", JaasModule.Format(JaasModule.Plain, ("username", admin), ("password", password)))));
+
+        // librdkafka's files have no escapes.
+        WriteSecret(LibrdkafkaFile, $"""
+            bootstrap.servers={bootstrapServers}
+            security.protocol=SASL_SSL
+            ssl.ca.location={AuthorityFile}
+            sasl.mechanism=PLAIN
+            sasl.username={admin}
+            sasl.password={password}
+
+            """);
+    }
+
+    /// <summary>Escapes only what Java would misread, so that the file stays easy to edit.</summary>
+    public static string Lines(params (string Name, string Value)[] properties) => string.Concat(properties.Select(property =>
+        $"{property.Name}={string.Concat(property.Value.Select(letter => letter == '\\' ? @"\\" : letter is < ' ' or > '~' ? $@"\u{(int)letter:X4}" : $"{letter}"))}\n"));
+
+    private string SettingsFile(int node) => Path.Combine(DirectoryOf(node), "security.properties");
+
+    private string Read(string path) => TextDecoder.Decode(context.Files.ReadAll(path, FileBytesMax));
+
+    private string NewSecret() => Base64Url.EncodeToString(context.Security.RandomBytes(PasswordBytes));
+}

@@ -1,0 +1,157 @@
+using System.Net;
+using Ottla.Cli.Options;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Cli.Tools.Securing;
+
+/// <summary>`ottla security`: creates everything that a secured cluster needs, and further certificates.</summary>
+internal sealed class SecurityTool : CommandTool
+{
+    private const int NodesMax = 100;
+    private const int ControllersMax = 3;
+
+    /// <summary>Between the ports of nodes that share a host.</summary>
+    private const int PortStep = 10;
+
+    private static readonly CommandOption _directory = new("dir", 'd', "The directory with the authority and the properties.") { Default = "secure" };
+    private static readonly CommandOption _nodes =
+        new("nodes", 'n', "The host name or address of each node, separated by commas. Repeat a host for several nodes on it.") { Default = "localhost" };
+
+    private static readonly CommandOption _port = new("port", 'p', "The port for clients. Controllers use the next one.") { Default = "9092", IsInteger = true };
+    private static readonly CommandOption _httpPort = new("http-port", '\0', "The port of the console and the metrics.") { Default = "8080", IsInteger = true };
+    private static readonly CommandOption _admin = new("admin", '\0', "The name of the super user.") { Default = SecuritySetup.DefaultAdmin };
+    private static readonly CommandOption _hosts = new("hosts", '\0', "For a node: its host names and addresses, separated by commas.") { Group = "holder", NeedsOneOfGroup = true };
+    private static readonly CommandOption _client = new("client", '\0', "For a client: its name. Its principal is User:CN=NAME.") { Group = "holder", NeedsOneOfGroup = true };
+    private static readonly CommandOption _days = new("days", '\0', "How long the certificate is valid.") { Default = $"{SecuritySetup.ValidDays}", IsInteger = true };
+    private static readonly CommandOption _out = new("out", 'o', "The PEM key store to write. An existing file is replaced.", Required: true);
+
+    private static readonly Command _init = new(
+        "init", "Create a certificate authority, node certificates, an admin user, and properties for nodes and clients.", _directory, _nodes, _port, _httpPort, _admin);
+
+    private static readonly Command _issue = new("issue", "Issue a certificate for a new node or a client, or renew one.", _directory, _hosts, _client, _days, _out);
+
+    protected override int HelpStatus => 0;
+
+    protected override CommandParser Parser { get; } = new("ottla security", "Sets up TLS, logins and ACLs for a cluster.", _init, _issue);
+
+    protected override Task<int> Run(ParsedCommand command, CliContext context)
+    {
+        var setup = new SecuritySetup(command.Text(_directory) is { Length: > 0 } directory ? directory : throw new ToolException("--dir is empty."), context);
+        try
+        {
+            if (command.Command == _init) Init(setup, command, context);
+            else Issue(setup, command, context);
+            return Task.FromResult(0);
+        }
+        catch (IOException failure)
+        {
+            throw new ToolException($"ottla security {command.Command.Name} failed: {failure.Message}");
+        }
+    }
+
+    private static void Init(SecuritySetup setup, ParsedCommand command, CliContext context)
+    {
+        var admin = command.Text(_admin)!;
+        if (admin is "" or SecuritySetup.NodeUser || !admin.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.' or '@'))
+            throw new ToolException($"--admin may have letters, digits and - _ . @, and cannot be {SecuritySetup.NodeUser}.");
+        var nodes = Place(HostsOf(_nodes, command), command.Int(_port), command.Int(_httpPort));
+        if (setup.Exists || nodes.Exists(node => context.Files.FileExists(PropertiesFile(setup, node))))
+            throw new ToolException($"{setup.Directory} already has a cluster's files. Nothing was changed. Use another --dir, or ottla security issue for a new certificate.");
+
+        var servers = string.Join(',', nodes.Select(node => node.Address(node.Port)));
+        setup.Create([.. nodes.Select(node => node.Host)], servers, admin);
+        foreach (var node in nodes) setup.WriteSecret(PropertiesFile(setup, node), PropertiesOf(node, nodes, setup));
+
+        var clusterId = Uuid.Random(context.Random);
+        context.Out.WriteLine($"""
+            Created in {setup.Directory}:
+              ca.pem                        the authority's certificate, which clients must trust
+              ca-key.pem                    its key: keep it secret, and off the nodes
+              node-N/                       the key store and server.properties of each node. For a node on another host, copy it to the same path there
+              admin.properties              the super user {admin} and its password, for Java clients, Kafka's tools and Ottla's
+              admin-librdkafka.properties   the same for librdkafka and kcat -F
+
+            Format and start each node:
+            """);
+        foreach (var file in nodes.Select(node => ForShell(PropertiesFile(setup, node))))
+            context.Out.WriteLine($"  ottla storage format -t {clusterId} -c {file} && ottla start {file}");
+        context.Out.WriteLine($"Then try:\n  ottla topics --bootstrap-server {nodes[0].Address(nodes[0].Port)} --command-config {ForShell(setup.AdminFile)} --list");
+    }
+
+    private static void Issue(SecuritySetup setup, ParsedCommand command, CliContext context)
+    {
+        var (name, path, days) = (command.Text(_client) ?? SecuritySetup.NodeUser, Path.GetFullPath(command.Text(_out)!), command.Int(_days));
+        if (!setup.Exists) throw new ToolException($"{setup.Directory} has no authority. Give the directory of ottla security init with --dir.");
+        if (days is < 1 or > 36_500) throw new ToolException("--days must be from 1 to 36500.");
+        if (command.Text(_client) is "" or SecuritySetup.NodeUser) throw new ToolException($"--client cannot be empty or {SecuritySetup.NodeUser}, which is a super user.");
+        if (path == setup.AuthorityKeyFile || path == setup.AuthorityFile) throw new ToolException("--out would replace the authority. Nothing was changed.");
+        setup.Issue(name, command.Has(_hosts) ? HostsOf(_hosts, command) : [], days, path);
+        context.Out.WriteLine($"Wrote a key and a certificate for CN={name} to {path}. A running node that uses this file reloads it within seconds.");
+    }
+
+    private static string[] HostsOf(CommandOption option, ParsedCommand command)
+    {
+        string[] hosts = [.. command.Text(option)!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(host => host.Trim('[', ']'))];
+        if (hosts.Length is 0 or > NodesMax) throw new ToolException($"--{option.Name} needs from 1 to {NodesMax} hosts.");
+        return Array.Find(hosts, host => !IsHost(host)) is { } invalid
+            ? throw new ToolException($"--{option.Name}: {invalid} is not a host name or an IP address. For three nodes on this machine, write localhost,localhost,localhost.")
+            : hosts;
+
+        // A bare number would be read as an address, but is probably meant as a count.
+        static bool IsHost(string host) => !host.All(char.IsAsciiDigit) && host is not ("0.0.0.0" or "::") && System.Text.Ascii.IsValid(host)
+            && Uri.CheckHostName(host) != UriHostNameType.Unknown;
+    }
+
+    private static List<Node> Place(string[] hosts, int port, int httpPort)
+    {
+        List<Node> nodes = [];
+        foreach (var host in hosts)
+        {
+            var earlier = nodes.Count(node => node.Host == host || (node.IsLocal && Node.IsLoopback(host)));
+            nodes.Add(new(nodes.Count + 1, host, port + PortStep * earlier, httpPort + earlier));
+        }
+
+        return port > 0 && httpPort > 0 && nodes.TrueForAll(node => node.Port < ushort.MaxValue && node.HttpPort <= ushort.MaxValue) ? nodes
+            : throw new ToolException("--port and --http-port must leave room for all nodes between 1 and 65535.");
+    }
+
+    private static string PropertiesOf(Node node, List<Node> nodes, SecuritySetup setup)
+    {
+        var (replicas, isController) = (Math.Min(ControllersMax, nodes.Count), node.Id <= ControllersMax);
+        var inSync = $"{Math.Max(1, replicas - 1)}";
+        var bound = node.IsLocal ? node : node with { Host = "" };
+        return SecuritySetup.Lines(
+            ("process.roles", isController ? "broker,controller" : "broker"),
+            ("node.id", $"{node.Id}"),
+            ("controller.quorum.voters", string.Join(',', nodes.Take(ControllersMax).Select(voter => $"{voter.Id}@{voter.Address(voter.Port + 1)}"))),
+            ("controller.listener.names", SecuritySetup.ControllerListener),
+            ("listeners", $"{SecuritySetup.ClientListener}://{bound.Address(node.Port)}"
+                + (isController ? $",{SecuritySetup.ControllerListener}://{bound.Address(node.Port + 1)}" : "")),
+            ("advertised.listeners", $"{SecuritySetup.ClientListener}://{node.Address(node.Port)}"),
+            ("log.dirs", Path.Combine(setup.DirectoryOf(node.Id), "data")),
+            ("default.replication.factor", $"{replicas}"),
+            ("min.insync.replicas", inSync),
+            ("offsets.topic.replication.factor", $"{replicas}"),
+            ("transaction.state.log.replication.factor", $"{replicas}"),
+            ("transaction.state.log.min.isr", inSync),
+            ("share.coordinator.state.topic.replication.factor", $"{replicas}"),
+            ("share.coordinator.state.topic.min.isr", inSync),
+            ("ottla.http.listener", (node.IsLocal ? "" : "https://") + bound.Address(node.HttpPort)))
+            + "\n# The same as security.properties, which is for adding to the file of an existing node\n" + setup.SettingsOf(node.Id);
+    }
+
+    private static string PropertiesFile(SecuritySetup setup, Node node) => Path.Combine(setup.DirectoryOf(node.Id), "server.properties");
+
+    private static string ForShell(string path) =>
+        path.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '.' or '-' or '_') ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private sealed record Node(int Id, string Host, int Port, int HttpPort)
+    {
+        public bool IsLocal => IsLoopback(Host);
+
+        public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+
+        public string Address(int port) => new HostAndPort(Host, port).ToString();
+    }
+}
