@@ -60,7 +60,7 @@ internal sealed partial class SigningKeys : IDisposable
         _stopping.Cancel();
     }
 
-    private Task RefreshForUnknownKey()
+    private Task<string?> RefreshForUnknownKey()
     {
         var time = _properties.Environment.Time;
         lock (_gate)

@@ -109,7 +109,7 @@ internal sealed class NodeDirectories : IDisposable
             {
                 Context = _context,
                 MetadataLogDir = _properties.MetadataLogDir,
-                Settings = SettingsOf(settings),
+                Settings = SettingsOf(settings, host),
                 StaticVoters = ControllerServiceOptions.VotersOf(settings.Node),
                 Local = place.Local,
                 Quorum = place.Settings,
@@ -140,8 +140,9 @@ internal sealed class NodeDirectories : IDisposable
             : OrphanedData.PartitionsOfOtherMetadata(host.Files, readable, _properties.MetadataLogDir, service.IsTold);
     }
 
-    private ControllerSettings SettingsOf(BrokerSettings settings) => new()
+    private ControllerSettings SettingsOf(BrokerSettings settings, BrokerHost host) => new()
     {
+        SecureRandom = host.SecureRandom,
         NodeId = settings.NodeId,
         ClusterId = ClusterId,
         Static = settings.Config.Static,

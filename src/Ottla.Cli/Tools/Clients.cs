@@ -101,6 +101,7 @@ internal static class Clients
     {
         if (failed.InnerException is TlsException) return failed.Message;
         var name = failed.Code.ProtocolName();
-        return failed.Message != name ? $"{name}: {failed.Message}" : failed.Code.IsDenial() ? $"{name}: {failed.Code.UsualMessage()}" : name;
+        var message = failed.Code.IsDenial() ? failed.Message.Replace(name, failed.Code.UsualMessage(), StringComparison.Ordinal) : failed.Message;
+        return message == name ? name : $"{name}: {message}";
     }
 }

@@ -2,6 +2,7 @@ using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security;
 
 namespace Ottla.Broker.Tests.Nodes;
 

@@ -3,6 +3,7 @@ using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Tests.Nodes;
 

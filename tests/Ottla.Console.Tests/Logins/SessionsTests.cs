@@ -14,23 +14,27 @@ public sealed class SessionsTests
     [Fact]
     public void A_session_ends_by_its_user_or_after_eight_quiet_hours()
     {
-        var (used, left) = (_sessions.Begin("alice"), _sessions.Begin("bob"));
+        var (used, left) = (Begin("alice"), Begin("bob"));
         _time.Ms = EightHoursMs;
-        Assert.Equal("alice", _sessions.UserOf(used));
+        Assert.Equal("alice", UserOf(used));
         _time.Ms += 1;
-        Assert.Equal(("alice", null), (_sessions.UserOf(used), _sessions.UserOf(left)));
+        Assert.Equal(("alice", null), (UserOf(used), UserOf(left)));
         _sessions.End(used);
-        Assert.Null(_sessions.UserOf(used));
+        Assert.Null(UserOf(used));
     }
 
     [Fact]
     public void Of_too_many_the_quietest_has_to_log_in_again()
     {
-        var first = _sessions.Begin("first");
-        var second = _sessions.Begin("second");
+        var first = Begin("first");
+        var second = Begin("second");
         _time.Ms = 1;
-        Assert.Equal("first", _sessions.UserOf(first));
-        for (var at = 0; at < 999; at++) _sessions.Begin("more");
-        Assert.Equal(("first", null), (_sessions.UserOf(first), _sessions.UserOf(second)));
+        Assert.Equal("first", UserOf(first));
+        for (var at = 0; at < 999; at++) Begin("more");
+        Assert.Equal(("first", null), (UserOf(first), UserOf(second)));
     }
+
+    private string Begin(string user) => _sessions.Begin(new(user, null!, null));
+
+    private string? UserOf(string token) => _sessions.Find(token)?.User;
 }

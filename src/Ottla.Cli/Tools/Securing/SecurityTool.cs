@@ -21,7 +21,8 @@ internal sealed class SecurityTool : CommandTool
     private static readonly CommandOption _port = new("port", 'p', "The port for clients. Controllers use the next one.") { Default = "9092", IsInteger = true };
     private static readonly CommandOption _httpPort = new("http-port", '\0', "The port of the console and the metrics.") { Default = "8080", IsInteger = true };
     private static readonly CommandOption _admin = new("admin", '\0', "The name of the super user.") { Default = SecuritySetup.DefaultAdmin };
-    private static readonly CommandOption _hosts = new("hosts", '\0', "For a node: its host names and addresses, separated by commas.") { Group = "holder", NeedsOneOfGroup = true };
+    private static readonly CommandOption _hosts =
+        new("hosts", '\0', "For a node: its host names and addresses, separated by commas.") { Group = "holder", NeedsOneOfGroup = true };
     private static readonly CommandOption _client = new("client", '\0', "For a client: its name. Its principal is User:CN=NAME.") { Group = "holder", NeedsOneOfGroup = true };
     private static readonly CommandOption _days = new("days", '\0', "How long the certificate is valid.") { Default = $"{SecuritySetup.ValidDays}", IsInteger = true };
     private static readonly CommandOption _out = new("out", 'o', "The PEM key store to write. An existing file is replaced.", Required: true);
@@ -108,12 +109,14 @@ internal sealed class SecurityTool : CommandTool
         List<Node> nodes = [];
         foreach (var host in hosts)
         {
-            var earlier = nodes.Count(node => node.Host == host || (node.IsLocal && Node.IsLoopback(host)));
+            var earlier = nodes.Count(node => Canonical(node.Host) == Canonical(host));
             nodes.Add(new(nodes.Count + 1, host, port + PortStep * earlier, httpPort + earlier));
         }
 
         return port > 0 && httpPort > 0 && nodes.TrueForAll(node => node.Port < ushort.MaxValue && node.HttpPort <= ushort.MaxValue) ? nodes
             : throw new ToolException("--port and --http-port must leave room for all nodes between 1 and 65535.");
+
+        static string Canonical(string host) => host == "127.0.0.1" ? "LOCALHOST" : host.ToUpperInvariant();
     }
 
     private static string PropertiesOf(Node node, List<Node> nodes, SecuritySetup setup)
@@ -148,9 +151,7 @@ internal sealed class SecurityTool : CommandTool
 
     private sealed record Node(int Id, string Host, int Port, int HttpPort)
     {
-        public bool IsLocal => IsLoopback(Host);
-
-        public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+        public bool IsLocal => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
         public string Address(int port) => new HostAndPort(Host, port).ToString();
     }

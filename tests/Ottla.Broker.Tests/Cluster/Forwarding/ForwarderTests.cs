@@ -6,6 +6,7 @@ using Ottla.Broker.Tests.Cluster.Controllers;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Tests.Cluster.Forwarding;
 

@@ -10,6 +10,7 @@ using Ottla.Network;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security;
 
 namespace Ottla.Broker.Tests.Cluster.Forwarding;
 

@@ -1,0 +1,128 @@
+using System.Text;
+using Ottla.Broker.Access;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Jaas;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>A node with SASL and an authorizer, as a client sees it on the wire.</summary>
+public sealed class SecuredNodeTests
+{
+    private const sbyte Topic = 2, Literal = 3, Read = 3, Allow = 3;
+
+    private static readonly MetadataRequest _allTopics = new() { Topics = null };
+
+    [Fact]
+    public async Task Every_served_api_has_an_access_rule()
+    {
+        await using var node = await TestNode.Start();
+        foreach (var atController in new[] { false, true })
+        {
+            using var client = await WireClient.Connect(atController ? node.ControllerPort : node.Port);
+            var served = await client.Ask<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, 4);
+            Assert.DoesNotContain(served.ApiKeys.Select(api => (ApiKey)api.ApiKey), key => AccessRules.Of(key, atController) is null);
+        }
+    }
+
+    [Fact]
+    public async Task Before_a_login_another_api_or_a_large_frame_closes_the_connection()
+    {
+        await using var node = await Start();
+        using var asking = await node.Connect();
+        await asking.Send(ApiKey.Metadata, _allTopics, 12);
+        await asking.IsClosed();
+        using var large = await node.Connect();
+        await large.SendRaw(new byte[] { 0, 0x10, 0, 0 });
+        await large.IsClosed();
+    }
+
+    [Fact]
+    public async Task A_silent_peer_is_closed_at_the_deadline()
+    {
+        await using var node = await Start(("ottla.authentication.timeout.ms", "1000"));
+        using var client = await node.Connect();
+        await client.IsClosed();
+    }
+
+    [Fact]
+    public async Task A_request_sent_behind_a_failed_login_never_runs_and_the_password_is_not_logged()
+    {
+        await using var node = await Start();
+        using var client = await node.Connect();
+        await client.Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+        await client.SendRaw((byte[])
+            [.. WireClient.Frame(ApiKey.SaslAuthenticate, Login("admin", "mistyped-secret"), 2, 7), .. WireClient.Frame(ApiKey.Metadata, _allTopics, 12, 8)]);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await client.Receive<SaslAuthenticateResponse>(7, 2)).ErrorCode);
+        await client.IsClosed();
+        Assert.Contains("admin", node.Logged());
+        Assert.DoesNotContain("-secret", node.Logged());
+    }
+
+    [Fact]
+    public async Task A_user_gets_what_an_acl_gives_and_a_denial_is_logged()
+    {
+        await using var node = await Start();
+        using var admin = await LogIn(node, "admin");
+        using var alice = await LogIn(node, "alice");
+        var (orders, payroll) = (await admin.CreateTopic("orders"), await admin.CreateTopic("payroll"));
+        await admin.Produce(orders, Batch.Of("first"));
+        Assert.Empty((await alice.Ask<MetadataResponse>(_allTopics, 12)).Topics);
+
+        var acl = new CreateAclsRequest
+        {
+            Creations =
+            [
+                new()
+                {
+                    ResourceType = Topic, ResourceName = "orders", ResourcePatternType = Literal,
+                    Principal = "User:alice", Host = "*", Operation = Read, PermissionType = Allow,
+                },
+            ],
+        };
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (await alice.Ask<CreateAclsResponse>(acl, 3)).Results[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, (await admin.Ask<CreateAclsResponse>(acl, 3)).Results[0].ErrorCode);
+        await Patience.Until(() => alice.Ask<MetadataResponse>(_allTopics, 12), answer => answer.Topics is [{ Name: "orders" }]);
+        Assert.Equal(["first"], await alice.Values(orders));
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await alice.Produce(orders, Batch.Of("second"))).ErrorCode);
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await alice.Fetch(payroll, 0)).ErrorCode);
+        Assert.Equal(["first"], await admin.Values(orders));
+        Assert.Matches("User:alice.*payroll", node.Logged());
+    }
+
+    [Fact]
+    public async Task A_second_login_cannot_change_the_user()
+    {
+        await using var node = await Start(("connections.max.reauth.ms", "600000"));
+        using var client = await LogIn(node, "alice");
+        await client.Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await client.Ask<SaslAuthenticateResponse>(Login("admin", "admin-secret"), 2)).ErrorCode);
+        await client.IsClosed();
+    }
+
+    [Theory]
+    [InlineData("sasl.enabled.mechanisms", "PLAIN,DIGEST-MD5", "sasl.enabled.mechanisms")]
+    [InlineData("listener.name.plaintext.plain.sasl.jaas.config", "", "sasl.jaas.config")]
+    [InlineData("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT", "ssl.keystore.location")]
+    public async Task A_wrong_setting_stops_the_start_and_is_named(string name, string value, string named) =>
+        Assert.Contains(named, (await Assert.ThrowsAsync<BrokerStartException>(() => Start((name, value)))).Message);
+
+    private static Task<TestNode> Start(params (string, string)[] more) => TestNode.Start(
+    [
+        ("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"), ("inter.broker.listener.name", "PLAINTEXT"),
+        ("sasl.enabled.mechanisms", "PLAIN"), ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+        ("listener.name.plaintext.plain.sasl.jaas.config", JaasModule.Format(
+            JaasModule.Plain, ("username", "admin"), ("password", "admin-secret"), ("user_admin", "admin-secret"), ("user_alice", "alice-secret"))),
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), ("super.users", "User:admin;User:ANONYMOUS"), .. more,
+    ]);
+
+    private static SaslAuthenticateRequest Login(string user, string password) => new() { AuthBytes = Encoding.UTF8.GetBytes($"\0{user}\0{password}") };
+
+    private static async Task<WireClient> LogIn(TestNode node, string user)
+    {
+        var client = await node.Connect();
+        await client.Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
+        Assert.Equal(ErrorCode.None, (await client.Ask<SaslAuthenticateResponse>(Login(user, $"{user}-secret"), 2)).ErrorCode);
+        return client;
+    }
+}

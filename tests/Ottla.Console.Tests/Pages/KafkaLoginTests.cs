@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.RegularExpressions;
+using Microsoft.Playwright;
+using Ottla.Runtime.Platform;
+using static Microsoft.Playwright.Assertions;
+
+namespace Ottla.Console.Tests.Pages;
+
+/// <summary>The console of a node that `ottla security init` has set up.</summary>
+[Long]
+public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>, IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("ottla-secured-").FullName;
+    private Process? _node;
+
+    [Fact]
+    public async Task A_kafka_user_sees_and_changes_only_what_acls_allow()
+    {
+        Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
+        var (port, httpPort) = await StartNode();
+        var admin = $"--bootstrap-server 127.0.0.1:{port} --command-config secure/admin.properties";
+        await Run($"topics {admin} --create --topic orders");
+        await Run($"topics {admin} --create --topic payroll");
+        await Run($"configs {admin} --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[password=alice-secret]");
+        await Run($"acls {admin} --add --allow-principal User:alice --operation Read --topic orders");
+
+        using var anonymous = new HttpClient { BaseAddress = new($"http://127.0.0.1:{httpPort}") };
+        foreach (var path in new[] { "/api/topics", "/metrics", "/segments?topic=payroll&partition=0" })
+            Assert.Equal((path, HttpStatusCode.Unauthorized), (path, (await anonymous.GetAsync(path)).StatusCode));
+
+        var (page, _) = await console.Visit(httpPort, "/topics");
+        await LogIn(page, "mistyped");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Invalid user name or password", new() { Timeout = 60_000 });
+        await LogIn(page, "alice-secret");
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "orders" })).ToBeVisibleAsync(new() { Timeout = 60_000 });
+        await Expect(page.GetByText("payroll")).ToHaveCountAsync(0);
+        Assert.Equal(403, (await page.APIRequest.GetAsync("/api/records?topic=payroll")).Status);
+        Assert.Equal(403, (await page.APIRequest.PostAsync("/api/topics", new() { DataObject = new { name = "mine", partitions = 1, replicas = 1 } })).Status);
+        foreach (var path in new[] { "overview", "live", "traffic" })
+            Assert.DoesNotContain("payroll", await (await page.APIRequest.GetAsync($"/api/{path}")).TextAsync());
+    }
+
+    public void Dispose()
+    {
+        _node?.Kill();
+        _node?.WaitForExit();
+        _node?.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static async Task LogIn(IPage page, string password)
+    {
+        await page.GetByLabel("User").FillAsync("alice");
+        await page.GetByLabel("Password").FillAsync(password);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Log in" }).ClickAsync();
+    }
+
+    private async Task<(int Port, int HttpPort)> StartNode()
+    {
+        const string properties = "secure/node-1/server.properties";
+        await Run("security init --nodes 127.0.0.1");
+        var ports = new Dictionary<string, int>();
+        using (var transport = new OsTransport())
+        {
+            using var client = transport.Listen("127.0.0.1", 0, 1);
+            using var controller = transport.Listen("127.0.0.1", 0, 1);
+            using var http = transport.Listen("127.0.0.1", 0, 1);
+            (ports[":9092"], ports[":9093"], ports[":8080"]) = (client.Port, controller.Port, http.Port);
+        }
+
+        var file = Path.Combine(_folder, properties);
+        await File.WriteAllTextAsync(file, DefaultPort().Replace(await File.ReadAllTextAsync(file), port => $":{ports[port.Value]}"));
+        await Run($"storage format -t MkU3OEVBNTcwNTJENDM2Qk -c {properties}");
+        _node = Start($"start {properties}");
+        _node.BeginOutputReadLine();
+        _node.BeginErrorReadLine();
+        return (ports[":9092"], ports[":8080"]);
+    }
+
+    private async Task Run(string arguments)
+    {
+        using var tool = Start(arguments);
+        var output = string.Concat(await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(), tool.StandardError.ReadToEndAsync()));
+        await tool.WaitForExitAsync();
+        Assert.True(tool.ExitCode == 0, output);
+    }
+
+    private Process Start(string arguments) => Process.Start(new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, "ottla.dll"), .. arguments.Split(' ')])
+    {
+        WorkingDirectory = _folder, RedirectStandardOutput = true, RedirectStandardError = true,
+    })!;
+
+    [GeneratedRegex(":(9092|9093|8080)")]
+    private static partial Regex DefaultPort();
+}

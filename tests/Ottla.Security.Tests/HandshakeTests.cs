@@ -1,0 +1,117 @@
+using System.Security.Cryptography.X509Certificates;
+using Ottla.Runtime.Platform;
+using Ottla.Security.Tls;
+using static Ottla.Security.Tests.Certificates;
+
+namespace Ottla.Security.Tests;
+
+/// <summary>Real handshakes over the loopback interface.</summary>
+public sealed class HandshakeTests : IDisposable
+{
+    private readonly OsTransport _transport = new();
+    private readonly X509Certificate2 _root = Make("CN=root", isAuthority: true);
+
+    public void Dispose() => _transport.Dispose();
+
+    [Theory]
+    [InlineData("TLSv1.2")]
+    [InlineData("TLSv1.3")]
+    public async Task Bytes_of_many_records_arrive_whole(string protocol)
+    {
+        var (server, client) = await Connect();
+        using (server)
+        using (client)
+        {
+            await Task.WhenAll(
+                server.AuthenticateAsServer(Context([Make("CN=node", _root)], _root, ("ssl.enabled.protocols", protocol)), ClientAuth.Required),
+                client.AuthenticateAsClient(Context([Make("CN=alice", _root)], _root), "localhost")).WaitAsync(Patience.Long);
+            Assert.Equal("CN=alice", server.PeerCertificate!.Subject);
+            var (sent, received) = (new byte[3_000_001], new byte[3_000_001]);
+            new Random(1).NextBytes(sent);
+            var sending = Task.Run(async () =>
+            {
+                await server.Send(sent.AsMemory(0, 7), more: true);
+                await server.Send(sent.AsMemory(7, 100_000), more: true);
+                await server.Send(sent.AsMemory(100_007));
+            });
+            for (var at = 0; at < received.Length;) at += await client.Receive(received.AsMemory(at)).AsTask().WaitAsync(Patience.Long);
+            await sending;
+            Assert.True(sent.AsSpan().SequenceEqual(received));
+        }
+    }
+
+    [Fact]
+    public async Task An_intermediate_authority_or_the_certificate_itself_may_be_the_anchor()
+    {
+        var intermediate = Make("CN=intermediate", _root, isAuthority: true);
+        var node = Make("CN=node", intermediate);
+        foreach (var anchor in new[] { _root, intermediate, node }) Assert.Null(await Verdict([node, intermediate], anchor));
+    }
+
+    [Fact]
+    public async Task A_certificate_that_only_claims_a_trusted_issuer_is_refused()
+    {
+        var intermediate = Make("CN=intermediate", _root, isAuthority: true);
+        var forged = Make("CN=node", Make("CN=intermediate", isAuthority: true));
+        foreach (var anchor in new[] { _root, intermediate }) Assert.Equal(TlsFailure.Untrusted, await Verdict([forged, intermediate], anchor));
+    }
+
+    [Fact]
+    public async Task A_certificate_signed_by_a_client_certificate_is_refused()
+    {
+        var alice = Make("CN=alice", _root);
+        foreach (var anchor in new[] { _root, alice }) Assert.Equal(TlsFailure.Untrusted, await Verdict([Make("CN=node", alice), alice], anchor));
+    }
+
+    [Fact]
+    public async Task Each_reason_to_refuse_a_server_has_its_own_name()
+    {
+        Assert.Equal(TlsFailure.Untrusted, await Verdict([Make("CN=node")], _root));
+        Assert.Equal(TlsFailure.Expired, await Verdict([Make("CN=node", _root, days: -1)], _root));
+        Assert.Equal(TlsFailure.WrongHost, await Verdict([Make("CN=localhost", _root, host: "elsewhere")], _root));
+        Assert.Null(await Verdict([Make("CN=node", _root, host: "elsewhere")], _root, ("ssl.endpoint.identification.algorithm", "")));
+    }
+
+    [Theory]
+    [InlineData(ClientAuth.Required, false, false)]
+    [InlineData(ClientAuth.Requested, false, true)]
+    [InlineData(ClientAuth.Required, true, false)]
+    [InlineData(ClientAuth.Requested, true, false)]
+    public async Task A_client_without_a_trusted_certificate_passes_only_if_it_shows_none_and_none_is_required(ClientAuth auth, bool showsOne, bool passes)
+    {
+        var (server, client) = await Connect();
+        using (server)
+        using (client)
+        {
+            _ = client.AuthenticateAsClient(Context(showsOne ? [Make("CN=stranger", Make("CN=root", isAuthority: true))] : [], _root), "localhost");
+            var failure = await Record.ExceptionAsync(() => server.AuthenticateAsServer(Context([Make("CN=node", _root)], _root), auth).WaitAsync(Patience.Long));
+            Assert.Equal(passes ? null : typeof(TlsException), failure?.GetType());
+        }
+    }
+
+    private static TlsContext Context(X509Certificate2[] chain, X509Certificate2 trusted, params (string, string)[] more) => new(new Machine().Properties(
+    [
+        ("ssl.truststore.certificates", Pem(trusted)), .. more,
+        ("ssl.keystore.key", chain.Length == 0 ? "" : KeyPem(chain[0])), ("ssl.keystore.certificate.chain", Pem(chain)),
+    ]));
+
+    /// <summary>Why a client refuses a server with this chain; null if it accepts it.</summary>
+    private async Task<TlsFailure?> Verdict(X509Certificate2[] chain, X509Certificate2 trusted, params (string, string)[] more)
+    {
+        var (server, client) = await Connect();
+        using (server)
+        using (client)
+        {
+            _ = server.AuthenticateAsServer(Context(chain, _root), ClientAuth.None);
+            var failure = await Record.ExceptionAsync(() => client.AuthenticateAsClient(Context([], trusted, more), "localhost").WaitAsync(Patience.Long));
+            return failure is null ? null : Assert.IsType<TlsException>(failure).Failure;
+        }
+    }
+
+    private async Task<(TlsStream Server, TlsStream Client)> Connect()
+    {
+        using var socket = _transport.Listen("127.0.0.1", 0, 1);
+        var client = await _transport.Connect("127.0.0.1", socket.Port, CancellationToken.None);
+        return (new((await socket.Accept())!), new(client));
+    }
+}
