@@ -15,6 +15,14 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task A_run_with_sasl_and_acls_finds_nothing_and_repeats_its_trace()
+    {
+        var runs = (await SimulatorProgram.Run("--seeds", "14..14", "--seconds", "40", "--times", "2")).Runs.ToList();
+        Assert.Equal(2, runs.Count);
+        Assert.Equal(runs[0], runs[1]);
+    }
+
+    [Fact, Long]
     public async Task The_trace_is_the_same_with_other_processors_in_another_time_zone_and_language()
     {
         string[] seeds = ["--seeds", "7..8", "--seconds", "20"];

@@ -79,12 +79,15 @@ internal sealed class Cluster : IWorld
 
     public void Find(string sentence) => _universe.Find(sentence);
 
-    public (ClientOptions Options, NetworkPlatform Platform) Client(string name)
+    public (ClientOptions Options, NetworkPlatform Platform) Client(string name) => Client(name, Logins.Application);
+
+    public (ClientOptions Options, NetworkPlatform Platform) Client(string name, string user)
     {
         var process = new Process(name, name);
         var platform = new NetworkPlatform(
             new WorldTransport(Network, process), new WorldClock(_universe, process), new Random(_universe.Random.Next()), fault => _universe.Find($"{name}: {fault}"));
-        return (new ClientOptions { BootstrapServers = [.. Nodes.Select(node => new NodeAddress(node.Host, ClusterNode.ClientPort))], ClientId = name }, platform);
+        var options = new ClientOptions { BootstrapServers = [.. Nodes.Select(node => new NodeAddress(node.Host, ClusterNode.ClientPort))], ClientId = name };
+        return (options, platform with { Security = Layout.IsSecured ? Logins.Of(user, platform.Time) : null });
     }
 
     /// <summary>A client that asks this node and no other as long as it can be reached.</summary>

@@ -335,6 +335,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             ("log.flush.interval.messages", layout.FlushesRecords ? "1" : $"{long.MaxValue}"),
             .. _soonWithFiles,
             .. layout.Configs,
+            .. layout.IsSecured ? Logins.NodeConfigs : [],
         ]));
         return loaded.Settings ?? throw new InvalidOperationException(string.Join("; ", loaded.Errors));
     }

@@ -18,6 +18,9 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
     /// <summary>Of all nodes, beside those that every run has.</summary>
     public IReadOnlyList<(string Name, string Value)> Configs { get; private init; } = [];
 
+    /// <summary>Whether all listeners require SASL and the nodes enforce ACLs.</summary>
+    public bool IsSecured { get; init; }
+
     public bool IsDynamic => Directories.Count > 0;
 
     /// <summary>The property by which a node finds the quorum.</summary>

@@ -14,6 +14,7 @@ namespace Ottla.Simulator.Runs;
 internal sealed record RunOptions(int Seed)
 {
     private const int BriskOneOf = 16;
+    private const int SecuredOneOf = 13;
 
     public int Nodes { get; init; } = 3;
 
@@ -33,6 +34,9 @@ internal sealed record RunOptions(int Seed)
 
     /// <summary>Two that follow one another are alike, so that two processes have the same work.</summary>
     public Pace PaceOfSeed => Seed / 2 % BriskOneOf == 0 ? World.Pace.Brisk : World.Pace.Calm;
+
+    /// <summary>Whether the run has SASL and ACLs. Planted faults are searched without them.</summary>
+    public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None;
 
     public bool IsLoud { get; init; }
 }
@@ -81,7 +85,9 @@ internal sealed class Run : IDisposable
         _options = options;
         _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 900));
         _universe.Trace.IsLoud = options.IsLoud;
-        _cluster = new Cluster(_universe, new WorldNetwork(_universe), Layout.Draw(_universe.Random, options.Nodes), options.Plant, options.Pace ?? options.PaceOfSeed);
+        var network = new WorldNetwork(_universe);
+        var layout = Layout.Draw(_universe.Random, options.Nodes) with { IsSecured = options.IsSecured };
+        _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
         _lastLook = new LastLook(_universe, _cluster, _history, _workload, Topic);
@@ -108,6 +114,14 @@ internal sealed class Run : IDisposable
     {
         _cluster.FormatAndStart();
         if (!await Within(HealMsMax, () => _cluster.Nodes.All(node => node.Server is not null), "not all nodes started").ConfigureAwait(false)) return;
+        var access = new AccessControl(_cluster);
+        if (_options.IsSecured)
+        {
+            await access.CreateAcls().ConfigureAwait(false);
+            if (!await Within(HealMsMax, () => access.HaveAllNodesTheAcls, "not all nodes have the ACLs").ConfigureAwait(false)) return;
+            _ = access.Intrude();
+        }
+
         await CreateTopic(Topic, Partitions).ConfigureAwait(false);
         await CreateTopic(Copies, Workload.Copied).ConfigureAwait(false);
         await CreateTopic(Balances, 1, ("cleanup.policy", "compact")).ConfigureAwait(false);
@@ -118,6 +132,7 @@ internal sealed class Run : IDisposable
         var untilTicks = _universe.Now + (_options.FaultSeconds * TimeSpan.TicksPerSecond);
         await Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks)).ConfigureAwait(false);
         _nemesis.End();
+        access.IsToStop = true;
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync ({_lastLook.Ailment})").ConfigureAwait(false)) return;
         var acknowledged = _history.Acknowledged;
         if (!await Within(HealMsMax, () => _history.Acknowledged > acknowledged, "nothing more was acknowledged").ConfigureAwait(false)) return;
