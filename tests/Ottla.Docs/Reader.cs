@@ -27,6 +27,7 @@ internal sealed partial class Reader : IDisposable
         while (true)
         {
             var printed = step.StaysUp ? await Start(step) : await Run(step.Command);
+            if (step.Command.StartsWith("ottla security init", StringComparison.Ordinal)) UseFreePortsInFiles();
             if (step.Matches(printed)) return null;
             if (!step.OnlyLooks || since.Elapsed > Patience) return printed;
             await Task.Delay(200);
@@ -104,6 +105,11 @@ internal sealed partial class Reader : IDisposable
             """));
     }
 
+    private void UseFreePortsInFiles()
+    {
+        foreach (var file in Directory.GetFiles(_folder, "*.properties", SearchOption.AllDirectories)) File.WriteAllText(file, Real(File.ReadAllText(file)));
+    }
+
     private async Task<string> Start(Step step)
     {
         var process = Shell($"exec {Real(step.Command)} 2>&1");
@@ -137,7 +143,7 @@ internal sealed partial class Reader : IDisposable
             // a properties file has its own
             if (!command.Contains(".properties", StringComparison.Ordinal)) start.Environment["KAFKA_LISTENERS"] = $"PLAINTEXT://127.0.0.1:{_ports["9092"]}";
             // the nodes of a cluster have one each in their files
-            if (!command.Contains("start node", StringComparison.Ordinal)) start.Environment["OTTLA_HTTP_LISTENER"] = $"127.0.0.1:{_ports["8080"]}";
+            if (!StartsNodeOfCluster().IsMatch(command)) start.Environment["OTTLA_HTTP_LISTENER"] = $"127.0.0.1:{_ports["8080"]}";
         }
 
         return Process.Start(start)!;
@@ -159,6 +165,9 @@ internal sealed partial class Reader : IDisposable
 
     [GeneratedRegex("ottla start|Ottla -- start")]
     private static partial Regex StartsServer();
+
+    [GeneratedRegex(@"start \S*node")]
+    private static partial Regex StartsNodeOfCluster();
 
     [GeneratedRegex(@"^ +node (\d) +127\.0\.0\.1:(\d+) ", RegexOptions.Multiline)]
     private static partial Regex NodeOfLab();

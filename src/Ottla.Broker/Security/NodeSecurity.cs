@@ -16,8 +16,8 @@ namespace Ottla.Broker.Security;
 
 /// <summary>Everything that a node's security settings set up: its listeners, its connections to other nodes, and its authorizer.</summary>
 /// <remarks>
-/// It is created before the node opens any data, so an invalid setting stops the start with nothing changed. Any thread. For a node
-/// without security it loads no library and starts no timer.
+/// It is created before the node opens any data, so an invalid setting stops the start with nothing changed. Any thread. For a node without
+/// security it loads no library and starts no timer.
 /// </remarks>
 internal sealed partial class NodeSecurity : IDisposable
 {

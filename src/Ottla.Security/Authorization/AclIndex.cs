@@ -14,8 +14,8 @@ internal struct AclMatches
 
 /// <summary>The ACLs of one resource type, indexed so that a lookup does not depend on how many there are.</summary>
 /// <remarks>
-/// A lookup is a hash lookup for the name, for `*`, and for each prefix length in use; each hit adds one for each principal and host
-/// shape. It allocates nothing. One thread at a time may write while others read; <see cref="Authorizer"/> makes the reads consistent.
+/// A lookup is a hash lookup for the name, for `*`, and for each prefix length in use; each hit adds one for each principal and host shape.
+/// It allocates nothing. One thread at a time may write while others read; <see cref="Authorizer"/> makes the reads consistent.
 /// </remarks>
 internal sealed class AclIndex
 {

@@ -11,8 +11,8 @@ internal sealed record JksEntry(byte[]? ProtectedKey, List<byte[]> Certificates)
 
 /// <summary>Reads Java's original key store format, which .NET does not support.</summary>
 /// <remarks>
-/// A file is the magic number, a version, a count, the entries, and a SHA-1 digest over the password, a fixed phrase and all that
-/// precedes the digest. Numbers are big-endian, and passwords are hashed as UTF-16.
+/// A file is the magic number, a version, a count, the entries, and a SHA-1 digest over the password, a fixed phrase and all that precedes
+/// the digest. Numbers are big-endian, and passwords are hashed as UTF-16.
 /// </remarks>
 [SuppressMessage("Security", "CA5350", Justification = "The file format prescribes SHA-1.")]
 internal ref struct JksReader(ReadOnlySpan<byte> file)

@@ -5,8 +5,8 @@ namespace Ottla.Security.Settings;
 
 /// <summary>Await this to continue on a worker for expensive authentication steps, such as the signature of a TLS handshake.</summary>
 /// <remarks>
-/// Such steps must not run on a thread that polls sockets. The workers use at most half of the processors, so a flood of logins
-/// leaves threads for everything else. Each connection waits for one step at a time, which bounds the queues.
+/// Such steps must not run on a thread that polls sockets. The workers use at most half of the processors, so a flood of logins leaves
+/// threads for everything else. Each connection waits for one step at a time, which bounds the queues.
 /// </remarks>
 public sealed class CryptoWorkers(ILoopScheduler scheduler, int count) : INotifyCompletion
 {
