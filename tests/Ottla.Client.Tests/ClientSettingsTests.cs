@@ -36,7 +36,7 @@ public sealed class ClientSettingsTests
 
     [Fact]
     public void A_client_that_is_told_to_encrypt_does_not_go_on_without() =>
-        Assert.Contains("SASL_SSL", Assert.Throws<SettingException>(() =>
+        Assert.Contains("sasl.jaas.config", Assert.Throws<SettingException>(() =>
             ClientOptions.From(Of(("bootstrap.servers", "a:1"), ("security.protocol", "SASL_SSL")))).Message);
 
     private static ClientSettings Of(params (string Name, string Value)[] settings) =>

@@ -171,7 +171,6 @@ public sealed class ChangesTests
 
     [Theory]
     [InlineData("PLAINTEXT://:1,CONTROLLER://:9093", "PLAINTEXT is advertised, so it cannot change while the node runs; change the properties file and restart the node")]
-    [InlineData("PLAINTEXT://:9092,CONTROLLER://:9093,SSL://:9094", "SSL uses SSL; only PLAINTEXT is supported")]
     public void Listeners_that_a_running_node_can_not_have_are_refused(string listeners, string reason)
     {
         var node = Configuration.Settings.BrokerSettings.Load(Configuration.Sources.StaticConfig.Of(

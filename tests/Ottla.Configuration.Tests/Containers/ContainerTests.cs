@@ -86,7 +86,7 @@ public sealed class ContainerTests
         var container = ContainerVariables.Read(Variables(("KAFKA_HEAP_OPTS", "-Xmx1g"), ("KAFKA_OPTS", "-Dx=y"), ("KAFKA_JMX_PORT", "9101"), ("KAFKA_JMX_OPTS", " ")));
         Assert.Equal(
             [
-                "KAFKA_HEAP_OPTS, KAFKA_OPTS have no effect. Ottla has no JVM and needs no heap limit.",
+                "KAFKA_HEAP_OPTS has no effect. Ottla has no JVM and needs no heap limit.",
                 "KAFKA_JMX_PORT has no effect. Metrics are served over HTTP instead of JMX: set OTTLA_HTTP_LISTENER=0.0.0.0:PORT and read /metrics there.",
             ],
             container.Notes);

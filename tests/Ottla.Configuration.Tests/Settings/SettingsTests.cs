@@ -97,8 +97,6 @@ public sealed class SettingsTests
         "listeners=PLAINTEXT://:1,PLAINTEXT://:2,CONTROLLER://:3 is not allowed: each listener must have a different name, and PLAINTEXT appears twice. (f, line 7)")]
     [InlineData("listeners=CLIENT://:1,CONTROLLER://:2",
         "listeners=CLIENT://:1,CONTROLLER://:2 is not allowed: listener.security.protocol.map has no security protocol for listener CLIENT. (f, line 7)")]
-    [InlineData("listeners=SSL://:1,PLAINTEXT://:3,CONTROLLER://:2",
-        "listeners=SSL://:1,PLAINTEXT://:3,CONTROLLER://:2 is not allowed: SSL uses SSL; only PLAINTEXT is supported. (f, line 7)")]
     [InlineData("listeners=PLAINTEXT://:9092",
         "controller.listener.names=CONTROLLER is not allowed: on a controller it must name at least one of the listeners. (f, line 4)")]
     [InlineData("listeners=CONTROLLER://:9092",
@@ -131,7 +129,7 @@ public sealed class SettingsTests
         "group.max.session.timeout.ms=5 is not allowed: it must not be below group.min.session.timeout.ms. (f, line 7)")]
     [InlineData("group.consumer.session.timeout.ms=5",
         "group.consumer.session.timeout.ms=5 is not allowed: it must not be below group.consumer.min.session.timeout.ms. (f, line 7)")]
-    [InlineData("ottla.http.listener=9092", "ottla.http.listener=9092 is not allowed: HOST:PORT, or empty to disable it. (f, line 7)")]
+    [InlineData("ottla.http.listener=9092", "ottla.http.listener=9092 is not allowed: HOST:PORT, https://HOST:PORT, or empty to disable it. (f, line 7)")]
     [InlineData("ottla.http.listener=h:9092",
         "ottla.http.listener=h:9092 is not allowed: listener PLAINTEXT already uses port 9092. (f, line 7)")]
     public void What_does_not_fit_is_refused_with_name_value_reason_and_place(string line, string message)
@@ -173,15 +171,9 @@ public sealed class SettingsTests
     [Fact]
     public void A_config_that_does_nothing_is_accepted_with_the_reason()
     {
-        var loaded = Load(OneNode + "\nremote.log.reader.threads=4\nsuper.users=User:a\nlistener.name.plaintext.ssl.client.auth=none");
+        var loaded = Load(OneNode + "\nremote.log.reader.threads=4");
         Assert.NotNull(loaded.Settings);
-        Assert.Equal(
-            [
-                "remote.log.reader.threads has no effect: tiered storage is not supported yet. (f, line 7)",
-                "super.users has no effect: ACLs are not supported yet, so every client may perform every operation. (f, line 8)",
-                "listener.name.plaintext.ssl.client.auth has no effect: authentication and TLS are not supported yet. (f, line 9)",
-            ],
-            loaded.WithoutEffect);
+        Assert.Equal(["remote.log.reader.threads has no effect: tiered storage is not supported yet. (f, line 7)"], loaded.WithoutEffect);
     }
 
     [Theory]
@@ -196,15 +188,14 @@ public sealed class SettingsTests
     }
 
     [Theory]
-    [InlineData("", false)]
-    [InlineData("super.users=User:admin;User:anonymous", false)]
-    [InlineData("super.users=User:admin; User:ANONYMOUS", true)]
-    [InlineData("allow.everyone.if.no.acl.found=true", true)]
-    public void An_authorizer_is_taken_only_where_it_would_keep_nobody_out(string beside, bool starts)
+    [InlineData("authorizer.class.name=com.example.Authorizer", "authorizer.class.name")]
+    [InlineData("ssl.client.auht=required", "ssl.client.auth")]
+    [InlineData("listener.name.plaintext.sasl.enabled.mechanism=PLAIN", "sasl.enabled.mechanism")]
+    public void A_security_setting_that_cannot_be_applied_is_refused(string line, string named)
     {
-        var loaded = Load($"{OneNode}\nauthorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n{beside}");
-        Assert.Equal(starts, loaded.Settings is not null);
-        if (!starts) Assert.Contains("ACLs are not supported yet", Assert.Single(loaded.Errors));
+        var loaded = Load($"{OneNode}\n{line}");
+        Assert.Null(loaded.Settings);
+        Assert.Contains(named, Assert.Single(loaded.Errors));
     }
 
     [Theory]
@@ -232,20 +223,6 @@ public sealed class SettingsTests
     {
         var loaded = Load($"{OneNode}\ngroup.consumer.assignors={assignors}");
         Assert.Equal((used, warnings), (Assert.Single(loaded.Settings!.ConsumerGroups.Assignors), loaded.Warnings.Count));
-    }
-
-    [Fact]
-    public void A_broker_does_not_start_if_its_controllers_need_TLS()
-    {
-        var loaded = Load("""
-            process.roles=broker
-            node.id=2
-            listeners=PLAINTEXT://:9092
-            controller.listener.names=CONTROLLER
-            controller.quorum.voters=1@localhost:9093
-            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL
-            """);
-        Assert.Contains("CONTROLLER uses SSL", Assert.Single(loaded.Errors));
     }
 
     [Fact]
