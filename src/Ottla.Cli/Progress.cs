@@ -7,7 +7,7 @@ namespace Ottla.Cli;
 /// <param name="unit">What is counted.</param>
 internal sealed class Progress(string work, string unit, long total, CliContext context) : IDisposable
 {
-    private const string Clear = "\r\e[K";
+    public const string Clear = "\r\e[K";
 
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 

@@ -3,6 +3,7 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Acls;
+using Ottla.Cli.Tools.Bench;
 using Ottla.Cli.Tools.Checkup;
 using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
@@ -70,6 +71,7 @@ public static class Verbs
         ]),
         new("Measure and test",
         [
+            new("bench", "measure latency percentiles at a fixed rate, with an HTML report", static () => new BenchTool(), IsOurs: true),
             new("producer-perf-test", "measure producer throughput and latency", static () => new ProducerPerfTest()),
             new("consumer-perf-test", "measure consumer throughput", static () => new ConsumerPerfTest()),
             new("share-consumer-perf-test", "measure share consumer throughput", static () => new ShareConsumerPerfTest()),

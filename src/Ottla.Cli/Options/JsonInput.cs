@@ -31,12 +31,17 @@ internal static class JsonInput
 
     public static long Long(JsonItem owner, string name) => Long(Field(owner, name));
 
+    /// <summary>A measured quantity: a number from 0 to 10^15.</summary>
+    public static double Amount(JsonItem item) =>
+        double.Parse(Expect(item, JsonTokenType.Number, "a number").Text, CultureInfo.InvariantCulture) is >= 0 and <= 1e15 and var value
+            ? value : throw Mismatch(item, "from 0 to 1e15");
+
     /// <summary>`3.0` is an integer. A number with an exponent may have been rounded, and is not.</summary>
     private static long Long(JsonItem item) => long.TryParse(Expect(item, JsonTokenType.Number, "a number").Text,
         NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
             ? value : throw Mismatch(item, "a 64-bit integer");
 
-    private static JsonItem Field(JsonItem owner, string name) =>
+    public static JsonItem Field(JsonItem owner, string name) =>
         Find(Expect(owner, JsonTokenType.StartObject, $"an object with the field `{name}`"), name) ?? throw owner.Error($"No such field exists: `{name}`");
 
     private static JsonItem Expect(JsonItem item, JsonTokenType kind, string expected) => item.Kind == kind ? item : throw Mismatch(item, expected);

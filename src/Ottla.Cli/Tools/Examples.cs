@@ -1,6 +1,7 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.Acls;
+using Ottla.Cli.Tools.Bench;
 using Ottla.Cli.Tools.Checkup;
 using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
@@ -87,6 +88,11 @@ internal static class Examples
         ],
         DelegationTokens => [("list tokens", $"delegation-tokens {Node} --describe --command-config admin.properties")],
         ClientMetrics => [("have producers push all metrics every minute", $"client-metrics {Node} --alter --name all --metrics org.apache.kafka.producer. --interval 60000")],
+        BenchTool =>
+        [
+            ("measure 10,000 records a second", $"bench {Node} --label before --json before.json"),
+            ("measure again, and plot both runs", $"bench {Node} --label after --compare before.json --html report.html"),
+        ],
         Doctor => [("diagnose a cluster", $"doctor {Node}")],
         ClusterTool =>
         [

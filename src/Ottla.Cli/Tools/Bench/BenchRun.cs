@@ -1,0 +1,191 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using Ottla.Client;
+using Ottla.Client.Consuming;
+using Ottla.Client.Producing;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Cli.Tools.Bench;
+
+/// <summary>Puts a workload on a topic and measures it.</summary>
+/// <remarks>
+/// With a rate, the loop is open: record N is due at N / rate, and its latency counts from then, however late it could be sent. So a stall
+/// of the cluster counts for every record that it held up (no coordinated omission). The due time travels in the value.
+/// </remarks>
+internal sealed class BenchRun(Workload workload, string topic, int warmupSeconds, int seconds, CliContext context) : IDisposable
+{
+    public const int StampBytes = sizeof(long);
+
+    private const int PollMs = 200;
+
+    /// <summary>How long the last records may take before they count as failed.</summary>
+    private static readonly TimeSpan _drainTime = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan _drainPause = TimeSpan.FromMilliseconds(20);
+
+    private readonly TimeProvider _time = context.Time;
+    private readonly LatencyRecorder _publish = new();
+    private readonly LatencyRecorder _endToEnd = new();
+    private readonly CancellationTokenSource _ending = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
+
+    /// <summary>Without a rate: one entry for each record that a producer may still send.</summary>
+    private readonly BlockingCollection<Sender> _credits = [];
+
+    private readonly byte[] _payload = new byte[workload.RecordBytes];
+    private long _measuredFrom = long.MaxValue;
+    private long _measuredUntil;
+    private long _sent;
+    private long _refused;
+    private long _acknowledgedInTime;
+
+    /// <summary>The first reason why a record was refused.</summary>
+    public BrokerException? Failure { get; private set; }
+
+    public async Task<BenchResult> Run(string label, IReadOnlyList<Producer> producers, IReadOnlyList<Consumer> consumers)
+    {
+        context.Random.NextBytes(_payload);
+        await Connect(producers, consumers);
+        var start = _time.GetTimestamp();
+        (_measuredFrom, _measuredUntil) = (After(start, warmupSeconds), After(start, warmupSeconds + seconds));
+        Sender[] senders = [.. producers.Select((producer, index) => new Sender(this, producer, index))];
+        Task[] work = [OnOwnThread(() => Generate(senders, start)), .. consumers.Select(Consume)];
+        try
+        {
+            await Watch(start, work);
+            for (var since = _time.GetTimestamp(); (!work[0].IsCompleted || Outstanding > 0) && _time.GetElapsedTime(since) < _drainTime;)
+                await Task.Delay(_drainPause, _time, context.Cancelled);
+        }
+        finally
+        {
+            await _ending.CancelAsync();
+            await Task.WhenAll(work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var unsent = workload.Rate == 0 ? 0 : (long)workload.Rate * (warmupSeconds + seconds) - _sent;
+        return new(label, workload.ToString(), (double)_acknowledgedInTime / seconds, unsent + _refused + Outstanding, _publish.Result(), _endToEnd.Result());
+    }
+
+    public void Dispose()
+    {
+        _ending.Dispose();
+        _credits.Dispose();
+    }
+
+    private long Outstanding =>
+        Volatile.Read(ref _sent) - Volatile.Read(ref _refused) - _publish.Count + Math.Max(0, _publish.Count * workload.Subscriptions - _endToEnd.Count);
+
+    private long After(long start, double elapsedSeconds) => start + (long)(elapsedSeconds * _time.TimestampFrequency);
+
+    /// <summary>Waits for leaders, connections and producer ids, with records that have no value and are not counted.</summary>
+    private async Task Connect(IReadOnlyList<Producer> producers, IReadOnlyList<Consumer> consumers)
+    {
+        var partitions = Enumerable.Range(0, workload.Partitions).ToList();
+        foreach (var producer in producers) await Task.WhenAll(partitions.Select(index => producer.Send(new(topic) { Partition = index }, context.Cancelled)));
+        foreach (var consumer in consumers) consumer.Assign(partitions.ToDictionary(index => new TopicPartition(topic, index), StartAt? (_) => StartAt.Earliest));
+    }
+
+    private static Task OnOwnThread(Action work)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        new EventLoop("generator", done.SetException, PoolScheduler.Shared.ForBlocking("bench", 1)).Post(() =>
+        {
+            work();
+            done.SetResult();
+        });
+        return done.Task;
+    }
+
+    private void Generate(Sender[] senders, long start)
+    {
+        if (workload.Rate == 0)
+        {
+            for (var credit = 0; credit < senders.Length * workload.InFlight; credit++) _credits.Add(senders[credit % senders.Length]);
+            while (_credits.Take(_ending.Token) is var sender && _time.GetTimestamp() is var now && now < _measuredUntil) sender.Send(now);
+            return;
+        }
+
+        for (long record = 0, count = (long)workload.Rate * (warmupSeconds + seconds); record < count; record++)
+        {
+            var due = After(start, (double)record / workload.Rate);
+            for (long now; (now = _time.GetTimestamp()) < due;) PreciseSleep.For(_time.GetElapsedTime(now, due));
+            senders[record % senders.Length].Send(due);
+        }
+    }
+
+    private async Task Consume(Consumer consumer)
+    {
+        while (true)
+        {
+            foreach (var record in await consumer.Poll(PollMs, _ending.Token).ConfigureAwait(false))
+            {
+                if (record.Value is { Length: >= StampBytes } value) Note(_endToEnd, value.Span);
+            }
+        }
+    }
+
+    private long Note(LatencyRecorder recorder, ReadOnlySpan<byte> value)
+    {
+        var (due, now) = (BinaryPrimitives.ReadInt64BigEndian(value), _time.GetTimestamp());
+        recorder.Record(_time.GetElapsedTime(due, now), isMeasured: due >= _measuredFrom);
+        return now;
+    }
+
+    /// <summary>Ends each second and reports it. Throws if a producer or a consumer has failed.</summary>
+    private async Task Watch(long start, Task[] work)
+    {
+        for (var second = 1; second <= warmupSeconds + seconds; second++)
+        {
+            await Task.Delay(TimeSpan.FromTicks(Math.Max(0, _time.GetElapsedTime(_time.GetTimestamp(), After(start, second)).Ticks)), _time, context.Cancelled);
+            if (Array.Find(work, static task => task.IsFaulted) is { } failed) await failed;
+            var isMeasured = second > warmupSeconds;
+            var (published, consumed) = (_publish.EndSecond(isMeasured), _endToEnd.EndSecond(isMeasured));
+            var phase = isMeasured ? $"{second - warmupSeconds} of {seconds} s" : $"warm-up, {second} of {warmupSeconds} s";
+            var line = FormattableString.Invariant($"ottla: {phase}: {published.Records:N0} records/s, p99 {published.P99:F2} ms, end to end {consumed.P99:F2} ms");
+            if (context.IsErrorTerminal) context.Error.Write(second < warmupSeconds + seconds ? Progress.Clear + line : Progress.Clear);
+            else if (second % 10 == 0) context.Error.WriteLine(line);
+        }
+    }
+
+    /// <summary>One producer. With one record in flight it walks through the partitions; otherwise the client's partitioner fills batches.</summary>
+    private sealed class Sender(BenchRun run, Producer producer, int index) : IDeliveryObserver
+    {
+        private int _partition = index;
+
+        /// <summary>Blocks while the producer's buffer is full.</summary>
+        public void Send(long due)
+        {
+            var value = run._payload.AsSpan().ToArray();
+            BinaryPrimitives.WriteInt64BigEndian(value, due);
+            _partition = (_partition + 1) % run.Workload.Partitions;
+            var record = new ProducerRecord(run.Topic) { Value = value, Partition = run.Workload.InFlight == 1 ? _partition : null };
+            var enqueued = producer.Enqueue(record, this, run._ending.Token);
+            if (!enqueued.IsCompletedSuccessfully) enqueued.AsTask().GetAwaiter().GetResult();
+            Interlocked.Increment(ref run._sent);
+        }
+
+        public void Delivered(ProducerRecord record, in Delivery delivery)
+        {
+            var now = run.Note(run._publish, record.Value!.Value.Span);
+            if (now >= run._measuredFrom && now < run._measuredUntil) Interlocked.Increment(ref run._acknowledgedInTime);
+            ReturnCredit();
+        }
+
+        public void Failed(ProducerRecord record, BrokerException why)
+        {
+            run.Failure ??= why;
+            Interlocked.Increment(ref run._refused);
+            ReturnCredit();
+        }
+
+        private void ReturnCredit()
+        {
+            if (run.Workload.Rate == 0) run._credits.Add(this);
+        }
+    }
+
+    private Workload Workload => workload;
+
+    private string Topic => topic;
+}

@@ -1,0 +1,160 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Cli.Formatters;
+using Ottla.Cli.Options;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Consuming;
+using Ottla.Client.Producing;
+
+namespace Ottla.Cli.Tools.Bench;
+
+/// <summary>`ottla bench`: measures latency and throughput of any Kafka cluster on a topic of its own, and compares runs.</summary>
+internal sealed class BenchTool : OptionTool
+{
+    private const int ReplicasMax = 3;
+    private const int SecondsMax = 86_400;
+
+    private readonly Option _server, _config, _property, _topicConfig, _workload, _rate, _size, _partitions, _replicas;
+    private readonly Option _producers, _subscriptions, _duration, _warmup, _label, _json, _html, _compare;
+
+    public BenchTool()
+    {
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...");
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the clients.");
+        _property = Parser.Value("command-property", "String: NAME=VALUE", "A client property. Repeatable. The defaults are acks=all and linger.ms=0.");
+        _topicConfig = Parser.Value("topic-config", "String: NAME=VALUE", "A config of the topic. Repeatable.");
+        _workload = Parser.Value("workload", "String: name", $"One of {WorkloadNames}. The next options change it.", Workload.Presets[0].Name);
+        _rate = Parser.Value("rate", "Integer: records per second", "The fixed rate of all producers together; 0 finds the highest.");
+        _size = Parser.Value("record-size", "Integer: bytes", "The size of a value.");
+        _partitions = Parser.Value("partitions", "Integer: count", "The partitions of the topic.");
+        _replicas = Parser.Value("replication-factor", "Integer: count", "The default is the number of brokers, up to 3.");
+        _producers = Parser.Value("producers", "Integer: count", "Producers, each with its own connections.");
+        _subscriptions = Parser.Value("subscriptions", "Integer: count", "Consumers that each read every record.");
+        _duration = Parser.Value("duration", "Integer: seconds", "How long to measure.", "30");
+        _warmup = Parser.Value("warmup", "Integer: seconds", "How long to run before measuring.", "10");
+        _label = Parser.Value("label", "String: name", "The run's name in reports. The default is the bootstrap server.");
+        _json = Parser.Value("json", "String: file", "Save the result, for --compare.");
+        _html = Parser.Value("html", "String: file", "Write a self-contained report with plots.");
+        _compare = Parser.Value("compare", "String: file", "Show a saved result as well. Repeatable. Without --bootstrap-server, nothing is measured.");
+        AddOutput();
+    }
+
+    protected override bool IsOurs => true;
+
+    protected override string Purpose => "Measures publish and end-to-end latency at a fixed rate. Creates a topic and deletes it afterwards.";
+
+    private static string WorkloadNames => string.Join(", ", Workload.Presets.Select(static preset => preset.Name));
+
+    protected override async Task<int> Run(ParsedOptions options, CliContext context)
+    {
+        if (!options.Has(_compare) || options.Has(_json)) options.Require(_server);
+        if (options.All(_compare).Count + (options.Has(_server) ? 1 : 0) > HtmlReport.RunsMax) throw new UsageException($"At most {HtmlReport.RunsMax} runs can be compared");
+        List<BenchResult> results = [.. options.All(_compare).Select(path => BenchResult.Read(path, context))];
+        foreach (var path in options.All(_json).Concat(options.All(_html)))
+        {
+            if (path.Length == 0 || !context.Files.DirectoryExists(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path))
+                throw new ToolException($"Cannot write '{path}': its directory does not exist");
+        }
+
+        if (options.Has(_server)) results.Add(await Measure(options, context));
+        foreach (var result in results) Print(result, context);
+        if (options.Text(_json) is { } json) Save(json, results[^1].ToJson() + "\n", context);
+        if (options.Text(_html) is { } html) Save(html, HtmlReport.Of(results), context);
+        return options.Has(_server) && results[^1].Failed > 0 ? 1 : 0;
+    }
+
+    private async Task<BenchResult> Measure(ParsedOptions options, CliContext context)
+    {
+        var (servers, workload) = (options.Text(_server)!, WorkloadOf(options));
+        var (warmup, duration) = (Within(options, _warmup, 0, SecondsMax)!.Value, Within(options, _duration, 1, SecondsMax)!.Value);
+        var settings = options.Text(_config) is { } file ? PropertyList.ReadFile(file, context) : [];
+        PropertyList.Add(settings, options.All(_property));
+        settings["bootstrap.servers"] = servers;
+        foreach (var (name, value) in new[] { ("client.id", "ottla-bench"), ("linger.ms", "0"), ("batch.size", "131072") }) settings.TryAdd(name, value);
+        Dictionary<string, string> configs = workload.FlushesEachRecord ? new() { ["flush.messages"] = "1" } : [];
+        PropertyList.Add(configs, options.All(_topicConfig));
+
+        using var admin = Clients.Admin(servers, settings, context);
+        var replicas = Within(options, _replicas, 1, short.MaxValue) ?? Math.Min(ReplicasMax, (await admin.Nodes.Describe(cancellation: context.Cancelled)).Nodes.Count);
+        var topic = new NewTopic($"ottla-bench-{context.Random.Next():x8}")
+        {
+            Partitions = workload.Partitions, ReplicationFactor = (short)replicas, Configs = configs.ToDictionary(config => config.Key, string? (config) => config.Value),
+        };
+        (await admin.CreateTopics([topic], cancellation: context.Cancelled))[0].ThrowIfFailed();
+        var (producers, consumers) = (new List<Producer>(), new List<Consumer>());
+        using var run = new BenchRun(workload, topic.Name, warmup, duration, context);
+        try
+        {
+            while (producers.Count < workload.Producers) producers.Add(Clients.Producer(settings, context));
+            while (consumers.Count < workload.Subscriptions) consumers.Add(Clients.Consumer(settings, context));
+            var result = await run.Run(options.Text(_label) ?? servers, producers, consumers);
+            if (run.Failure is { } failure) context.Warn($"records were refused: {Clients.Describe(failure)}");
+            return result with { Workload = $"{result.Workload}, replicas {replicas}, acks={settings.GetValueOrDefault("acks", "all")}" };
+        }
+        finally
+        {
+            await CleanUp(admin, topic.Name, [.. producers, .. consumers], context);
+        }
+    }
+
+    private static async Task CleanUp(AdminClient admin, string topic, IAsyncDisposable[] clients, CliContext context)
+    {
+        await Task.WhenAll(clients.Select(static client => client.DisposeAsync().AsTask()));
+        try
+        {
+            (await admin.DeleteTopics([topic]))[0].ThrowIfFailed();
+        }
+        catch (BrokerException failure)
+        {
+            context.Warn($"the topic {topic} was not deleted: {Clients.Describe(failure)}");
+        }
+    }
+
+    private Workload WorkloadOf(ParsedOptions options)
+    {
+        var preset = Workload.Presets.FirstOrDefault(preset => preset.Name == options.Text(_workload))
+            ?? throw new UsageException($"--workload {options.Text(_workload)} is unknown; use one of {WorkloadNames}");
+        return preset with
+        {
+            Rate = Within(options, _rate, 0, 100_000_000) ?? preset.Rate,
+            RecordBytes = Within(options, _size, BenchRun.StampBytes, 100 << 20) ?? preset.RecordBytes,
+            Partitions = Within(options, _partitions, 1, 100_000) ?? preset.Partitions,
+            Producers = Within(options, _producers, 1, 1_000) ?? preset.Producers,
+            Subscriptions = Within(options, _subscriptions, 0, 1_000) ?? preset.Subscriptions,
+        };
+    }
+
+    private static int? Within(ParsedOptions options, Option option, int min, int max) => options.Int(option) is not { } value ? null
+        : value >= min && value <= max ? value
+        : throw new UsageException($"--{option.Name} must be from {min} to {max}");
+
+    private static void Print(BenchResult result, CliContext context)
+    {
+        if (context.Format == OutputFormat.Json)
+        {
+            context.Out.WriteLine(result.ToJson());
+            return;
+        }
+
+        context.Out.WriteLine($"{result.Label}, {result.Workload}");
+        context.Out.WriteLine(FormattableString.Invariant($"{result.RecordsPerSecond:N0} records/s, {result.Failed:N0} failed"));
+        PrintRow("Latency, ms", ["mean", .. LatencyResult.MainPercents.Select(LatencyResult.NameOf)]);
+        foreach (var (name, latency) in new[] { ("Publish", result.Publish), ("End to end", result.EndToEnd) }.Where(static row => row.Item2.Records > 0))
+            PrintRow(name, [.. LatencyResult.MainPercents.Select(latency.At).Prepend(latency.Mean).Select(static ms => ms.ToString("F2", CultureInfo.InvariantCulture))]);
+
+        void PrintRow(string name, string[] cells) => context.Out.WriteLine($"{name,-12}{string.Concat(cells.Select(static cell => $" {cell,9}"))}");
+    }
+
+    private static void Save(string path, string text, CliContext context)
+    {
+        try
+        {
+            context.Files.Replace(Path.GetFullPath(path), Encoding.UTF8.GetBytes(text));
+        }
+        catch (IOException failure)
+        {
+            throw new ToolException($"Cannot write {path}: {failure.Message}");
+        }
+    }
+}

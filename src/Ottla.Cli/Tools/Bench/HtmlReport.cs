@@ -1,0 +1,104 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+
+namespace Ottla.Cli.Tools.Bench;
+
+/// <summary>One HTML file with a table and plots of up to <see cref="RunsMax"/> runs. It has no scripts and loads nothing.</summary>
+internal static class HtmlReport
+{
+    public const int RunsMax = 6;
+
+    private const int Width = 720, Height = 320, Left = 64, Right = 28, Top = 12, Bottom = 44;
+
+    /// <summary>Okabe and Ito's palette, which people with colour blindness can tell apart.</summary>
+    private static readonly string[] _colours = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9"];
+
+    private static readonly string[] _dashes = ["none", "7 3", "2 3", "9 3 2 3", "12 4", "4 4"];
+
+    public static string Of(IReadOnlyList<BenchResult> runs)
+    {
+        var html = new StringBuilder("""
+            <!doctype html>
+            <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Benchmark report</title>
+            <style>
+            :root { color-scheme: light dark } body { font: 15px system-ui, sans-serif; max-width: 760px; margin: 2em auto; padding: 0 1em }
+            table { border-collapse: collapse; width: 100% } th, td { padding: .3em .6em; text-align: right; border-bottom: 1px solid #8884 }
+            th:first-child { text-align: left } ul { list-style: none; padding: 0 } text { fill: currentColor; font-size: 12px } .grid { stroke: #8884 }
+            </style>
+            <h1>Benchmark report</h1>
+            <ul>
+
+            """);
+        foreach (var (index, run) in runs.Index())
+        {
+            html.Append(CultureInfo.InvariantCulture, $"<li><svg width=\"36\" height=\"10\" aria-hidden=\"true\"><path d=\"M0 5H36\" {Stroke(index)}/></svg> ")
+                .Append(CultureInfo.InvariantCulture, $"<b>{WebUtility.HtmlEncode(run.Label)}</b>: {run.RecordsPerSecond:N0} records/s, {run.Failed:N0} failed")
+                .Append(CultureInfo.InvariantCulture, $"<br><small>{WebUtility.HtmlEncode(run.Workload)}</small>\n");
+        }
+
+        html.Append("</ul>\n");
+        AddSection(html, "Publish latency", runs, static run => run.Publish);
+        AddSection(html, "End-to-end latency", runs, static run => run.EndToEnd);
+        return html.Append("</html>\n").ToString();
+    }
+
+    private static string Stroke(int run) => $"fill=\"none\" stroke=\"{_colours[run]}\" stroke-width=\"2\" stroke-dasharray=\"{_dashes[run]}\"";
+
+    private static void AddSection(StringBuilder html, string title, IReadOnlyList<BenchResult> runs, Func<BenchResult, LatencyResult> latencyOf)
+    {
+        List<LatencyResult> all = [.. runs.Select(latencyOf)];
+        if (all.TrueForAll(static latency => latency.Records == 0)) return;
+        html.Append(CultureInfo.InvariantCulture, $"<h2>{title}</h2>\n<table><tr><th>ms<th>mean");
+        foreach (var percent in LatencyResult.MainPercents) html.Append("<th>").Append(LatencyResult.NameOf(percent));
+        foreach (var (run, latency) in runs.Zip(all).Where(static pair => pair.Second.Records > 0))
+        {
+            html.Append(CultureInfo.InvariantCulture, $"\n<tr><th>{WebUtility.HtmlEncode(run.Label)}<td>{latency.Mean:N2}");
+            foreach (var percent in LatencyResult.MainPercents) html.Append(CultureInfo.InvariantCulture, $"<td>{latency.At(percent):N2}");
+        }
+
+        html.Append("\n</table>\n");
+        AddPlot(html, $"{title} by percentile", "percentile", [.. ((double[])[0, 90, 99, 99.9, 99.99, 99.999]).Select(percent => (Nines(percent), Text(percent)))],
+            all.ConvertAll(static latency => LatencyResult.Percents.SkipLast(1).Select(percent => (Nines(percent), latency.At(percent))).ToList()));
+
+        var step = Math.Max(1, (int)Math.Ceiling(all.Max(static latency => latency.P99BySecond.Count) / 5.0));
+        AddPlot(html, $"{title}: p99 of each second", "seconds", [.. Enumerable.Range(0, 6).Select(tick => ((double)tick * step, Text(tick * step)))],
+            all.ConvertAll(static latency => latency.P99BySecond.Select(static (value, second) => (second + 1.0, value)).ToList()));
+
+        static double Nines(double percent) => -Math.Log10(1 - percent / 100);
+    }
+
+    /// <summary>The vertical axis is logarithmic. Points without a value are left out.</summary>
+    private static void AddPlot(StringBuilder html, string title, string unit, List<(double X, string Text)> ticks, List<List<(double X, double Ms)>> lines)
+    {
+        var values = lines.SelectMany(static line => line).Select(static point => point.Ms).Where(static ms => ms > 0).DefaultIfEmpty(1).ToList();
+        var low = (int)Math.Floor(Math.Log10(values.Min()));
+        var high = Math.Max(low + 1, (int)Math.Ceiling(Math.Log10(values.Max())));
+        html.Append(CultureInfo.InvariantCulture, $"<h3>{title}</h3>\n<svg viewBox=\"0 0 {Width} {Height}\" role=\"img\" aria-label=\"{title}\">\n");
+        foreach (var ms in Enumerable.Range(low, high - low + 1).Select(static power => Math.Pow(10, power)))
+        {
+            html.Append(CultureInfo.InvariantCulture, $"<path class=\"grid\" d=\"M{Left} {Y(ms):F1}H{Width - Right}\"/>")
+                .Append(CultureInfo.InvariantCulture, $"<text x=\"{Left - 6}\" y=\"{Y(ms) + 4:F1}\" text-anchor=\"end\">{Text(ms)} ms</text>\n");
+        }
+
+        foreach (var (x, text) in ticks)
+        {
+            html.Append(CultureInfo.InvariantCulture, $"<path class=\"grid\" d=\"M{X(x):F1} {Top}V{Height - Bottom}\"/>")
+                .Append(CultureInfo.InvariantCulture, $"<text x=\"{X(x):F1}\" y=\"{Height - Bottom + 18}\" text-anchor=\"middle\">{text}</text>\n");
+        }
+
+        foreach (var (index, line) in lines.Index())
+        {
+            var points = line.Where(static point => point.Ms > 0).Select(point => FormattableString.Invariant($"{X(point.X):F1},{Y(point.Ms):F1}"));
+            html.Append(CultureInfo.InvariantCulture, $"<polyline points=\"{string.Join(' ', points)}\" {Stroke(index)}/>\n");
+        }
+
+        html.Append(CultureInfo.InvariantCulture, $"<text x=\"{(Left + Width - Right) / 2}\" y=\"{Height - 6}\" text-anchor=\"middle\">{unit}</text>\n</svg>\n");
+
+        double X(double x) => Left + x / ticks[^1].X * (Width - Left - Right);
+
+        double Y(double ms) => Height - Bottom - (Math.Log10(ms) - low) / (high - low) * (Height - Top - Bottom);
+    }
+
+    private static string Text(double number) => number.ToString("0.###", CultureInfo.InvariantCulture);
+}
