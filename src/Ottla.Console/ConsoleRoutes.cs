@@ -5,6 +5,7 @@ using Ottla.Console.Http;
 using Ottla.Console.Logins;
 using Ottla.Console.Records;
 using Ottla.Console.Topics;
+using Ottla.Network.Pages;
 using Ottla.Web;
 
 namespace Ottla.Console;
@@ -13,7 +14,7 @@ namespace Ottla.Console;
 public static class ConsoleRoutes
 {
     /// <summary>Says which node answers: `CLUSTER/NODE`.</summary>
-    public const string IdentityHeader = NodeHttp.IdentityHeader;
+    public const string IdentityHeader = NodePage.IdentityHeader;
 
     public static Routes AddConsole(this Routes routes, ConsoleOptions options, ILoggerFactory logs)
     {

@@ -28,8 +28,5 @@ public sealed record LogContext(IFileSystem Files, TimeProvider Time, FileCache 
     /// <summary>How long flushes took, in microseconds.</summary>
     public Histogram FlushTimes { get; } = new();
 
-    /// <summary>Scratch memory of appends.</summary>
-    internal Appending.AppendTurns Turns { get; } = new();
-
     internal long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 }

@@ -24,6 +24,9 @@ namespace Ottla.Log;
 /// </remarks>
 public sealed class PartitionLog
 {
+    /// <summary>Set by <see cref="Durability.LogFlushes"/> when somebody first waits for a flush.</summary>
+    internal Durability.LogFlushes.Sequence? Flushes;
+
     private readonly LogState _log;
 
     private PartitionLog(LogContext context, string directory, TopicPartition partition, LogSettings settings) =>

@@ -44,6 +44,7 @@ internal static partial class Start
         var ended = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var stop = new CancellationTokenSource();
         AppDomain.CurrentDomain.UnhandledException += (_, fault) => Die((Exception)fault.ExceptionObject, logs, standardError);
+        PoolScheduler.AllowBlocking();
         using var transport = new OsTransport();
         var otlp = new OtlpSettings(Variables.OfProcess());
         var pushes = otlp.IsEnabled;

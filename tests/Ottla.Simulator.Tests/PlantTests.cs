@@ -50,7 +50,6 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsForgotten")]
     [InlineData("CleanerPassesOpenTransaction", 99)]
     [InlineData("CleanerKeepsAborted", 8)]
-    [InlineData("TurnMixesPartitions")]
     public async Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null)
     {
         string[] only = faults is null ? [] : ["--faults", faults];

@@ -24,6 +24,9 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     /// <summary>From here on the table comes from the pool: it would be an object that only full collections free.</summary>
     private const int PooledFrom = 256;
 
+    /// <summary>So many records before the end are assumed to be in the page cache.</summary>
+    private const int TailRecords = 10_000;
+
     private Found[] _found = plan.Entries.Count < PooledFrom ? new Found[plan.Entries.Count] : ArrayPool<Found>.Shared.Rent(plan.Entries.Count);
     private int _count = plan.Entries.Count;
     private long _bytes;
@@ -270,6 +273,11 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         }
 
         if (source.IsFollower && finder.Throttle.HeldForMs(partition, finder.Self, source.Replica) > 0) return answer;
+
+        // While the disk has many stalled reads, consumers of old records get none for now, so the threads that wait for it are bounded.
+        var reads = partition.Directory?.Reads;
+        if (!source.IsFollower && upTo - entry.FetchOffset > TailRecords && reads?.IsSaturated == true) return answer;
+        using var read = reads?.Begin() ?? default;
         try
         {
             var (maxBytes, atLeastOne) = (Math.Min(entry.MaxBytes, (int)Math.Max(0, bytesMax - _bytes)), _bytes == 0);
@@ -282,7 +290,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             };
             if (slice.Error != ErrorCode.None) return Failed(slice.Error);
             if (slice.Records is not { } range) return answer;
-            range.Owner = partition;
+            (range.Owner, range.Reads) = (partition, reads);
             answer.Records = new Records(range);
             if (source.IsFollower) finder.Throttle.Record(partition, finder.Self, range.Length);
             if (answer.AbortedTransactions is { } aborted)

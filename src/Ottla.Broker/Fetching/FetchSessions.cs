@@ -24,6 +24,9 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, FetchSession> _sessions = [];
+
+    /// <summary>The same sessions, for incremental requests, which take only the lock of their own session.</summary>
+    private readonly SharedTable<int, FetchSession> _lookup = new();
     private long _evictions;
 
     public int Count
@@ -51,6 +54,12 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
     public ErrorCode Begin(FetchRequest request, short version, out FetchPlan plan)
     {
         plan = FetchPlan.None;
+        if (request is { SessionEpoch: FinalEpoch, SessionId: 0 })
+        {
+            plan = FetchPlan.Of(request);
+            return ErrorCode.None;
+        }
+
         if (request.SessionEpoch is FinalEpoch or InitialEpoch)
         {
             lock (_gate)
@@ -62,21 +71,28 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
             }
         }
 
-        lock (_gate)
+        return Continue(request, version, ref plan);
+    }
+
+    private ErrorCode Continue(FetchRequest request, short version, ref FetchPlan plan)
+    {
+        if (!_lookup.TryGetValue(request.SessionId, out var session)) return ErrorCode.FetchSessionIdNotFound;
+        lock (session)
         {
-            if (!_sessions.TryGetValue(request.SessionId, out var session)) return ErrorCode.FetchSessionIdNotFound;
+            if (!_lookup.TryGetValue(request.SessionId, out var current) || current != session) return ErrorCode.FetchSessionIdNotFound;
             if (session.NextEpoch != request.SessionEpoch) return ErrorCode.InvalidFetchSessionEpoch;
             if (session.UsesTopicIds != UsesTopicIds(version)) return ErrorCode.FetchSessionTopicIdError;
-            // an answer on another connection may be putting the session's partitions into a new order
-            lock (session)
+            session.Use(time.GetTimestamp());
+            session.Update(request);
+            if (session.Count > 0)
             {
-                session.Use(time.GetTimestamp());
-                session.Update(request);
-                if (session.Count == 0) Remove(session.Id);
-                else plan = FetchPlan.Next(session, Next(session));
+                plan = FetchPlan.Next(session, Next(session));
                 return ErrorCode.None;
             }
         }
+
+        lock (_gate) Remove(session.Id);
+        return ErrorCode.None;
     }
 
     private List<FetchEntry> Next(FetchSession session)
@@ -88,7 +104,12 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
     private bool Remove(int id)
     {
         if (!_sessions.Remove(id, out var session)) return false;
-        session.End();
+        lock (session)
+        {
+            _lookup.TryRemove(id, out _);
+            session.End();
+        }
+
         return true;
     }
 
@@ -111,6 +132,7 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
         var session = new FetchSession(id, UsesTopicIds(version), now, isFollower);
         session.Update(request);
         _sessions.Add(id, session);
+        _lookup[id] = session;
         return session;
     }
 

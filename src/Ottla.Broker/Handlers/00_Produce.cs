@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
@@ -19,9 +20,8 @@ namespace Ottla.Broker.Handlers;
 /// leader is now (KIP-951).
 /// v11: TRANSACTION_ABORTABLE. v12: the broker adds the partition to the producer's transaction (KIP-890). v13: topics by id (KIP-516).
 /// Batches of a transaction pass its coordinator's gate first (<see cref="TransactionGate"/>).
-/// Runs on the connection's thread from the checksum to the write, which small requests that have come together share. acks=all is answered
-/// when every in-sync replica has the records, or when the request's time is over; with one replica at once. The request's bytes are not
-/// needed any more while that is waited for.
+/// Batches are validated and written on the connection's thread, unless their partition is busy or slow (<see cref="AppendQueue"/>).
+/// acks=all is answered when every in-sync replica has the records, or at the request's timeout. The frame is released before that wait.
 /// acks=0 has no answer; a client whose records are refused then learns it by the closed connection, as from Kafka.
 /// </remarks>
 internal sealed class Produce(PartitionFinder finder, TransactionGate gate, TimeProvider time) : IHandler<ProduceRequest, ProduceResponse>
@@ -34,68 +34,74 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     /// costs.</summary>
     private const int SharedBytesMax = 4 << 10;
 
+    private static readonly TimeSpan _holdBackPause = TimeSpan.FromMilliseconds(100);
+
+    private long _queuedBytes;
+
     public static VersionRange Versions => new(3, 13);
 
     /// <summary>Learns of waits that were too short.</summary>
     public Expirations Expirations { get; init; } = new();
 
+    /// <summary>How many bytes of requests may wait for busy or slow logs: a part of the request memory, so that other requests keep the rest.</summary>
+    public long QueuedBytesMax { get; init; } = long.MaxValue;
+
     public ValueTask<ProduceResponse?> Handle(ProduceRequest request, RequestContext context)
     {
+        if (Volatile.Read(ref _queuedBytes) >= QueuedBytesMax && MustComeAgain(request, context)) return HoldBack(request, context);
         if (request.TransactionalId is not null) return InTransaction(request, context);
         if (request.TopicData is [{ PartitionData: [var only] } topic] && only.Records.Memory.Length <= SharedBytesMax && context.Turn is { } turn)
             return Share(request, topic, only, context, turn);
         var response = new ProduceResponse();
-        List<Pending>? pending = null;
-        foreach (var produced in request.TopicData)
+        var waits = default(Waits);
+        ExceptionDispatchInfo? fault = null;
+        try
         {
-            var hosted = Find(produced, context);
-            var answers = new ProduceResponse.TopicProduceResponse { Name = produced.Name, TopicId = produced.TopicId };
-            foreach (var partition in produced.PartitionData)
+            foreach (var produced in request.TopicData)
             {
-                var answer = Append(hosted, produced, partition, request.Acks, context, out var committed);
-                if (!committed.IsCompleted) (pending ??= []).Add(new(answer, committed));
-                answers.PartitionResponses.Add(answer);
+                var hosted = Find(produced, context);
+                var answers = new ProduceResponse.TopicProduceResponse { Name = produced.Name, TopicId = produced.TopicId };
+                response.Responses.Add(answers);
+                foreach (var data in produced.PartitionData)
+                {
+                    if (Take(hosted, produced, data, request, context, answers) is not { } batch) continue;
+                    if (TryAppend(batch, batch.Prepared.Pending, request.Acks, ref waits)) batch.Prepared.Dispose();
+                }
             }
-
-            response.Responses.Add(answers);
+        }
+        catch (Exception thrown) when (waits.Queued is not null && thrown is not InvariantException)
+        {
+            // Queued batches still use the frame, so the request must wait for them first.
+            fault = ExceptionDispatchInfo.Capture(thrown);
         }
 
-        return pending is null ? new(AsWanted(request.Acks, response, context)) : Later(response, pending, request, context);
+        return waits.Queued is null ? Finish(response, waits.Commits, request, context) : AfterQueues(response, waits, request, context, fault);
     }
 
-    /// <summary>The way of small requests that have come together with others.</summary>
+    /// <summary>Small requests that came in one turn share a write.</summary>
     private async ValueTask<ProduceResponse?> Share(
         ProduceRequest request, ProduceRequest.TopicProduceData topic, ProduceRequest.PartitionProduceData produced, RequestContext context, Turn turn)
     {
-        var committed = OffsetWaits.Passed;
-        var answer = Prepare(Find(topic, context), topic, produced, request.Acks, context, out var partition, out var prepared);
-        using (prepared)
+        var answers = new ProduceResponse.TopicProduceResponse { Name = topic.Name, TopicId = topic.TopicId };
+        List<Pending>? commits = null;
+        if (Take(Find(topic, context), topic, produced, request, context, answers) is { } batch)
         {
-            if (answer is null)
-            {
-                var append = turn.Gathering<SharedAppends>().Add(turn, partition!, prepared.Pending, request.Acks == AllAcks);
-                await turn.Ended;
-                var outcome = append.Outcome(out var pending);
-                committed = outcome.Committed;
-                answer = Answer(partition!, outcome.Error, pending);
-            }
+            using var prepared = batch.Prepared;
+            var append = batch.Partition.Appends.Add(prepared.Pending, request.Acks == AllAcks, turn);
+            await turn.Ended;
+            await append.WhenDone().ConfigureAwait(false);
+            Settle(batch, append.Outcome(out var appended), appended, ref commits);
         }
 
-        answer.Index = produced.Index;
-        Count(partition?.Topic, answer, produced.Records.Length);
-        var answers = new ProduceResponse.TopicProduceResponse { Name = topic.Name, TopicId = topic.TopicId, PartitionResponses = [answer] };
-        var response = new ProduceResponse { Responses = [answers] };
-        if (answer.ErrorCode != ErrorCode.None || committed.IsCompletedSuccessfully) return AsWanted(request.Acks, response, context);
-        return await Later(response, [new(answer, committed)], request, context).ConfigureAwait(false);
+        return await Finish(new() { Responses = [answers] }, commits, request, context).ConfigureAwait(false);
     }
 
-    /// <summary>The way of a transactional producer: all its batches are checked, then its coordinator is asked once, then they are
-    /// appended.</summary>
+    /// <summary>All batches of a transactional producer are checked, then its coordinator is asked once, and then they are appended.</summary>
     private async ValueTask<ProduceResponse?> InTransaction(ProduceRequest request, RequestContext context)
     {
         var response = new ProduceResponse();
-        List<Pending> pending = [];
-        List<Gated> gated = [];
+        var waits = default(Waits);
+        List<(Batch Batch, TransactionGate.Entry? Entry)> gated = [];
         try
         {
             foreach (var topic in request.TopicData)
@@ -105,64 +111,139 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
                 response.Responses.Add(answers);
                 foreach (var produced in topic.PartitionData)
                 {
-                    var refused = Prepare(hosted, topic, produced, request.Acks, context, out var partition, out var prepared, request.TransactionalId);
-                    var answer = refused ?? new();
-                    answer.Index = produced.Index;
-                    answers.PartitionResponses.Add(answer);
-                    if (refused is null)
-                    {
-                        gated.Add(new(answers.PartitionResponses, answers.PartitionResponses.Count - 1, partition!, prepared));
-                        continue;
-                    }
-
-                    Count(hosted, answer, produced.Records.Length);
-                    prepared.Dispose();
+                    if (Take(hosted, topic, produced, request, context, answers) is not { Prepared.Pending.Header: var header } batch) continue;
+                    gated.Add((batch, header.IsTransactional ? new(batch.Partition, header) : null));
                 }
             }
 
+            await LeaveThreadIfSlow().ConfigureAwait(false);
             List<TransactionGate.Entry> entries = [.. gated.Select(static batch => batch.Entry).OfType<TransactionGate.Entry>()];
             if (entries.Count > 0) await gate.Admit(request.TransactionalId!, entries, context.ApiVersion, context.Ending).ConfigureAwait(false);
-            foreach (var batch in gated)
+            foreach (var (batch, entry) in gated)
             {
-                var answer = Append(batch, request.Acks, out var committed);
-                if (answer.ErrorCode == ErrorCode.None && !committed.IsCompleted) pending.Add(new(answer, committed));
+                if (entry is { Error: not ErrorCode.None and var refusal }) Settle(batch, PartitionAppend.Refused(refusal), default, ref waits.Commits);
+                else TryAppend(batch, batch.Prepared.Pending with { Verification = entry?.Verification }, request.Acks, ref waits);
             }
         }
         finally
         {
-            foreach (var batch in gated) batch.Dispose();
+            await WhenAppended(waits, context).ConfigureAwait(false);
+            await LeaveThreadIfSlow().ConfigureAwait(false);
+            EndAll();
         }
 
-        return pending.Count == 0 ? AsWanted(request.Acks, response, context) : await Later(response, pending, request, context).ConfigureAwait(false);
+        SettleQueued(ref waits);
+        return await Finish(response, waits.Commits, request, context).ConfigureAwait(false);
+
+        // Beginning and ending a verification take the writer lock.
+        Task LeaveThreadIfSlow() => gated.Find(static entry => entry.Batch.Partition.IsSlow).Batch.Partition?.LeaveThreadIfSlow() ?? Task.CompletedTask;
+
+        void EndAll()
+        {
+            foreach (var (batch, entry) in gated)
+            {
+                entry?.End();
+                batch.Prepared.Dispose();
+            }
+        }
     }
 
-    private static ProduceResponse.PartitionProduceResponse Append(Gated batch, short acks, out Task<ErrorCode> committed)
+    /// <summary>Adds the partition's place to the response. Returns null if the batch is refused.</summary>
+    private Batch? Take(
+        HostedTopic? hosted, ProduceRequest.TopicProduceData topic, ProduceRequest.PartitionProduceData produced, ProduceRequest request, RequestContext context,
+        ProduceResponse.TopicProduceResponse answers)
     {
-        committed = OffsetWaits.Passed;
-        ProduceResponse.PartitionProduceResponse answer;
-        if (batch.Entry is { Error: not ErrorCode.None and var refusal })
+        var refused = Prepare(hosted, topic, produced, request.Acks, context, out var partition, out var prepared, request.TransactionalId);
+        answers.PartitionResponses.Add(refused!);
+        if (refused is null) return new(partition!, prepared, answers, answers.PartitionResponses.Count - 1);
+        prepared.Dispose();
+        refused.Index = produced.Index;
+        Count(hosted, refused, produced.Records.Length);
+        return null;
+    }
+
+    /// <summary>Appends now, or else queues the batch and returns false.</summary>
+    private static bool TryAppend(in Batch batch, PendingBatch pending, short acks, ref Waits waits)
+    {
+        if (batch.Partition.Appends.TryAppendNow(ref pending, acks == AllAcks, out var outcome))
         {
-            answer = Refused(refusal);
-        }
-        else
-        {
-            var pending = batch.Prepared.Pending with { Verification = batch.Entry?.Verification };
-            var outcome = batch.Partition.Append(new Span<PendingBatch>(ref pending), acks == AllAcks);
-            answer = Answer(batch.Partition, outcome.Error, pending);
-            committed = outcome.Committed;
+            Settle(batch, outcome, pending, ref waits.Commits);
+            return true;
         }
 
-        answer.Index = batch.Answers[batch.At].Index;
+        (waits.Queued ??= []).Add((batch, batch.Partition.Appends.Add(pending, acks == AllAcks, turn: null)));
+        return false;
+    }
+
+    private static void Settle(in Batch batch, in PartitionAppend outcome, in PendingBatch appended, ref List<Pending>? commits)
+    {
+        var answer = batch.Answers.PartitionResponses[batch.At] = Answer(batch.Partition, outcome.Error, appended);
+        answer.Index = batch.Partition.Name.Partition;
         Count(batch.Partition.Topic, answer, batch.Prepared.Pending.Bytes.Length);
-        return batch.Answers[batch.At] = answer;
+        if (answer.ErrorCode == ErrorCode.None && !ReferenceEquals(outcome.Committed, OffsetWaits.Passed)) (commits ??= []).Add(new(answer, outcome.Committed));
+    }
+
+    private static void SettleQueued(ref Waits waits)
+    {
+        foreach (var (batch, append) in waits.Queued ?? []) Settle(batch, append.Outcome(out var appended), appended, ref waits.Commits);
+        waits.Queued = null;
+    }
+
+    private async ValueTask WhenAppended(Waits waits, RequestContext context)
+    {
+        if (waits.Queued is null) return;
+        Interlocked.Add(ref _queuedBytes, context.FrameBytes);
+        foreach (var (_, append) in waits.Queued) await append.WhenDone().ConfigureAwait(false);
+        Interlocked.Add(ref _queuedBytes, -context.FrameBytes);
+    }
+
+    private async ValueTask<ProduceResponse?> AfterQueues(
+        ProduceResponse response, Waits waits, ProduceRequest request, RequestContext context, ExceptionDispatchInfo? fault)
+    {
+        await WhenAppended(waits, context).ConfigureAwait(false);
+        foreach (var (batch, _) in waits.Queued!) batch.Prepared.Dispose();
+        fault?.Throw();
+        SettleQueued(ref waits);
+        return await Finish(response, waits.Commits, request, context).ConfigureAwait(false);
+    }
+
+    private ValueTask<ProduceResponse?> Finish(ProduceResponse response, List<Pending>? commits, ProduceRequest request, RequestContext context) =>
+        commits is null ? new(AsWanted(request.Acks, response, context)) : Later(response, commits, request, context);
+
+    /// <summary>With acks=0 nobody would send the records again, and a small request takes no shared memory.</summary>
+    private bool MustComeAgain(ProduceRequest request, RequestContext context) => request.Acks != NoAcks && context.FrameBytes > SharedBytesMax
+        && request.TopicData.Exists(topic => topic.PartitionData.Exists(data => Find(topic, context)?.Find(data.Index)?.IsSlow == true));
+
+    /// <summary>
+    /// Frees the request's memory, waits for room, and closes the connection. An error code would let the producer's pipelined requests
+    /// overtake this one; after a disconnect it sends all of them again in order.
+    /// </summary>
+    private async ValueTask<ProduceResponse?> HoldBack(ProduceRequest request, RequestContext context)
+    {
+        ReleaseRecords(request, context);
+        do
+        {
+            await Task.Delay(_holdBackPause, time, context.Ending).ConfigureAwait(false);
+        }
+        while (Volatile.Read(ref _queuedBytes) >= QueuedBytesMax);
+        throw new IOException("Too many requests wait for a slow log directory");
+    }
+
+    private static void ReleaseRecords(ProduceRequest request, RequestContext context)
+    {
+        // A large frame is not pooled, so any reference would keep it alive.
+        foreach (var topic in request.TopicData)
+        {
+            foreach (var partition in topic.PartitionData) partition.Records = Records.Null;
+        }
+
+        context.ReleaseFrame();
     }
 
     /// <summary>The records are in the log; the answer comes when they are on every in-sync replica.</summary>
     private async ValueTask<ProduceResponse?> Later(ProduceResponse response, List<Pending> pending, ProduceRequest request, RequestContext context)
     {
-        // a large frame is no pooled one: whoever still points to it keeps it
-        foreach (var partition in request.TopicData.SelectMany(topic => topic.PartitionData)) partition.Records = Records.Null;
-        context.ReleaseFrame();
+        ReleaseRecords(request, context);
         using (var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.Ending))
         {
             foreach (var (answer, committed) in pending)
@@ -173,28 +254,6 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         }
 
         return AsWanted(request.Acks, response, context);
-    }
-
-    private ProduceResponse.PartitionProduceResponse Append(
-        HostedTopic? hosted, ProduceRequest.TopicProduceData topic, ProduceRequest.PartitionProduceData produced, short acks, RequestContext context,
-        out Task<ErrorCode> committed)
-    {
-        committed = OffsetWaits.Passed;
-        var answer = Prepare(hosted, topic, produced, acks, context, out var partition, out var prepared);
-        using (prepared)
-        {
-            if (answer is null)
-            {
-                var pending = prepared.Pending;
-                var outcome = partition!.Append(new Span<PendingBatch>(ref pending), acks == AllAcks);
-                answer = Answer(partition, outcome.Error, pending);
-                if (answer.ErrorCode == ErrorCode.None) committed = outcome.Committed;
-            }
-        }
-
-        answer.Index = produced.Index;
-        Count(hosted, answer, produced.Records.Length);
-        return answer;
     }
 
     private static void Count(HostedTopic? topic, ProduceResponse.PartitionProduceResponse answer, int bytes)
@@ -211,7 +270,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     /// <summary>What is wrong with the records or with where they go; null where <paramref name="prepared"/> may be appended.</summary>
     private ProduceResponse.PartitionProduceResponse? Prepare(
         HostedTopic? hosted, ProduceRequest.TopicProduceData topic, ProduceRequest.PartitionProduceData produced, short acks, RequestContext context,
-        out Partition? partition, out PreparedBatch prepared, string? transactionalId = null)
+        out Partition? partition, out PreparedBatch prepared, string? transactionalId)
     {
         partition = hosted?.Find(produced.Index);
         prepared = default;
@@ -303,17 +362,14 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         return refused;
     }
 
-    /// <summary>A batch of a request with a transactional id, ready for the log; one that belongs to no transaction has no entry at the
-    /// gate.</summary>
-    private sealed record Gated(List<ProduceResponse.PartitionProduceResponse> Answers, int At, Partition Partition, PreparedBatch Prepared) : IDisposable
-    {
-        public TransactionGate.Entry? Entry { get; } = Prepared.Pending.Header.IsTransactional ? new(Partition, Prepared.Pending.Header) : null;
+    /// <summary>A validated batch, and the place of its answer in the response.</summary>
+    private readonly record struct Batch(Partition Partition, PreparedBatch Prepared, ProduceResponse.TopicProduceResponse Answers, int At);
 
-        public void Dispose()
-        {
-            Entry?.End();
-            Prepared.Dispose();
-        }
+    /// <summary>What a request still waits for: batches in their partitions' queues, and appended ones that are not committed.</summary>
+    private struct Waits
+    {
+        public List<(Batch Batch, QueuedAppend Append)>? Queued;
+        public List<Pending>? Commits;
     }
 
     private readonly record struct Pending(ProduceResponse.PartitionProduceResponse Answer, Task<ErrorCode> Committed);

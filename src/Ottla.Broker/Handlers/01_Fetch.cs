@@ -69,7 +69,7 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
                 if (isOver && !reading.IsEnough) Expirations.NoteFetch(context.IsOfNode);
                 if (reading.IsEnough || isOver) return Answer(plan, reading, context);
                 reading.Drop();
-                await waiter.Signalled.ConfigureAwait(false);
+                await waiter;
             }
         }
         finally

@@ -82,7 +82,10 @@ internal sealed class AnswerQueue(IByteStream stream, RequestMemory memory, Acti
     {
         try
         {
-            await stream.SendFile(range.File, range.Position, range.Length).ConfigureAwait(false);
+            // Only the first part is timed: the rest also waits for the client.
+            ValueTask sending;
+            using (range.Reads?.Begin() ?? default) sending = stream.SendFile(range.File, range.Position, range.Length);
+            await sending.ConfigureAwait(false);
         }
         catch (IOException fault) when (fault is not (ConnectionLostException or EndOfStreamException))
         {

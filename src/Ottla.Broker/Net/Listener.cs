@@ -194,8 +194,9 @@ internal sealed partial class Listener : IDisposable
             Clock = Meter is null ? null : new RequestClock(Meter),
         };
         var connection = new Connection(stream, _endpoints, context, _limits, _time, _badInput, _log) { Security = Security };
-        // the entry must be there before the connection can end
-        var started = new TaskCompletionSource();
+
+        // The entry must exist before the connection can end. Its first request may block, so it must not run inside the accept loop.
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _connections[number] = (connection, Serve(number, connection, started.Task));
         started.SetResult();
     }

@@ -17,7 +17,7 @@ namespace Ottla.Broker.Replication;
 /// watermark is the log's end.
 /// Failure: a disk that refuses takes the log's directory offline (<see cref="LogDirectory.Report"/>) unless it is only full; the answer is
 /// KAFKA_STORAGE_ERROR either way.
-/// Small appends of several connections come together, with one call of the system (<see cref="SharedAppends"/>).
+/// Produce requests reach it through its <see cref="AppendQueue"/>.
 /// </remarks>
 internal sealed partial class Partition(HostedTopic topic, TopicPartition name, ReplicaContext context) : IRangeOwner
 {
@@ -146,7 +146,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
             return PartitionAppend.Refused(CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError);
         var committed = OffsetWaits.Passed;
         bool isHigher, flushes;
-        lock (hosted.Writer)
+        using (new TimedWrite(this, hosted))
         {
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
@@ -173,7 +173,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         }
 
         if (flushes) committed = FlushBefore(hosted, committed);
-        _fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd);
+        _fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted, batches));
         if (isHigher || !committed.IsCompleted) LetGo();
         return new(ErrorCode.None, committed);
     }

@@ -1,4 +1,5 @@
 using Ottla.Broker.Metrics.Recording;
+using Ottla.Log.Directories;
 using Ottla.Log.Durability;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
@@ -30,6 +31,8 @@ internal sealed class ReplicaContext
 
     /// <summary>Where those wait whose records must be on the disk before they are acknowledged.</summary>
     public required LogFlushes Flushes { get; init; }
+
+    public required DiskThreads Threads { get; init; }
 
     public IsrMoves IsrMoves { get; } = new();
 

@@ -10,7 +10,7 @@ namespace Ottla.Cli.Tools;
 /// <summary>What an Ottla node shows under `/metrics`, in Prometheus's text format.</summary>
 internal sealed class MetricsPage(string url, CliContext context)
 {
-    private const int PageBytesMax = 64 << 20;
+    public const int PageBytesMax = 64 << 20;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
@@ -42,7 +42,7 @@ internal sealed class MetricsPage(string url, CliContext context)
         }
     }
 
-    private static List<(string Name, string Value)> Samples(NodePage page)
+    public static List<(string Name, string Value)> Samples(NodePage page)
     {
         var samples = new List<(string, string)>();
         foreach (var line in Encoding.UTF8.GetString(page.Body.Span).Split('\n'))

@@ -13,17 +13,13 @@ namespace Ottla.Console.Clusters;
 /// size. A node that was found says in a header who it is: 127.0.0.1 of another machine is not this one's. Any thread.</remarks>
 internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
 {
-    /// <summary>Who answers, as `CLUSTER/NODE`.</summary>
-    public const string IdentityHeader = "Ottla-Node";
-
-    private const string Https = "https://";
     private const int AnswerBytesMax = 16 << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     /// <summary>How long an address, or that there is none, is believed.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(30);
 
-    private readonly SharedTable<int, (Site? Site, long At)> _found = new();
+    private readonly SharedTable<int, (NodeSite? Site, long At)> _found = new();
 
     /// <summary>The body of an answer.</summary>
     /// <param name="broker">Whom to ask; its host is where a listener on all addresses is reached.</param>
@@ -34,10 +30,9 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     public async Task<ReadOnlyMemory<byte>> Get((int Id, string Host) broker, string path, string? clusterId, CancellationToken cancellation)
     {
         var isGiven = options.Metrics.TryGetValue(broker.Id, out var given);
-        var site = isGiven ? new Site(given, IsHttps: false) : await Find(broker, cancellation).ConfigureAwait(false)
+        var site = isGiven ? new NodeSite(given, IsHttps: false) : await Find(broker, cancellation).ConfigureAwait(false)
             ?? throw new RefusedException($"The metrics address of broker {broker.Id} is unknown. Set ottla.http.listener on it, or for Apache Kafka run "
                 + $"ottla console --metrics {broker.Id}=HOST:PORT.");
-        var url = $"{(site.IsHttps ? "https" : "http")}://{site.Address}";
         using var late = new CancellationTokenSource(Patience, cluster.Time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
         try
@@ -45,34 +40,27 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
             var tls = !site.IsHttps ? null : options.MetricsTls is { } own ? await own().ConfigureAwait(false)
                 : options.Connection?.Security?.Tls?.Invoke() ?? throw new IOException("the console has no TLS settings");
             var page = await NodePage.Get(options.Platform.Transport, site.Address, path, AnswerBytesMax, tls, options.MetricsToken, ending.Token).ConfigureAwait(false);
-            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at {url} responded with: {page.Status}");
-            if (!isGiven && !page.HasHeader(IdentityHeader, $"{clusterId}/{broker.Id}"))
-                throw new RefusedException($"{url} is not broker {broker.Id}: its ottla.http.listener is not reachable from here.");
+            if (!page.IsOk) throw new RefusedException($"Broker {broker.Id} at {site} responded with: {page.Status}");
+            if (!isGiven && !page.HasHeader(NodePage.IdentityHeader, $"{clusterId}/{broker.Id}"))
+                throw new RefusedException($"{site} is not broker {broker.Id}: its ottla.http.listener is not reachable from here.");
             return page.Body;
         }
         catch (Exception failed) when (failed is IOException || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             var why = failed is OperationCanceledException ? $"no response within {Patience.TotalSeconds:0} s" : failed.Message;
-            throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at {url}: {why}");
+            throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at {site}: {why}");
         }
     }
 
-    private async Task<Site?> Find((int Id, string Host) broker, CancellationToken cancellation)
+    private async Task<NodeSite?> Find((int Id, string Host) broker, CancellationToken cancellation)
     {
         var now = cluster.Time.GetTimestamp();
         if (_found.TryGetValue(broker.Id, out var known) && cluster.Time.GetElapsedTime(known.At, now) < Remembered) return known.Site;
         var asking = cluster.Admin.DescribeConfigs([new ConfigResource(ConfigResourceType.Broker, $"{broker.Id}")], [OwnConfig.HttpListenerName], cancellation);
         if (await cluster.Soon(asking).ConfigureAwait(false) is not [var described]) return known.Site;
         var listener = described.Entries.FirstOrDefault(entry => entry.Name == OwnConfig.HttpListenerName)?.Value;
-        var isHttps = listener?.StartsWith(Https, StringComparison.OrdinalIgnoreCase) == true;
-        if (isHttps) listener = listener![Https.Length..];
-        var colon = listener?.LastIndexOf(':') ?? -1;
-        Site? site = null;
-        if (colon >= 0 && int.TryParse(listener.AsSpan(colon + 1), out var port))
-            site = new(new(listener![..colon].Trim('[', ']') is var host && host is "" or "0.0.0.0" or "::" ? broker.Host : host, port), isHttps);
+        var site = NodeSite.Of(listener, broker.Host);
         _found[broker.Id] = (site, now);
         return site;
     }
-
-    private sealed record Site(NodeAddress Address, bool IsHttps);
 }

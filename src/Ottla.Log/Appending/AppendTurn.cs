@@ -50,18 +50,23 @@ internal sealed class AppendTurn
     internal readonly record struct Accepted(int Index, long BaseOffset, long LastOffset, LeaderEpoch LeaderEpoch, CompletedTransaction? Completed);
 }
 
-/// <summary>Keeps one <see cref="AppendTurn"/> between appends; two appends at once make a second one, which is dropped.</summary>
-/// <remarks>Any thread, by one exchange each way.</remarks>
-internal sealed class AppendTurns
+/// <summary>Keeps one <see cref="AppendTurn"/> for each thread between appends.</summary>
+internal static class AppendTurns
 {
-    private AppendTurn? _kept;
+    [ThreadStatic]
+    private static AppendTurn? _kept;
 
-    public AppendTurn Take() => Interlocked.Exchange(ref _kept, null) ?? new AppendTurn();
+    public static AppendTurn Take()
+    {
+        var turn = _kept ?? new();
+        _kept = null;
+        return turn;
+    }
 
-    public void Return(AppendTurn turn)
+    public static void Return(AppendTurn turn)
     {
         // nothing of a request's memory is held on to
         turn.Restart(0);
-        Volatile.Write(ref _kept, turn);
+        _kept = turn;
     }
 }

@@ -18,7 +18,7 @@ internal static class LogAppender
 {
     public static void Append(LogState log, Span<PendingBatch> batches, LeaderEpoch epoch, AppendOrigin origin)
     {
-        var turn = log.Context.Turns.Take();
+        var turn = AppendTurns.Take();
         var taken = 0;
         try
         {
@@ -49,7 +49,7 @@ internal static class LogAppender
         }
         finally
         {
-            log.Context.Turns.Return(turn);
+            AppendTurns.Return(turn);
         }
     }
 

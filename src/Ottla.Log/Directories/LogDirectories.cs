@@ -70,7 +70,8 @@ public sealed class LogDirectories
         _upkeep = new(_hosted, _checkpoints, _moving);
         Cleaner = new(_hosted, _checkpoints, random);
         _disk = new("log-directories", options.Fault, options.Loops);
-        Flushes = new(options.Fault, options.Loops);
+        Threads = new(options.Fault, options.Loops);
+        Flushes = new(Threads);
     }
 
     /// <summary>Which logs need compaction.</summary>
@@ -78,6 +79,8 @@ public sealed class LogDirectories
 
     /// <summary>Flushes that somebody waits for.</summary>
     public LogFlushes Flushes { get; }
+
+    public DiskThreads Threads { get; }
 
     /// <summary>Hears of each log that lies in another directory now, on the upkeep's thread: the controller is to be told
     /// (AssignReplicasToDirs).</summary>

@@ -5,6 +5,7 @@ using Ottla.Log.Recovery;
 using Ottla.Log.Retention;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Log.Directories;
@@ -18,6 +19,12 @@ namespace Ottla.Log.Directories;
 /// </remarks>
 public sealed class LogDirectory
 {
+    /// <summary>Set by <see cref="DiskThreads"/> at their first use.</summary>
+    internal ILoopScheduler? Threads;
+
+    private const int StalledReadsMax = 16;
+    private const int StalledWritesMax = 8;
+
     private readonly IFileSystem _files;
     private readonly ILogger _logger;
     private readonly Action<LogDirectory> _failed;
@@ -38,6 +45,7 @@ public sealed class LogDirectory
         _failed = failed;
         Path = path;
         Id = id;
+        (Reads, Writes) = (new(context.Time, StalledReadsMax), new(context.Time, StalledWritesMax));
         Deletions = new FileDeletions(context.Files, context.Time);
         Context = context with { Deletions = Deletions, Truncated = NoteTruncated };
     }
@@ -46,6 +54,12 @@ public sealed class LogDirectory
 
     /// <summary>`directory.id` of its `meta.properties`.</summary>
     public Uuid Id { get; }
+
+    /// <summary>The reads of Fetch requests.</summary>
+    public DiskActivity Reads { get; }
+
+    /// <summary>Appends, including the wait for a log's writer lock and segment rolls.</summary>
+    public DiskActivity Writes { get; }
 
     public bool IsOnline => Volatile.Read(ref _cause) is null;
 

@@ -6,42 +6,18 @@ namespace Ottla.Log.Durability;
 
 /// <summary>Flushes that somebody waits for (flush.messages), off the threads that serve sockets and outside of the writers' locks.</summary>
 /// <remarks>
-/// A loop of its own, which may block. Whoever asks while a log's flush runs shares the next one with all others who ask meanwhile: with flush.messages=1 an
-/// fsync serves every request that came during the one before. Bound: one entry for each log that somebody waits for, and each request in flight waits for
-/// the logs that it wrote to.
+/// Each log is flushed on its directory's threads, in parallel with other logs. All who ask while a log's flush runs share the next one
+/// (group commit).
 /// Failure: a disk that refuses takes the directory offline, and those who wait hear KAFKA_STORAGE_ERROR: their records may be there after the next start, as
 /// with any answer that did not come.
 /// </remarks>
-public sealed class LogFlushes(Action<Exception> fault, ILoopScheduler loops)
+public sealed class LogFlushes(DiskThreads threads)
 {
-    private readonly EventLoop _loop = new("log-flushes", fault, loops);
-    private readonly Lock _gate = new();
-    private readonly Dictionary<PartitionLog, TaskCompletionSource<ErrorCode>> _waiting = [];
-
-    /// <summary>Completes when all that was appended before the call is on the disk, or can't be. Any thread; never goes on on the loop.</summary>
+    /// <summary>Completes when all that was appended before the call is on the disk, or cannot be. Any thread.</summary>
     public Task<ErrorCode> Flush(LogPlace place)
     {
-        lock (_gate)
-        {
-            if (_waiting.TryGetValue(place.Log, out var shared)) return shared.Task;
-            var done = new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Add(place.Log, done);
-            _loop.Post(() => Run(place));
-            return done.Task;
-        }
-    }
-
-    private void Run(LogPlace place)
-    {
-        TaskCompletionSource<ErrorCode>? done;
-        lock (_gate)
-        {
-            // before the flush: who comes from here on has records that it may not see
-            var waited = _waiting.Remove(place.Log, out done);
-            Invariant.That(waited);
-        }
-
-        done!.SetResult(Flushed(place));
+        if (place.Log.Flushes is null) Interlocked.CompareExchange(ref place.Log.Flushes, new(place, threads.NewLoop(place.Directory, "log-flushes")), null);
+        return place.Log.Flushes.Next();
     }
 
     private static ErrorCode Flushed(LogPlace place)
@@ -62,6 +38,25 @@ public sealed class LogFlushes(Action<Exception> fault, ILoopScheduler loops)
         catch (IOException fault)
         {
             return place.Directory.Report(fault, $"flushing {place.Log.Partition}");
+        }
+    }
+
+    /// <summary>The flushes of one log.</summary>
+    internal sealed class Sequence(LogPlace place, EventLoop loop)
+    {
+        private TaskCompletionSource<ErrorCode>? _next;
+
+        public Task<ErrorCode> Next()
+        {
+            // Orders the caller's append before the read, so that a flush that has not been taken yet sees it.
+            Interlocked.MemoryBarrier();
+            if (Volatile.Read(ref _next) is { } shared) return shared.Task;
+            var own = new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (Interlocked.CompareExchange(ref _next, own, null) is { } other) return other.Task;
+
+            // Taken before the flush: whoever asks from then on has records that it may not see.
+            loop.Post(() => Interlocked.Exchange(ref _next, null)!.SetResult(Flushed(place)));
+            return own.Task;
         }
     }
 }

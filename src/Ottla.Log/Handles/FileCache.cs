@@ -6,8 +6,8 @@ namespace Ottla.Log.Handles;
 /// <summary>Keeps the files of all partitions open as long as they are used and there is room; the one used longest ago is closed for the
 /// next.</summary>
 /// <remarks>
-/// One for the whole process, handed in by its owner; every method from any thread. A file is opened outside of the lock, so a slow disk
-/// delays only those who want that file.
+/// One for the whole process, handed in by its owner; every method from any thread. Using an open file takes no lock. A file is opened
+/// outside of the lock, so a slow disk delays only those who want that file.
 /// A lease keeps a handle open until it is disposed of, even where the cache has let go of it: so the bound may be passed by as many
 /// handles as are being sent from right now.
 /// Failure: the <see cref="IOException"/> of opening goes to the caller; nothing is kept then. Where the process has no descriptor left, half of the
@@ -34,13 +34,10 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
 
     internal FileLease Acquire(FileSlot slot, OpenFor mode = OpenFor.Writing)
     {
-        lock (_lock)
+        if (Volatile.Read(ref slot.Open)?.TryLease() is { IsHeld: true } held)
         {
-            if (slot.Open is { } open)
-            {
-                Touch(slot);
-                return open.Lease();
-            }
+            if (!slot.WasUsed) slot.WasUsed = true;
+            return held;
         }
 
         var opened = Open(slot, mode);
@@ -62,9 +59,10 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
                 }
                 else
                 {
-                    slot.Open = opened;
+                    if (_count >= Math.Max(1, handlesMax)) surplus = Unlink(LeastUsed());
+                    Volatile.Write(ref slot.Open, opened);
+                    slot.WasUsed = false;
                     Link(slot);
-                    if (_count > handlesMax) surplus = Unlink(_oldest!);
                 }
             }
         }
@@ -91,7 +89,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         var old = new List<OpenFile>();
         lock (_lock)
         {
-            for (var left = (_count + 1) / 2; left > 0; left--) old.Add(Unlink(_oldest!));
+            for (var left = (_count + 1) / 2; left > 0; left--) old.Add(Unlink(LeastUsed()));
         }
 
         foreach (var open in old) open.Release();
@@ -121,12 +119,17 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         }
     }
 
-    private void Touch(FileSlot slot)
+    /// <summary>The clock algorithm: a file that was used since it was last passed over gets another round.</summary>
+    private FileSlot LeastUsed()
     {
-        if (slot == _newest) return;
-        var open = Unlink(slot);
-        slot.Open = open;
-        Link(slot);
+        for (var left = _count; left > 0 && _oldest is { WasUsed: true } used; left--)
+        {
+            used.WasUsed = false;
+            Volatile.Write(ref used.Open, Unlink(used));
+            Link(used);
+        }
+
+        return _oldest!;
     }
 
     private void Link(FileSlot slot)

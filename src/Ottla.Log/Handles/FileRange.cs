@@ -24,6 +24,9 @@ public sealed class FileRange : IRecordsSource
     /// <summary>Who is told when the range can't be read after all.</summary>
     public IRangeOwner? Owner { get; set; }
 
+    /// <summary>Where reading the range is accounted for; null if nowhere.</summary>
+    public DiskActivity? Reads { get; set; }
+
     public IStorageFile File => _lease.File;
 
     /// <summary>Where in <see cref="File"/> the range begins.</summary>
@@ -40,6 +43,7 @@ public sealed class FileRange : IRecordsSource
     {
         try
         {
+            using var read = Reads?.Begin() ?? default;
             return File.ReadFully(Position, destination[..Math.Min(Length, destination.Length)]);
         }
         catch (IOException fault)

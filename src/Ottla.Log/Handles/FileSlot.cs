@@ -27,6 +27,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     internal OpenFile? Open;
     internal FileSlot? Newer;
     internal FileSlot? Older;
+    internal bool WasUsed;
     private volatile bool _isDeleted;
     private volatile bool _isGone;
 
@@ -70,6 +71,17 @@ internal sealed class OpenFile(IStorageFile file)
     {
         Interlocked.Increment(ref _holders);
         return new FileLease(this);
+    }
+
+    /// <summary>The lease is not held if the last holder has closed the file.</summary>
+    public FileLease TryLease()
+    {
+        while (Volatile.Read(ref _holders) is > 0 and var holders)
+        {
+            if (Interlocked.CompareExchange(ref _holders, holders + 1, holders) == holders) return new(this);
+        }
+
+        return default;
     }
 
     public void Release()

@@ -8,6 +8,9 @@ namespace Ottla.Network.Pages;
 /// <remarks>One question over HTTP/1.0, whose answer ends with its connection: all that is needed here, on the transport that everything else uses.</remarks>
 public sealed class NodePage
 {
+    /// <summary>The header in which a node says who it is, as `CLUSTER/NODE`.</summary>
+    public const string IdentityHeader = "Ottla-Node";
+
     private const int ReceiveBytes = 64 << 10;
 
     private readonly string _head;

@@ -9,6 +9,9 @@ public interface ILoopScheduler
     /// <summary>Whether a thread that posts a short step to a loop at rest runs it itself (<see cref="EventLoop.PostShort"/>).</summary>
     bool LendsThreads => false;
 
+    /// <summary>A scheduler with up to <paramref name="threads"/> threads of its own, for loops that may block for a long time.</summary>
+    ILoopScheduler ForBlocking(string name, int threads) => this;
+
     /// <summary>Does what may block for 0 to <paramref name="count"/> - 1, at most <paramref name="atOnce"/> of them at a time, in no order, and waits
     /// for all. The first fault is thrown as it is, when those that are at work have ended; the others are not begun then.</summary>
     void Share(int count, int atOnce, Action<int> work);

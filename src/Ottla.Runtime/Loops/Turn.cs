@@ -3,65 +3,92 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Runtime.Loops;
 
-/// <summary>One round of a thread that serves many: what several of them leave to its end is done together.</summary>
+/// <summary>One round of a thread that serves many sockets. Work that several of them leave to its end is done together.</summary>
 /// <remarks>
-/// Belongs to the transport whose thread it is, which hands it out by the connections that it serves (<see cref="Network.IByteStream.Turn"/>), so a
-/// simulated one has turns as the real one has. Owned by its thread. Whoever awaits <see cref="Ended"/> goes on on this thread, after the work of
-/// <see cref="AtEnd"/>. Bound: each connection leaves one thing at a time.
+/// A transport hands it out through its connections (<see cref="Network.IByteStream.Turn"/>), so the simulator has turns too. Only its own
+/// thread adds work. If that thread blocks, another one runs what is left (<see cref="RunNext"/>), so the items must not depend on running
+/// one at a time.
 /// </remarks>
 public sealed class Turn
 {
+    [ThreadStatic]
+    private static Turn? _current;
+
     private readonly int _thread = Environment.CurrentManagedThreadId;
-    private readonly List<Action> _work = [];
-    private readonly List<Action> _waiters = [];
-    private object? _gathering;
+    private readonly Lock _gate = new();
+    private readonly Queue<Action> _work = [];
+    private readonly Queue<Action> _waiters = [];
+    private volatile int _left;
     private bool _isShared;
 
-    /// <summary>This turn where the calling thread runs it and it serves several; else null.</summary>
-    /// <remarks>The thread is asked first: another one may not look at the rest.</remarks>
+    /// <summary>The turn that the calling thread is in, shared or not.</summary>
+    public static Turn? Current => _current;
+
+    /// <summary>This turn if the calling thread runs it and it serves several sockets; otherwise null.</summary>
     public Turn? IfShared => Environment.CurrentManagedThreadId == _thread && _isShared ? this : null;
+
+    public TurnEnd Ended => new(this);
+
+    internal bool HasWork => _left > 0;
 
     public void Begin(bool isShared)
     {
         Invariant.That(Environment.CurrentManagedThreadId == _thread);
-        _isShared = isShared;
+        (_isShared, _current) = (isShared, this);
     }
 
-    /// <summary>What gathers the work of a turn, one for all its rounds; made by the first who asks.</summary>
-    public T Gathering<T>()
-        where T : class, new()
-    {
-        Invariant.That(_gathering is null or T);
-        return (T)(_gathering ??= new T());
-    }
-
-    /// <summary>Done once at the end of this turn, before anybody who awaits it goes on.</summary>
+    /// <summary>Runs at the end of this turn, before those that await <see cref="Ended"/>.</summary>
     public void AtEnd(Action work)
     {
         Invariant.That(_isShared);
-        _work.Add(work);
+        Add(_work, work);
     }
 
-    public TurnEnd Ended => new(this);
+    /// <summary>Runs a continuation before the thread waits again, which saves waking another thread. Allowed until the turn has ended.</summary>
+    public void Resume(Action continuation)
+    {
+        Invariant.That(_current == this);
+        Add(_waiters, continuation);
+    }
 
-    /// <summary>Does what was left to the end. Nothing can be left any more meanwhile: the next turn may not come soon.</summary>
-    public void End()
+    public void End() => End(beforeEach: null);
+
+    internal void End(Action? beforeEach)
     {
         _isShared = false;
-        foreach (var work in _work) work();
-        foreach (var waiter in _waiters) waiter();
-        _work.Clear();
-        _waiters.Clear();
+        while (HasWork)
+        {
+            beforeEach?.Invoke();
+            RunNext();
+        }
+
+        _current = null;
     }
 
-    internal void Await(Action waiter)
+    /// <summary>Runs one item, if any is left. Any thread.</summary>
+    internal void RunNext()
     {
-        Invariant.That(_isShared);
-        _waiters.Add(waiter);
+        Action? next;
+        lock (_gate)
+        {
+            if (!_work.TryDequeue(out next) && !_waiters.TryDequeue(out next)) return;
+            _left = _work.Count + _waiters.Count;
+        }
+
+        next();
+    }
+
+    private void Add(Queue<Action> queue, Action item)
+    {
+        lock (_gate)
+        {
+            queue.Enqueue(item);
+            _left = _work.Count + _waiters.Count;
+        }
     }
 }
 
-/// <summary>What is awaited to go on at a turn's end.</summary>
+/// <summary>Await this to continue at the end of a turn.</summary>
 public readonly struct TurnEnd(Turn turn) : ICriticalNotifyCompletion
 {
     public bool IsCompleted => false;
@@ -70,10 +97,10 @@ public readonly struct TurnEnd(Turn turn) : ICriticalNotifyCompletion
 
     public void GetResult()
     {
-        // nothing is handed over: the end itself is the news
+        // The end itself is the only result.
     }
 
-    public void OnCompleted(Action continuation) => turn.Await(continuation);
+    public void OnCompleted(Action continuation) => turn.Resume(continuation);
 
-    public void UnsafeOnCompleted(Action continuation) => turn.Await(continuation);
+    public void UnsafeOnCompleted(Action continuation) => turn.Resume(continuation);
 }

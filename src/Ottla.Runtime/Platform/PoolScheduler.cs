@@ -6,6 +6,8 @@ namespace Ottla.Runtime.Platform;
 /// <summary>Turns of loops on the thread pool.</summary>
 public sealed class PoolScheduler : ILoopScheduler
 {
+    private const int BlockedThreads = 32;
+
     public static readonly PoolScheduler Shared = new();
 
     private PoolScheduler()
@@ -15,6 +17,17 @@ public sealed class PoolScheduler : ILoopScheduler
     public bool LendsThreads => true;
 
     public void Schedule(EventLoop loop) => ThreadPool.UnsafeQueueUserWorkItem(loop, preferLocal: false);
+
+    /// <summary>
+    /// Lets the process's pool add threads at once when some wait for a disk. By default it adds two a second, and heartbeats would wait.
+    /// </summary>
+    public static void AllowBlocking()
+    {
+        ThreadPool.GetMinThreads(out var workers, out var completions);
+        ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount + BlockedThreads), completions);
+    }
+
+    public ILoopScheduler ForBlocking(string name, int threads) => new OwnThreads(new(name, threads));
 
     public void Share(int count, int atOnce, Action<int> work)
     {
@@ -26,5 +39,16 @@ public sealed class PoolScheduler : ILoopScheduler
         {
             ExceptionDispatchInfo.Throw(several.Flatten().InnerExceptions[0]);
         }
+    }
+
+    /// <summary>Runs one step at a time, so that loops take turns when all threads are in use.</summary>
+    private sealed class OwnThreads(WorkerThreads threads) : ILoopScheduler
+    {
+        public void Schedule(EventLoop loop) => threads.Post(() =>
+        {
+            if (loop.RunOne()) Schedule(loop);
+        });
+
+        public void Share(int count, int atOnce, Action<int> work) => Shared.Share(count, atOnce, work);
     }
 }

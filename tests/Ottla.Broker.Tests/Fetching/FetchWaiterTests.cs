@@ -18,16 +18,16 @@ public sealed class FetchWaiterTests
         var entry = Entry(0);
         waiters.Wake(FetchSignal.HighWatermark);
         waiters.Add(_watch, entry, FetchSignal.HighWatermark);
-        Assert.False(waiter.Signalled.IsCompleted);
+        Assert.False(waiter.IsCompleted);
         waiters.Wake(FetchSignal.HighWatermark);
-        await waiter.Signalled.WaitAsync(Patience.Long);
+        await Wait(waiter).WaitAsync(Patience.Long);
         waiter.Reset();
         Assert.Equal([entry], _watch.TakeWoken());
-        Assert.False(waiter.Signalled.IsCompleted);
+        Assert.False(waiter.IsCompleted);
         Assert.False(waiter.IsOver);
         waiters.Remove(entry);
         waiters.Wake(FetchSignal.HighWatermark);
-        Assert.False(waiter.Signalled.IsCompleted);
+        Assert.False(waiter.IsCompleted);
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class FetchWaiterTests
         third.Add(_watch, three, FetchSignal.Both);
         first.Wake(FetchSignal.LogEnd);
         Assert.Empty(_watch.TakeWoken());
-        Assert.False(waiter.Signalled.IsCompleted);
+        Assert.False(waiter.IsCompleted);
         third.Wake(FetchSignal.LogEnd);
         third.Wake(FetchSignal.LogEnd);
         first.Wake(FetchSignal.Both);
@@ -53,7 +53,7 @@ public sealed class FetchWaiterTests
     {
         _watch.Wake(Entry(0));
         using var waiter = Wait();
-        Assert.True(waiter.Signalled.IsCompleted);
+        Assert.True(waiter.IsCompleted);
     }
 
     [Fact]
@@ -62,9 +62,9 @@ public sealed class FetchWaiterTests
         using var waiter = new FetchWaiter(_time, TimeSpan.FromSeconds(1), CancellationToken.None);
         _time.Advance(TimeSpan.FromSeconds(1));
         Assert.True(waiter.IsOver);
-        await waiter.Signalled.WaitAsync(Patience.Long);
+        await Wait(waiter).WaitAsync(Patience.Long);
         waiter.Reset();
-        await waiter.Signalled.WaitAsync(Patience.Long);
+        await Wait(waiter).WaitAsync(Patience.Long);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class FetchWaiterTests
         Assert.True(waiter.IsOver);
         using var late = new FetchWaiter(_time, TimeSpan.FromSeconds(1), stopping.Token);
         Assert.True(late.IsOver);
-        await late.Signalled.WaitAsync(Patience.Long);
+        await Wait(late).WaitAsync(Patience.Long);
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class FetchWaiterTests
             waiter.Reset();
             _watch.TakeWoken();
             var now = Volatile.Read(ref appended);
-            if (now == seen) await waiter.Signalled.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+            if (now == seen) await Wait(waiter).WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
             seen = now;
         }
 
@@ -118,4 +118,6 @@ public sealed class FetchWaiterTests
         _watch.Attach(waiter);
         return waiter;
     }
+
+    private static async Task Wait(FetchWaiter waiter) => await waiter;
 }

@@ -37,6 +37,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ConcurrentQueue<Exception> Faults { get; } = [];
 
+    /// <summary>Is given the node and the call.</summary>
+    public Action<int, FileCall>? BeforeFileCall { get; set; }
+
     /// <summary>Starts nodes 1 and on, each with these roles.</summary>
     /// <param name="roles">`process.roles` of each.</param>
     /// <param name="configs">Of all nodes; `NAME@2` is for node 2 alone.</param>
@@ -84,7 +87,7 @@ internal sealed class TestCluster : IAsyncDisposable
         var sockets = new MortalSockets(_ports);
         // each run of a node needs an incarnation ID of its own
         var random = new Random(Interlocked.Increment(ref _starts));
-        var host = new BrokerHost(_disks[id], sockets, TimeProvider.System, random, _logs, Faults.Enqueue);
+        var host = new BrokerHost(new FaultyFileSystem(_disks[id], call => BeforeFileCall?.Invoke(id, call)), sockets, TimeProvider.System, random, _logs, Faults.Enqueue);
         var node = new Node(await BrokerServer.Start(Settings(id), host), sockets);
         lock (_nodes) _nodes[id] = node;
     }

@@ -44,7 +44,7 @@ internal sealed class ReplicaScene : IIsrChanges
         _policy = new TopicPolicy(settings.TopicDefaults, settings.Log.ProducerIdExpirationMs);
         _context = new ReplicaContext
         {
-            Self = new BrokerId(self), Time = clock, LagTimeMaxMs = LagMs, Changes = this, Flushes = _directories.Flushes,
+            Self = new BrokerId(self), Time = clock, LagTimeMaxMs = LagMs, Changes = this, Flushes = _directories.Flushes, Threads = _directories.Threads,
             RegisteredEpoch = broker => Registered.TryGetValue(broker, out var epoch) ? new BrokerEpoch(epoch) : BrokerEpoch.None,
         };
         _directories.Load(_ => _policy.Log);

@@ -50,12 +50,13 @@ public sealed class TurnTests
     }
 
     [Fact]
-    public void What_gathers_the_work_of_a_turn_is_there_in_its_next_round()
+    public void A_continuation_can_be_added_until_the_turn_has_ended()
     {
-        _turn.Begin(isShared: true);
-        var gathering = _turn.Gathering<List<int>>();
+        _turn.Begin(isShared: false);
+        _turn.Resume(() => Turn.Current!.Resume(() => _happened.Add("second")));
         _turn.End();
-        Assert.Same(gathering, _turn.Gathering<List<int>>());
+        Assert.Equal(["second"], _happened);
+        Assert.Null(Turn.Current);
     }
 
     private async Task Await(string name)

@@ -127,7 +127,4 @@ internal enum Plant
 
     /// <summary>The cleaner lets records that were aborted replace older ones.</summary>
     CleanerKeepsAborted,
-
-    /// <summary>Small batches that come in one turn are appended together, whichever partition they are for.</summary>
-    TurnMixesPartitions,
 }

@@ -21,6 +21,18 @@ internal sealed class LogMetrics(LogDirectories logs, Histogram flushes, Func<in
         {
             foreach (var directory in logs.All) samples.Add(directory.IsOnline ? 0 : 1, new Label("logDirectory", directory.Path));
         }),
+        Metric.Gauge("ottla_log_directory_slow", "1 for each log directory in which a read or write has taken 100 ms or more within the last minute.", samples =>
+        {
+            foreach (var directory in logs.All) samples.Add(directory.Reads.IsSlow || directory.Writes.IsSlow ? 1 : 0, new Label("logDirectory", directory.Path));
+        }),
+        Metric.Counter("ottla_log_directory_slow_operations_total", "Reads and writes that took 100 ms or more, by log directory.", samples =>
+        {
+            foreach (var directory in logs.All)
+            {
+                samples.Add(directory.Reads.SlowCount, new Label("logDirectory", directory.Path), new Label("operation", "read"));
+                samples.Add(directory.Writes.SlowCount, new Label("logDirectory", directory.Path), new Label("operation", "write"));
+            }
+        }),
         Metric.Gauge("kafka_log_logmanager_cordonedlogdirectorycount", "Number of cordoned log directories, which accept no new replicas.",
             () => logs.All.Count(static directory => directory.IsCordoned)),
         Metric.Gauge("kafka_log_logmanager_logdirectorycordoned", "1 for each log directory that is cordoned and accepts no new replicas.", samples =>

@@ -17,11 +17,15 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
 {
     private const int FirstEpoch = 0;
 
+    /// <summary>A fetch returns this soon while a partition is suspended, so that the next one can include it again.</summary>
+    private const int SuspendedWaitMs = 20;
+
     private readonly Dictionary<FollowKey, FollowedPartition> _followed = [];
     private readonly List<FollowedPartition> _changed = [];
     private readonly HashSet<FollowKey> _forgotten = [];
     private readonly List<FollowedPartition> _lost = [];
     private readonly List<FollowedPartition> _waiting = [];
+    private int _suspended;
     private int _sessionId;
     private int _sessionEpoch = FirstEpoch;
 
@@ -63,7 +67,7 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
         var isFirst = _sessionEpoch == FirstEpoch;
         var request = new FetchRequest
         {
-            MaxWaitMs = limits.WaitMaxMs,
+            MaxWaitMs = _suspended > 0 ? Math.Min(SuspendedWaitMs, limits.WaitMaxMs) : limits.WaitMaxMs,
             MinBytes = limits.BytesMin,
             MaxBytes = limits.ResponseBytesMax,
             SessionId = _sessionId,
@@ -172,6 +176,19 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
         return new(key, epoch, FollowerAction.TruncateTo, position.HighWatermark);
     }
 
+    /// <summary>Leaves the order's partition out of fetches while the order is carried out elsewhere. <see cref="Resume"/> must follow.</summary>
+    public void Suspend(in FollowerOrder order)
+    {
+        _suspended++;
+        PauseUntil(order, long.MaxValue);
+    }
+
+    public void Resume(in FollowerOrder order, long notBeforeMs)
+    {
+        _suspended--;
+        if (_followed.GetValueOrDefault(order.Key)?.NotBeforeMs == long.MaxValue) PauseUntil(order, notBeforeMs);
+    }
+
     /// <summary>What became of an order.</summary>
     public void Replay(in FollowerOrder order, in FollowerOutcome outcome, long nowMs)
     {
@@ -199,6 +216,13 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
                 Fail(partition, outcome.Error, nowMs);
                 break;
         }
+    }
+
+    private void PauseUntil(in FollowerOrder order, long untilMs)
+    {
+        if (_followed.GetValueOrDefault(order.Key) is not { } partition || partition.Epoch != order.Epoch) return;
+        partition.Pause(untilMs);
+        Change(partition);
     }
 
     private FollowerOrder? OrderOf(FollowedPartition partition, FetchResponse.PartitionData data, long nowMs)

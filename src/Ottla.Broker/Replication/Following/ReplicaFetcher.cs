@@ -29,13 +29,11 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
 
     private readonly FollowerBrain _brain;
     private readonly Dictionary<FollowKey, Partition> _partitions = [];
-    private readonly PendingBatch[] _room = new PendingBatch[BatchesAtOnce];
     private readonly NodeAddress _address;
     private readonly FetcherContext _context;
     private readonly int _leader;
     private readonly int _number;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Task _running;
     private TaskCompletionSource _wake = New();
     private TaskCompletionSource _hurry = New();
     private NodeLink _link;
@@ -51,7 +49,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             ThrottledForMs = ThrottledForMs, Refused = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
         _link = NewLink();
-        _running = Run();
+        _watchdog = context.Platform.Time.CreateTimer(_ => TakeOver(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        lock (_brain) Track(Run(flushing: null));
     }
 
     public NodeAddress Address => _address;
@@ -112,7 +111,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        while (Unfinished() is [_, ..] running) await Task.WhenAll(running).ConfigureAwait(false);
+        _watchdog.Dispose();
         _link.Dispose();
         _stopping.Dispose();
     }
@@ -121,12 +121,15 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
 
     private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task Run()
+    /// <param name="flushing">Flushes of the previous response, which must end before the next fetch.</param>
+    private async Task Run(List<Task>? flushing)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            while (!_stopping.IsCancellationRequested) await Step().ConfigureAwait(false);
+            if (flushing is not null) await Task.WhenAll(flushing).ConfigureAwait(false);
+            var run = new FetchRun();
+            while (!_stopping.IsCancellationRequested && !run.IsReplaced) await Step(run).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -141,7 +144,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     }
 
     /// <summary>One round: what a simulator drives.</summary>
-    private async Task Step()
+    private async Task Step(FetchRun run)
     {
         List<(FollowKey Key, LeaderEpoch Epoch)> lost;
         FetchRequest? request;
@@ -157,12 +160,12 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             dueMs = _brain.NextDueMs;
         }
 
-        if (lost.Count > 0) await FindOffsets(lost).ConfigureAwait(false);
+        if (lost.Count > 0) await FindOffsets(lost, run).ConfigureAwait(false);
         else if (request is null) await Wait(woken, dueMs - _context.NowMs).ConfigureAwait(false);
-        if (request is not null) await Fetch(request).ConfigureAwait(false);
+        if (request is not null) await Fetch(request, run).ConfigureAwait(false);
     }
 
-    private async Task Fetch(FetchRequest request)
+    private async Task Fetch(FetchRequest request, FetchRun run)
     {
         var (link, hurry) = (_link, _hurry.Task);
         var fetching = link.Send(NodeApis.Fetch, request, _context.RequestTimeoutMs, _stopping.Token).AsTask();
@@ -180,18 +183,9 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             return;
         }
 
-        List<FollowerOrder> orders;
-        lock (_brain) orders = _brain.Read(answer.Message, _context.NowMs);
         _requests++;
-        List<Task>? flushing = null;
-        foreach (var order in orders)
-        {
-            _bytes += order.Records.Length;
-            if (Obey(order)?.FlushIfDue() is { } flushed) (flushing ??= []).Add(flushed);
-        }
-
-        // what the next fetch asks for is what the leader takes to be safe here
-        if (flushing is not null) await Task.WhenAll(flushing).ConfigureAwait(false);
+        await ObeyAll(answer.Message, run).ConfigureAwait(false);
+        if (run.IsReplaced) return;
         if (answer.Message.ErrorCode is ErrorCode.None or ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
         {
             if (_failures > 0) LogHealed(_context.Log, _leader, Address);
@@ -214,13 +208,13 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     }
 
     /// <summary>The partition that obeyed.</summary>
-    private Partition? Obey(in FollowerOrder order)
+    private Partition? Obey(in FollowerOrder order, PendingBatch[] room)
     {
         Partition? partition;
         lock (_brain) partition = _partitions.GetValueOrDefault(order.Key);
         if (partition is null) return null;
         if (order.Records.Length > 0) _context.Throttles.Follower.Record(partition, _context.Self, order.Records.Length);
-        var outcome = partition.Obey(order, _room);
+        var outcome = partition.Obey(order, room);
         lock (_brain)
         {
             // where another partition has its place by now, it is another's position, too
@@ -257,7 +251,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     }
 
     /// <summary>Asks where the leader's logs begin and end: two questions, since a partition can stand in a request but once.</summary>
-    private async Task FindOffsets(List<(FollowKey Key, LeaderEpoch Epoch)> lost)
+    private async Task FindOffsets(List<(FollowKey Key, LeaderEpoch Epoch)> lost, FetchRun run)
     {
         const long latest = -1;
         const long earliest = -2;
@@ -270,7 +264,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             var (other, start) = starts.GetValueOrDefault(key, (ErrorCode.UnknownTopicOrPartition, Offset.None));
             FollowerOrder? order;
             lock (_brain) order = _brain.ReadOffsets(key, epoch, error == ErrorCode.None ? other : error, start, end, _context.NowMs);
-            if (order is { } found) Obey(found);
+            if (order is { } found) Obey(found, run.Room);
         }
     }
 

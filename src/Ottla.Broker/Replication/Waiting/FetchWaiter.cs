@@ -1,15 +1,18 @@
+using System.Runtime.CompilerServices;
+using Ottla.Runtime.Loops;
+
 namespace Ottla.Broker.Replication.Waiting;
 
-/// <summary>The wait of one fetch: signalled by what happens at its partitions (<see cref="FetchWatch"/>), ended by its time-out or by the stop of the
-/// node.</summary>
-/// <remarks>Thread-safe. The one who waits goes on on the thread pool, never on the thread of the producer that woke it.</remarks>
-internal sealed class FetchWaiter : IDisposable
+/// <summary>The wait of one fetch. Await it to continue at the next signal of its partitions, its timeout, or the stop of the node.</summary>
+/// <remarks>Any thread. The fetch never continues inside the call that signals it.</remarks>
+internal sealed class FetchWaiter : IDisposable, INotifyCompletion
 {
     private readonly ITimer _timer;
     private readonly CancellationTokenRegistration _stop;
     private readonly Lock _gate = new();
-    private TaskCompletionSource _signal = New();
-    private volatile bool _over;
+    private Action? _continuation;
+    private volatile bool _isSignalled;
+    private volatile bool _isOver;
 
     public FetchWaiter(TimeProvider time, TimeSpan wait, CancellationToken stopping)
     {
@@ -18,31 +21,46 @@ internal sealed class FetchWaiter : IDisposable
     }
 
     /// <summary>The wait is over, whether or not records came.</summary>
-    public bool IsOver => _over;
+    public bool IsOver => _isOver;
 
-    /// <summary>Completes with the next signal, or the end.</summary>
-    public Task Signalled
+    /// <summary>There was a signal since the last <see cref="Reset"/>, or the wait is over.</summary>
+    public bool IsCompleted => _isSignalled || _isOver;
+
+    /// <param name="turn">The calling thread's turn, if the fetch is to continue at its end. Otherwise it continues on the thread pool.</param>
+    public void Signal(Turn? turn = null)
     {
-        get
-        {
-            lock (_gate) return _signal.Task;
-        }
+        Action? continuation;
+        lock (_gate) (continuation, _continuation, _isSignalled) = (_continuation, null, true);
+        if (continuation is null) return;
+        if (turn is null) RunOnPool(continuation);
+        else turn.Resume(continuation);
     }
 
-    public void Signal()
-    {
-        TaskCompletionSource signal;
-        lock (_gate) signal = _signal;
-        signal.TrySetResult();
-    }
-
-    /// <summary>What happens after this completes <see cref="Signalled"/> anew: look after the call, then wait.</summary>
+    /// <summary>Forgets earlier signals. Read the partitions after this call, and then wait.</summary>
     public void Reset()
+    {
+        lock (_gate) _isSignalled = false;
+    }
+
+    public FetchWaiter GetAwaiter() => this;
+
+    public void GetResult()
+    {
+        // The fetch reads its partitions to learn what happened.
+    }
+
+    public void OnCompleted(Action continuation)
     {
         lock (_gate)
         {
-            if (!_over && _signal.Task.IsCompleted) _signal = New();
+            if (!IsCompleted)
+            {
+                _continuation = continuation;
+                return;
+            }
         }
+
+        RunOnPool(continuation);
     }
 
     public void Dispose()
@@ -51,17 +69,12 @@ internal sealed class FetchWaiter : IDisposable
         _stop.Dispose();
     }
 
-    private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static void RunOnPool(Action continuation) =>
+        Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(continuation);
 
     private void End()
     {
-        TaskCompletionSource signal;
-        lock (_gate)
-        {
-            _over = true;
-            signal = _signal;
-        }
-
-        signal.TrySetResult();
+        _isOver = true;
+        Signal();
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Replication.Waiting;
 
@@ -46,14 +47,16 @@ internal sealed class FetchWaiters
         }
     }
 
-    public void Wake(FetchSignal signal)
+    /// <param name="signal">What happened.</param>
+    /// <param name="turn">See <see cref="FetchWaiter.Signal"/>.</param>
+    public void Wake(FetchSignal signal, Turn? turn = null)
     {
         if (_count == 0) return;
         lock (_gate)
         {
             foreach (var place in _places ?? [])
             {
-                if ((place.Signals & signal) != 0 && !place.Entry.IsWoken) place.Watch.Wake(place.Entry);
+                if ((place.Signals & signal) != 0 && !place.Entry.IsWoken) place.Watch.Wake(place.Entry, turn);
             }
         }
     }

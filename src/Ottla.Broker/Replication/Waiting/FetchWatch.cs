@@ -1,3 +1,5 @@
+using Ottla.Runtime.Loops;
+
 namespace Ottla.Broker.Replication.Waiting;
 
 /// <summary>Hears what happens at the partitions that somebody fetches: for one request, or for all requests of a session.</summary>
@@ -47,7 +49,7 @@ internal sealed class FetchWatch
     }
 
     /// <summary>Something happened at one of the partitions.</summary>
-    public void Wake(FetchEntry entry)
+    public void Wake(FetchEntry entry, Turn? turn = null)
     {
         FetchWaiter? waiter;
         lock (_gate)
@@ -57,7 +59,7 @@ internal sealed class FetchWatch
             waiter = _waiter;
         }
 
-        waiter?.Signal();
+        waiter?.Signal(turn);
     }
 
     /// <summary>The waiter is signalled with each wake, at once where there was one already.</summary>

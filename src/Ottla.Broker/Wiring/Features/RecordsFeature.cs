@@ -17,7 +17,10 @@ internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replicat
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [
-        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, node.Host.Time) { Expirations = _expirations }),
+        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, node.Host.Time)
+        {
+            Expirations = _expirations, QueuedBytesMax = ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 3,
+        }),
         Serve.With<FetchRequest, FetchResponse, Fetch>(
             new(replication.Finder, _sessions, node.Host.Time, () => node.Dynamic.Current.Requests.FetchMaxBytes) { Expirations = _expirations }),
         Serve.With<ListOffsetsRequest, ListOffsetsResponse, ListOffsets>(new(replication.Finder)),

@@ -42,6 +42,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             RegisteredEpoch = RegisteredEpoch,
             Changes = _isrChanges,
             Flushes = storage.Logs.Flushes,
+            Threads = storage.Logs.Threads,
         };
         IsrMoves = replicas.IsrMoves;
         var window = QuotaWindow.Of(settings.Replication.QuotaWindowNum, settings.Replication.QuotaWindowSizeSeconds);

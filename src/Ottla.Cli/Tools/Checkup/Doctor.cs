@@ -57,6 +57,7 @@ internal sealed class Doctor : OptionTool
         [
             () => NodeChecks.Listeners(admin, platform, context),
             () => NodeChecks.Quorum(admin, context),
+            () => DiskChecks.SlowDirectories(admin, platform, context),
             () => PartitionChecks.Partitions(admin, context),
             () => PartitionChecks.InternalTopics(admin, context),
             () => GroupChecks.Groups(admin, options.Long(_lag)!.Value, context),

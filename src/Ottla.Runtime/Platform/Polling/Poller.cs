@@ -5,63 +5,58 @@ using Ottla.Runtime.Loops;
 
 namespace Ottla.Runtime.Platform.Polling;
 
-/// <summary>What a poller tells of: a connection or a listening socket.</summary>
-internal interface IPolled : IDisposable
-{
-    /// <param name="turn">That of the thread which calls.</param>
-    void OnEvents(uint events, Turn turn);
-}
-
-/// <summary>Waits for all sockets of a transport and runs what waits for them.</summary>
+/// <summary>Waits for all sockets of a transport, and runs what waits for them.</summary>
 /// <remarks>
-/// Each wait of the system brings a turn: the sockets that have news are served one after the other, then what they left to the turn's end
-/// is done together (<see cref="Turn"/>). Nothing that is run may block.
-/// One thread serves as long as it keeps up: fewer threads find more sockets ready at a time and leave the processors to others. Where it
-/// does not, <see cref="PollerWatch"/> calls helpers, which leave again; they wait for the same sockets, so none has a thread of its own.
-/// A descriptor that is closed leaves by itself; an event of a socket that went meanwhile finds nobody.
+/// One thread leads and serves everything while it keeps up: fewer threads find more sockets ready per call. If it is overloaded, helpers
+/// wait on the same epoll set for a while. If a thread blocks, another one finishes its round and takes over its lead. A socket that proved
+/// slow is served by workers (<see cref="PolledSocket"/>).
 /// </remarks>
 internal sealed class Poller : IDisposable
 {
-    /// <summary>How many sockets are served before the turn ends: a longer turn saves nothing and lets the first of them wait.</summary>
-    private const int EventsMax = 256;
-
-    /// <summary>How long a helper stays: two looks of the watch, so that one that is needed is called again before it leaves.</summary>
+    /// <summary>Two looks of the watch, so that a helper that is needed is called again before it leaves.</summary>
     private const int HelpMs = 2 * PollerWatch.PeriodMs;
 
-    /// <summary>How long <see cref="Dispose"/> waits for the thread. Its turn may be running code that waits for the caller.</summary>
+    /// <summary>How long <see cref="Dispose"/> waits for the leader. Its turn may be running code that waits for the caller.</summary>
     private const int StopMsMax = 1_000;
+
+    /// <summary>How many polling threads, and how many workers, can be blocked while one for each processor still runs.</summary>
+    private const int BlockedThreadsMax = 64;
 
     private const long WakeUp = 0;
 
     private readonly Descriptor _epoll = PollCalls.NewEpoll();
     private readonly Descriptor _wakeUp = PollCalls.NewWakeUp();
-    private readonly ConcurrentDictionary<long, IPolled> _polled = new();
-    private readonly SemaphoreSlim _calls = new(0);
+    private readonly ConcurrentDictionary<long, PolledSocket> _sockets = new();
+    private readonly WorkerThreads _pollers = new("poller", Environment.ProcessorCount + BlockedThreadsMax);
+    private readonly WorkerThreads _workers = new("poller-worker", Environment.ProcessorCount + BlockedThreadsMax);
+    private readonly TaskCompletionSource _stopped = new();
+    private readonly Lock _gate = new();
     private readonly PollerWatch _watch;
-    private readonly Thread _leader;
     private readonly int _helpersMax;
     private int _helpers;
-    private int _idleHelpers;
     private long _ids;
     private volatile bool _stopping;
 
     public Poller(int helpersMax)
     {
         _helpersMax = helpersMax;
-        _watch = new PollerWatch(CallHelp);
+        _watch = new(CallHelp, Relieve);
         PollCalls.Watch(_epoll, _wakeUp, WakeUp, PollCalls.In);
-        _leader = new Thread(Lead) { IsBackground = true, Name = "poller" };
-        _leader.Start();
+        _pollers.Post(() =>
+        {
+            _watch.Start();
+            Poll(leads: true, blocked: null);
+        });
     }
 
-    /// <summary>Processor time of the first of its threads, the one that serves as long as it keeps up.</summary>
+    /// <summary>The processor time of the leading thread.</summary>
     public TimeSpan Busy => _watch.Cpu;
 
-    /// <summary>Tells <paramref name="polled"/> of all that happens to the descriptor, from now on: each change once.</summary>
+    /// <summary>Reports each change of the descriptor to <paramref name="polled"/> once, from now on.</summary>
     public long Add(IPolled polled, SafeHandle descriptor)
     {
         var id = Interlocked.Increment(ref _ids);
-        _polled[id] = polled;
+        _sockets[id] = new(polled, _workers);
         try
         {
             ObjectDisposedException.ThrowIf(_stopping, this);
@@ -75,99 +70,64 @@ internal sealed class Poller : IDisposable
         }
     }
 
-    public void Remove(long id) => _polled.TryRemove(id, out _);
+    /// <summary>A closed descriptor leaves the epoll set by itself. An event that was already found is dropped.</summary>
+    public void Remove(long id) => _sockets.TryRemove(id, out _);
 
     /// <summary>Ends the threads after their turns and closes the remaining sockets, which fails the calls that wait for them.</summary>
     public void Dispose()
     {
-        lock (_calls)
+        lock (_gate)
         {
             if (_stopping) return;
             _stopping = true;
             PollCalls.Write(_wakeUp, 1, sizeof(long));
-            _calls.Release(_helpersMax);
         }
 
         _watch.Dispose();
-        if (Thread.CurrentThread != _leader) _leader.Join(StopMsMax);
-        foreach (var polled in _polled.Values) polled.Dispose();
+        _pollers.Retire();
+        _workers.Retire();
+        if (Turn.Current is null) _stopped.Task.Wait(StopMsMax);
+        foreach (var socket in _sockets.Values) socket.Target.Dispose();
     }
 
-    private void Lead()
+    /// <param name="leads">Whether to serve until the poller stops or this thread blocks.</param>
+    /// <param name="blocked">A round to finish first.</param>
+    /// <param name="helpMs">How long to serve without leading.</param>
+    private void Poll(bool leads, PollRound? blocked, int helpMs = 0)
     {
-        var events = new byte[EventsMax * PollCalls.EventBytes];
-        var turn = new Turn();
-        _watch.Begin();
-        while (!_stopping)
-        {
-            var count = Wait(events, Timeout.Infinite);
-            _watch.TurnBegins();
-            Serve(events, count, turn);
-            _watch.TurnEnds();
-        }
+        var round = new PollRound(_epoll, _sockets);
+        _watch.Add(round, leads);
+        if (blocked is not null) round.Finish(blocked, _watch);
+        var begun = Stopwatch.GetTimestamp();
+        while (!_stopping && (leads ? _watch.Leads(round) : Stopwatch.GetElapsedTime(begun).TotalMilliseconds < helpMs))
+            round.Serve(round.Wait(leads ? Timeout.Infinite : PollerWatch.PeriodMs), _watch);
+        _watch.Remove(round);
+        if (!_watch.Depose(round)) return;
 
-        // only now: closing the eventfd removes it from the epoll set, together with a wake-up that this thread has not seen yet
-        lock (_calls)
+        // Only now: closing the eventfd removes it from the epoll set, together with a wake-up that this thread has not seen yet.
+        lock (_gate)
         {
             _epoll.Dispose();
             _wakeUp.Dispose();
         }
-    }
 
-    private void Help()
-    {
-        var events = new byte[EventsMax * PollCalls.EventBytes];
-        var turn = new Turn();
-        while (true)
-        {
-            var begun = Stopwatch.GetTimestamp();
-            while (!_stopping && Stopwatch.GetElapsedTime(begun).TotalMilliseconds < HelpMs) Serve(events, Wait(events, PollerWatch.PeriodMs), turn);
-            lock (_calls) _idleHelpers++;
-            _calls.Wait();
-            if (_stopping) return;
-        }
+        _stopped.SetResult();
     }
 
     private void CallHelp()
     {
-        lock (_calls)
-        {
-            if (_idleHelpers > 0)
-            {
-                _idleHelpers--;
-                _calls.Release();
-            }
-            else if (_helpers < _helpersMax)
-            {
-                _helpers++;
-                new Thread(Help) { IsBackground = true, Name = "poller-helper" }.Start();
-            }
-        }
+        if (Interlocked.Increment(ref _helpers) > _helpersMax || !_pollers.TryPost(Help)) Interlocked.Decrement(ref _helpers);
     }
 
-    private int Wait(byte[] events, int timeoutMs)
+    private void Help()
     {
-        try
-        {
-            var count = PollCalls.Wait(_epoll, events, EventsMax, timeoutMs);
-            if (count >= 0) return count;
-            return Marshal.GetLastPInvokeError() == PollCalls.Interrupted ? 0 : throw PollCalls.Failed("epoll_wait");
-        }
-        catch (ObjectDisposedException)
-        {
-            return 0;
-        }
+        Poll(leads: false, blocked: null, HelpMs);
+        Interlocked.Decrement(ref _helpers);
     }
 
-    private void Serve(byte[] events, int count, Turn turn)
+    /// <summary>If no thread is free, the next look tries again.</summary>
+    private void Relieve(PollRound round)
     {
-        turn.Begin(isShared: count > 1);
-        for (var i = 0; i < count; i++)
-        {
-            var (what, id) = PollCalls.EventAt(events, i);
-            if (_polled.TryGetValue(id, out var polled)) polled.OnEvents(what, turn);
-        }
-
-        turn.End();
+        if (_watch.Leads(round) || round.HasWork) _pollers.TryPost(() => Poll(_watch.Depose(round), round));
     }
 }

@@ -1,49 +1,81 @@
 namespace Ottla.Runtime.Platform.Polling;
 
-/// <summary>Looks now and then whether the poller's thread keeps up, and calls for help where it does not.</summary>
+/// <summary>Checks every few milliseconds whether the polling threads keep up.</summary>
 /// <remarks>
-/// It does not when one turn lasts from one look to the next, or when the thread had a processor nearly all of the time. A thread that
-/// waits for a processor among others is not helped by more threads.
-/// Looks only while there is work, on a thread of its own: the thread pool's would look for more work after each look, which costs more
-/// than the look. <see cref="TurnBegins"/> and <see cref="TurnEnds"/> belong to the poller's thread.
+/// It looks only while there is work, on a thread of its own: a thread of the pool would search for more work after each look, which costs
+/// more than the look.
 /// </remarks>
-internal sealed class PollerWatch : IDisposable
+/// <param name="overloaded">Called when the leader's turn lasted a whole period, or it used a processor nearly all of that time.</param>
+/// <param name="blocked">Called with each round whose thread stayed in one step for a whole period.</param>
+internal sealed class PollerWatch(Action overloaded, Action<PollRound> blocked) : IDisposable
 {
-    /// <summary>How long a request may have to wait behind another one's before somebody else takes it.</summary>
+    /// <summary>A request waits behind another one for one to two periods before another thread takes it.</summary>
     public const int PeriodMs = 5;
 
     private const long BusyNanoseconds = PeriodMs * 900_000L;
 
-    private readonly Action _call;
     private readonly AutoResetEvent _begun = new(false);
+    private readonly Lock _gate = new();
+    private volatile PollRound[] _rounds = [];
+    private PollRound? _leader;
     private int _clock;
-    private int _turn;
-    private int _turnSeen;
+    private long _cpuOffset;
     private long _cpuSeen;
     private volatile bool _isLooking;
     private volatile bool _stopping;
 
-    public PollerWatch(Action call) => _call = call;
+    /// <summary>The processor time of the leading threads, each while it led. Any thread.</summary>
+    public TimeSpan Cpu => TimeSpan.FromMicroseconds(CpuNanoseconds / 1000);
 
-    /// <summary>Processor time that the thread has had. Any thread.</summary>
-    public TimeSpan Cpu => TimeSpan.FromMicroseconds(PollCalls.CpuNanoseconds(_clock) / 1000);
-
-    /// <summary>On the thread that is watched.</summary>
-    public void Begin()
+    private long CpuNanoseconds
     {
-        _clock = PollCalls.CpuClockOfThisThread();
-        new Thread(Run) { IsBackground = true, Name = "poller-watch" }.Start();
+        get
+        {
+            lock (_gate) return _cpuOffset + PollCalls.CpuNanoseconds(_clock);
+        }
     }
 
-    public void TurnBegins()
+    public void Start() => new Thread(Run) { IsBackground = true, Name = "poller-watch" }.Start();
+
+    /// <summary>Call it on the round's thread.</summary>
+    public void Add(PollRound round, bool leads)
     {
-        Volatile.Write(ref _turn, _turn + 1);
+        lock (_gate)
+        {
+            _rounds = [.. _rounds, round];
+            if (!leads) return;
+            (_leader, _clock) = (round, PollCalls.CpuClockOfThisThread());
+            _cpuOffset -= PollCalls.CpuNanoseconds(_clock);
+        }
+    }
+
+    public void Remove(PollRound round)
+    {
+        lock (_gate) _rounds = Array.FindAll(_rounds, other => other != round);
+    }
+
+    /// <summary>Ends the lead of a round. False if it does not lead.</summary>
+    public bool Depose(PollRound round)
+    {
+        lock (_gate)
+        {
+            if (_leader != round) return false;
+            (_cpuOffset, _leader, _clock) = (CpuNanoseconds, null, 0);
+            return true;
+        }
+    }
+
+    public bool Leads(PollRound round) => Volatile.Read(ref _leader) == round;
+
+    /// <summary>A turn has begun.</summary>
+    public void NoteWork()
+    {
+        // Orders the turn's count before the read, as Look does in reverse.
+        Interlocked.MemoryBarrier();
         if (_isLooking) return;
         _isLooking = true;
         _begun.Set();
     }
-
-    public void TurnEnds() => Volatile.Write(ref _turn, _turn + 1);
 
     public void Dispose()
     {
@@ -64,23 +96,27 @@ internal sealed class PollerWatch : IDisposable
         }
     }
 
-    /// <summary>False where nothing happened since the last look.</summary>
+    /// <summary>False if nothing has happened since the last look.</summary>
     private bool Look()
     {
-        var turn = Volatile.Read(ref _turn);
-        var cpu = PollCalls.CpuNanoseconds(_clock);
-        var isSame = turn == _turnSeen;
-        var isBusy = cpu - _cpuSeen >= BusyNanoseconds;
-        (_turnSeen, _cpuSeen) = (turn, cpu);
-        if (isSame && (turn & 1) == 0)
+        var cpu = CpuNanoseconds;
+        var (isOverloaded, isActive) = (cpu - _cpuSeen >= BusyNanoseconds, false);
+        _cpuSeen = cpu;
+        foreach (var round in _rounds)
         {
-            _isLooking = false;
-            Interlocked.MemoryBarrier();
-            // a turn that began meanwhile took it that somebody looks
-            return _isLooking = Volatile.Read(ref _turn) != turn;
+            var (before, now) = (round.Seen, round.Seen = (round.Turns, round.Steps));
+            var isInTurn = (now.Turns & 1) == 1;
+            isActive |= isInTurn || now != before;
+            if (isInTurn && now == before) blocked(round);
+            else if (isInTurn && now.Turns == before.Turns && Leads(round)) isOverloaded = true;
         }
 
-        if (isSame || isBusy) _call();
-        return true;
+        if (isOverloaded) overloaded();
+        if (isActive) return true;
+        _isLooking = false;
+        Interlocked.MemoryBarrier();
+
+        // A turn that began meanwhile assumed that this thread still looks.
+        return Array.Exists(_rounds, round => round.Turns != round.Seen.Turns) && (_isLooking = true);
     }
 }

@@ -66,7 +66,6 @@ internal static class CodeFaults
         [Plant.OpenTransactionsForgotten] = Patch.Before<ProducerState>("Load", typeof(TransactionFaults), nameof(TransactionFaults.NoneOpen)),
         [Plant.CleanerPassesOpenTransaction] = Patch.Before(typeof(CompactionRules), "Examine", typeof(TransactionFaults), nameof(TransactionFaults.AllStable)),
         [Plant.CleanerKeepsAborted] = Patch.Behind<CleanedTransactions>("TakeBatch", typeof(ReplicationFaults), nameof(ReplicationFaults.No)),
-        [Plant.TurnMixesPartitions] = Patch.Behind<SharedAppend>("GoesWith", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
     };
 
     public static void Add(Plant plant)

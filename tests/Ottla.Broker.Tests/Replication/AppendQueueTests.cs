@@ -8,12 +8,12 @@ using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Tests.Replication;
 
-public sealed class SharedAppendsTests
+public sealed class AppendQueueTests
 {
     private readonly List<FileCall> _writes = [];
     private Func<FileCall, Exception?> _fault = _ => null;
 
-    private delegate SharedAppend Share(Partition partition, string value, long producerId = -1, int sequence = -1);
+    private delegate QueuedAppend Share(Partition partition, string value, long producerId = -1, int sequence = -1);
 
     [Fact]
     public void Batches_of_one_turn_are_written_at_once_and_keep_their_order()
@@ -68,7 +68,7 @@ public sealed class SharedAppendsTests
         Assert.Equal(ErrorCode.None, spared.Outcome(out _).Error);
     }
 
-    private static List<PendingBatch> InOneTurn(Func<Share, List<SharedAppend>> add, ErrorCode[]? expected = null)
+    private static List<PendingBatch> InOneTurn(Func<Share, List<QueuedAppend>> add, ErrorCode[]? expected = null)
     {
         var turn = new Turn();
         turn.Begin(isShared: true);
@@ -79,11 +79,11 @@ public sealed class SharedAppendsTests
         return [.. outcomes.Select(outcome => outcome.pending)];
     }
 
-    private static SharedAppend Add(Turn turn, Partition partition, string value, long producerId = -1, int sequence = -1)
+    private static QueuedAppend Add(Turn turn, Partition partition, string value, long producerId = -1, int sequence = -1)
     {
         var bytes = (producerId < 0 ? Batch.Of(value) : Batch.From(producerId, sequence, value)).Memory.ToArray();
         Assert.True(BatchHeader.TryRead(bytes, out var header));
-        return turn.Gathering<SharedAppends>().Add(turn, partition, new PendingBatch(bytes, header), wantsAllReplicas: true);
+        return partition.Appends.Add(new PendingBatch(bytes, header), wantsAllReplicas: true, turn);
     }
 
     private Partition Hosted(string name)

@@ -1,0 +1,157 @@
+using System.Runtime.ExceptionServices;
+using Ottla.Log;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>The produced batches of one partition that are not appended yet. One thread at a time appends all that wait, with one write.</summary>
+/// <remarks>
+/// Any thread. A request whose partition is busy or slow waits here without holding a thread. Small requests of one turn also wait, until
+/// its end. Each connection has one request at a time, which bounds the queue. A fault is thrown to those whose batches it hit.
+/// </remarks>
+internal sealed class AppendQueue
+{
+    private readonly Lock _gate = new();
+    private readonly Partition _partition;
+    private readonly Action _drain;
+    private List<QueuedAppend> _waiting = [];
+    private List<QueuedAppend> _taken = [];
+    private PendingBatch[] _batches = [];
+
+    /// <summary>A thread is appending, or has been asked to. Only it uses <see cref="_taken"/> and <see cref="_batches"/>.</summary>
+    private bool _isOwned;
+
+    public AppendQueue(Partition partition) => (_partition, _drain) = (partition, Drain);
+
+    /// <summary>Appends on the calling thread, unless the partition is busy or slow.</summary>
+    public bool TryAppendNow(ref PendingBatch batch, bool wantsAllReplicas, out PartitionAppend outcome)
+    {
+        outcome = default;
+        if (_partition.IsSlow) return false;
+        lock (_gate)
+        {
+            if (_isOwned) return false;
+            _isOwned = true;
+        }
+
+        try
+        {
+            outcome = _partition.Append(new(ref batch), wantsAllReplicas);
+            return true;
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
+    /// <param name="batch">Its bytes must stay valid until the append is done.</param>
+    /// <param name="wantsAllReplicas">acks=all.</param>
+    /// <param name="turn">If set, the batch may be appended at its end. Otherwise a thread of the log directory appends it.</param>
+    public QueuedAppend Add(in PendingBatch batch, bool wantsAllReplicas, Turn? turn)
+    {
+        var append = new QueuedAppend(batch, wantsAllReplicas);
+        lock (_gate)
+        {
+            _waiting.Add(append);
+            if (_isOwned) return append;
+            _isOwned = true;
+        }
+
+        if (turn is null || _partition.IsSlow) _partition.PostToDisk(_drain);
+        else turn.AtEnd(_drain);
+        return append;
+    }
+
+    private void Drain()
+    {
+        lock (_gate) (_taken, _waiting) = (_waiting, _taken);
+        AppendTaken(wantsAllReplicas: _taken[0].WantsAllReplicas);
+        AppendTaken(wantsAllReplicas: !_taken[0].WantsAllReplicas);
+        _taken.Clear();
+        Release();
+    }
+
+    private void Release()
+    {
+        lock (_gate)
+        {
+            if (!(_isOwned = _waiting.Count > 0)) return;
+        }
+
+        _partition.PostToDisk(_drain);
+    }
+
+    private void AppendTaken(bool wantsAllReplicas)
+    {
+        if (_batches.Length < _taken.Count) _batches = new PendingBatch[Math.Max(_taken.Count, _batches.Length * 2)];
+        var count = 0;
+        foreach (var append in _taken)
+        {
+            if (append.WantsAllReplicas == wantsAllReplicas) _batches[count++] = append.Batch;
+        }
+
+        if (count == 0) return;
+        var (outcome, fault) = Append(_batches.AsSpan(0, count), wantsAllReplicas);
+        count = 0;
+        foreach (var append in _taken)
+        {
+            if (append.WantsAllReplicas == wantsAllReplicas) append.Complete(outcome, _batches[count++], fault);
+        }
+
+        // They refer to the frames of their requests.
+        _batches.AsSpan(0, count).Clear();
+    }
+
+    private (PartitionAppend Outcome, ExceptionDispatchInfo? Fault) Append(Span<PendingBatch> batches, bool wantsAllReplicas)
+    {
+        try
+        {
+            return (_partition.Append(batches, wantsAllReplicas), null);
+        }
+#pragma warning disable CA1031 // It is thrown again in each request.
+        catch (Exception fault) when (fault is not InvariantException)
+#pragma warning restore CA1031
+        {
+            return (default, ExceptionDispatchInfo.Capture(fault));
+        }
+    }
+}
+
+/// <summary>One batch in an <see cref="AppendQueue"/>, and its outcome. Only its request may wait for it.</summary>
+internal sealed class QueuedAppend(PendingBatch batch, bool wantsAllReplicas)
+{
+    private static readonly TaskCompletionSource _completed = new();
+
+    private PendingBatch _batch = batch;
+    private PartitionAppend _outcome;
+    private ExceptionDispatchInfo? _fault;
+    private TaskCompletionSource? _waiter;
+
+    public bool WantsAllReplicas => wantsAllReplicas;
+
+    public ref readonly PendingBatch Batch => ref _batch;
+
+    /// <summary>Completes when <see cref="Outcome"/> is known. Allocates only if that is not yet so.</summary>
+    public Task WhenDone()
+    {
+        if (Volatile.Read(ref _waiter) == _completed) return Task.CompletedTask;
+        var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return Interlocked.CompareExchange(ref _waiter, waiter, null) is null ? waiter.Task : Task.CompletedTask;
+    }
+
+    public void Complete(in PartitionAppend outcome, in PendingBatch appended, ExceptionDispatchInfo? fault)
+    {
+        (_outcome, _batch, _fault) = (outcome, appended, fault);
+        Interlocked.Exchange(ref _waiter, _completed)?.SetResult();
+    }
+
+    /// <summary>What <see cref="Partition.Append"/> returned or threw.</summary>
+    public PartitionAppend Outcome(out PendingBatch appended)
+    {
+        _fault?.Throw();
+        appended = _batch;
+        return _outcome;
+    }
+}

@@ -1,0 +1,151 @@
+using Ottla.Log;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Replication.Following;
+
+/// <content>
+/// Keeps a slow log from delaying the other partitions of its fetcher. Its records are copied and appended on a thread of its directory,
+/// and it is left out of fetches meanwhile. If an append stalls without warning, a new run of the fetch loop replaces the blocked one.
+/// </content>
+internal sealed partial class ReplicaFetcher
+{
+    /// <summary>Beyond this many copied bytes, the records of a slow log are dropped and fetched again later.</summary>
+    private const int DetachedBytesMax = 32 << 20;
+
+    private static readonly TimeSpan _stallLimit = TimeSpan.FromMilliseconds(100);
+
+    private readonly ITimer _watchdog;
+
+    // These three are guarded by the brain's lock.
+    private readonly List<Task> _tasks = [];
+    private FetchRun? _obeying;
+    private long _detachedBytes;
+
+    /// <summary>Ends when the orders are on the disk as far as flush.messages asks: the leader takes the next fetch offset as safe here.</summary>
+    private async Task ObeyAll(FetchResponse response, FetchRun run)
+    {
+        lock (_brain)
+        {
+            foreach (var order in _brain.Read(response, _context.NowMs))
+            {
+                _bytes += order.Records.Length;
+                run.Orders.Enqueue(order);
+            }
+
+            if (run.Orders.Count == 0) return;
+            (_obeying, run.Flushing) = (run, null);
+        }
+
+        _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
+        while (NextOrder(run) is { } order)
+        {
+            var flushed = Obey(order, run.Room)?.FlushIfDue();
+            lock (_brain)
+            {
+                if (!run.IsReplaced)
+                {
+                    run.Current = null;
+                    if (flushed is not null) (run.Flushing ??= []).Add(flushed);
+                    continue;
+                }
+            }
+
+            await ResumeAfter(flushed, order).ConfigureAwait(false);
+            return;
+        }
+
+        if (run.IsReplaced) return;
+        _watchdog.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        if (run.Flushing is not null) await Task.WhenAll(run.Flushing).ConfigureAwait(false);
+    }
+
+    /// <summary>The next order for a log that is not slow; null if there is none, or the run was replaced.</summary>
+    private FollowerOrder? NextOrder(FetchRun run)
+    {
+        lock (_brain)
+        {
+            while (run.Orders.TryDequeue(out var order))
+            {
+                if (_partitions.GetValueOrDefault(order.Key)?.IsSlow != true) return run.Current = order;
+                Detach(order);
+            }
+
+            if (_obeying == run) _obeying = null;
+            return null;
+        }
+    }
+
+    private void TakeOver()
+    {
+        lock (_brain)
+        {
+            if (_obeying is not { } blocked || _stopping.IsCancellationRequested) return;
+            (_obeying, blocked.IsReplaced) = (null, true);
+            if (blocked.Current is { } current) _brain.Suspend(current);
+            while (blocked.Orders.TryDequeue(out var order)) Detach(order);
+            Track(Run(blocked.Flushing));
+        }
+    }
+
+    /// <summary>The caller holds the brain's lock.</summary>
+    private void Detach(FollowerOrder order)
+    {
+        if (!_partitions.TryGetValue(order.Key, out var partition)) return;
+        _brain.Suspend(order);
+        if (_detachedBytes >= DetachedBytesMax)
+        {
+            _brain.Resume(order, _context.NowMs + _context.Limits.BackoffMs);
+            return;
+        }
+
+        _detachedBytes += order.Records.Length;
+        Track(ObeyOnDisk(partition, order with { Records = order.Records.ToArray() }));
+    }
+
+    private async Task ObeyOnDisk(Partition partition, FollowerOrder order)
+    {
+        // Leaves the caller's lock.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var obeyed = new TaskCompletionSource<Task?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        partition.PostToDisk(() => obeyed.SetResult(Obey(order, new PendingBatch[BatchesAtOnce])?.FlushIfDue()));
+        var flushed = await obeyed.Task.ConfigureAwait(false);
+        lock (_brain) _detachedBytes -= order.Records.Length;
+        await ResumeAfter(flushed, order).ConfigureAwait(false);
+    }
+
+    private async Task ResumeAfter(Task? flushed, FollowerOrder order)
+    {
+        if (flushed is not null) await flushed.ConfigureAwait(false);
+        lock (_brain)
+        {
+            _brain.Resume(order, notBeforeMs: 0);
+            _wake.TrySetResult();
+        }
+    }
+
+    /// <summary>The caller holds the brain's lock.</summary>
+    private void Track(Task task)
+    {
+        _tasks.RemoveAll(static other => other.IsCompleted);
+        _tasks.Add(task);
+    }
+
+    private List<Task> Unfinished()
+    {
+        lock (_brain) return _tasks.FindAll(static task => !task.IsCompleted);
+    }
+
+    /// <summary>One run of the fetch loop, and how far it is with its response.</summary>
+    private sealed class FetchRun
+    {
+        public PendingBatch[] Room { get; } = new PendingBatch[BatchesAtOnce];
+
+        public Queue<FollowerOrder> Orders { get; } = [];
+
+        public FollowerOrder? Current { get; set; }
+
+        public List<Task>? Flushing { get; set; }
+
+        public bool IsReplaced { get; set; }
+    }
+}

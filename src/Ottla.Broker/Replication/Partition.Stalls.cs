@@ -1,0 +1,104 @@
+using Ottla.Log;
+using Ottla.Log.Directories;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Replication;
+
+/// <content>Notices when writes to the log stall, and then moves them to the threads of its directory.</content>
+internal sealed partial class Partition
+{
+    /// <summary>After a stall, the log counts as slow for this many times the stall's length.</summary>
+    private const int SlowFactor = 100;
+
+    private const int SlowSecondsMax = 10;
+
+    /// <summary>Up to this size, waiting fetches are answered by the thread that appended. Larger records would delay its other sockets.</summary>
+    private const int ResumeBytesMax = 32 << 10;
+
+    private AppendQueue? _appends;
+    private EventLoop? _diskLoop;
+    private LogDirectory? _diskLoopDirectory;
+    private long _writingSince;
+    private long _slowUntil;
+
+    public AppendQueue Appends => _appends ?? Interlocked.CompareExchange(ref _appends, new(this), null) ?? _appends;
+
+    /// <summary>Null before the log is opened, and after the partition has left this broker.</summary>
+    public LogDirectory? Directory => _hosted?.Directory;
+
+    /// <summary>Whether taking the writer lock or writing would probably block the calling thread.</summary>
+    public bool IsSlow
+    {
+        get
+        {
+            var (since, until) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _slowUntil));
+            return (since != 0 && context.Time.GetElapsedTime(since) >= DiskActivity.Stall) || (until != 0 && context.Time.GetTimestamp() < until)
+                || Directory?.Writes.IsSaturated == true;
+        }
+    }
+
+    /// <summary>Runs work for this partition on a thread of its log directory, in the order of the calls.</summary>
+    public void PostToDisk(Action work)
+    {
+        EventLoop? loop;
+        lock (Appends)
+        {
+            if (Directory is { } directory && directory != _diskLoopDirectory)
+                (_diskLoop, _diskLoopDirectory) = (context.Threads.NewLoop(directory, "appends"), directory);
+            loop = _diskLoop;
+        }
+
+        // Without a log, the work is only a refusal.
+        if (loop is null) work();
+        else loop.Post(work);
+    }
+
+    /// <summary>Await this before taking the writer lock. If the log is slow, the caller continues on a thread of its directory.</summary>
+    public Task LeaveThreadIfSlow()
+    {
+        if (!IsSlow) return Task.CompletedTask;
+        var moved = new TaskCompletionSource();
+        PostToDisk(moved.SetResult);
+        return moved.Task;
+    }
+
+    private static Turn? TurnForFetches(HostedLog hosted, ReadOnlySpan<PendingBatch> batches)
+    {
+        var bytes = 0L;
+        foreach (ref readonly var batch in batches) bytes += batch.Bytes.Length;
+        return bytes <= ResumeBytesMax && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
+    }
+
+    /// <summary>Takes the writer lock for an append, and times it until it is disposed of.</summary>
+    private readonly ref struct TimedWrite
+    {
+        private readonly Partition _partition;
+        private readonly HostedLog _hosted;
+        private readonly DiskActivity.Operation _operation;
+
+        public TimedWrite(Partition partition, HostedLog hosted)
+        {
+            (_partition, _hosted) = (partition, hosted);
+            _operation = hosted.Directory.Writes.Begin();
+            hosted.Writer.Enter();
+            Volatile.Write(ref partition._writingSince, _operation.Started);
+        }
+
+        public void Dispose()
+        {
+            _partition.NoteWritten(_operation.Started);
+            _hosted.Writer.Exit();
+            _operation.Dispose();
+        }
+    }
+
+    private void NoteWritten(long started)
+    {
+        var now = context.Time.GetTimestamp();
+        if (context.Time.GetElapsedTime(started, now) >= DiskActivity.Stall)
+            Volatile.Write(ref _slowUntil, now + Math.Min((now - started) * SlowFactor, SlowSecondsMax * context.Time.TimestampFrequency));
+        else if (_slowUntil != 0 && now >= _slowUntil) Volatile.Write(ref _slowUntil, 0);
+        Volatile.Write(ref _writingSince, 0);
+    }
+}

@@ -1,0 +1,52 @@
+using System.Text.RegularExpressions;
+using Ottla.Client.Admin;
+using Ottla.Configuration.Catalogs;
+using Ottla.Network;
+using Ottla.Network.Pages;
+
+namespace Ottla.Cli.Tools.Checkup;
+
+/// <summary>Finds slow log directories. Kafka's protocol does not tell them, so they are read from the metrics of Ottla's brokers.</summary>
+internal static class DiskChecks
+{
+    private const string Series = "ottla_log_directory_slow{logDirectory=\"";
+
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);
+
+    /// <summary>Says nothing about a broker whose metrics cannot be read from here.</summary>
+    public static async Task<IReadOnlyList<Finding>> SlowDirectories(AdminClient admin, NetworkPlatform platform, CliContext context)
+    {
+        var cluster = await admin.Nodes.Describe(includeFenced: false, context.Cancelled);
+        var samples = await Task.WhenAll(cluster.Nodes.Select(node => ReadMetrics(admin, node.Id, node.Host, cluster.ClusterId, platform, context)));
+        return
+        [
+            .. from broker in cluster.Nodes.Zip(samples)
+               from sample in broker.Second
+               where sample.Value == "1" && sample.Name.StartsWith(Series, StringComparison.Ordinal)
+               select Finding.Bad(
+                   $"the log directory {Regex.Unescape(sample.Name[Series.Length..^2])} of broker {broker.First.Id} is slow: a read or write took 100 ms or more "
+                   + "within the last minute",
+                   "check the disk with iostat -x, and a cloud volume's throughput and IOPS limits; only clients of its partitions are delayed"),
+        ];
+    }
+
+    private static async Task<List<(string Name, string Value)>> ReadMetrics(
+        AdminClient admin, int id, string host, string? clusterId, NetworkPlatform platform, CliContext context)
+    {
+        using var late = new CancellationTokenSource(_patience, context.Time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, context.Cancelled);
+        try
+        {
+            var described = await admin.DescribeConfigs([new(ConfigResourceType.Broker, $"{id}")], [OwnConfig.HttpListenerName], ending.Token);
+            var listener = described[0].Entries.FirstOrDefault(entry => entry.Name == OwnConfig.HttpListenerName)?.Value;
+            if (NodeSite.Of(listener, host) is not { } site) return [];
+            var tls = site.IsHttps ? platform.Security?.Tls?.Invoke() : null;
+            var page = await NodePage.Get(context.Transport, site.Address, "/metrics", MetricsPage.PageBytesMax, tls, context.MetricsToken, ending.Token);
+            return page.IsOk && page.HasHeader(NodePage.IdentityHeader, $"{clusterId}/{id}") ? MetricsPage.Samples(page) : [];
+        }
+        catch (Exception failed) when (failed is IOException or Client.BrokerException or OperationCanceledException && !context.Cancelled.IsCancellationRequested)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,20 @@
+namespace Ottla.Network.Pages;
+
+/// <summary>Where a node serves HTTP.</summary>
+public sealed record NodeSite(NodeAddress Address, bool IsHttps)
+{
+    private const string Https = "https://";
+
+    /// <summary>Null if the node has no HTTP listener.</summary>
+    /// <param name="listener">Its `ottla.http.listener`.</param>
+    /// <param name="host">Its advertised host, for a listener on all addresses.</param>
+    public static NodeSite? Of(string? listener, string host)
+    {
+        var isHttps = listener?.StartsWith(Https, StringComparison.OrdinalIgnoreCase) == true;
+        var address = (isHttps ? listener![Https.Length..] : listener) ?? "";
+        if (address.LastIndexOf(':') is not (>= 0 and var colon) || !int.TryParse(address.AsSpan(colon + 1), out var port)) return null;
+        return new(new(address[..colon].Trim('[', ']') is not ("" or "0.0.0.0" or "::") and var bound ? bound : host, port), isHttps);
+    }
+
+    public override string ToString() => $"{(IsHttps ? Https : "http://")}{Address}";
+}

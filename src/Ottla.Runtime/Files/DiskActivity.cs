@@ -1,0 +1,73 @@
+namespace Ottla.Runtime.Files;
+
+/// <summary>The reads or the writes that are in progress in one log directory, and how long recent ones took.</summary>
+/// <remarks>Any thread, without a lock. A thread usually gets the same slot, and the first eight threads use different cache lines.</remarks>
+public sealed class DiskActivity(TimeProvider time, int stalledMax)
+{
+    /// <summary>An operation that takes this long is worth a thread switch.</summary>
+    public static readonly TimeSpan Stall = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>An operation that takes this long is reported as slow.</summary>
+    public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
+
+    private const int Slots = 64;
+    private const int SlotStride = 9;
+
+    private readonly long[] _started = new long[Slots];
+    private readonly long _stallTicks = (long)(Stall.TotalSeconds * time.TimestampFrequency);
+    private long _lastStall;
+    private long _lastSlow;
+    private long _slowCount;
+
+    public long SlowCount => Volatile.Read(ref _slowCount);
+
+    /// <summary>So many operations are stalled that further ones should not occupy a thread.</summary>
+    public bool IsSaturated => Slots - _started.AsSpan().Count(0L) >= stalledMax && CountOlderThan(Stall) >= stalledMax;
+
+    /// <summary>An operation stalled within the last second.</summary>
+    public bool HasStalled => IsWithin(Volatile.Read(ref _lastStall), TimeSpan.FromSeconds(1));
+
+    /// <summary>A slow operation is in progress, or ended within the last minute.</summary>
+    public bool IsSlow => IsWithin(Volatile.Read(ref _lastSlow), TimeSpan.FromMinutes(1)) || CountOlderThan(Slow) > 0;
+
+    /// <summary>The result must be disposed of when the operation ends.</summary>
+    public Operation Begin()
+    {
+        var now = Math.Max(1, time.GetTimestamp());
+        for (int slot = Environment.CurrentManagedThreadId * SlotStride, left = Slots; left > 0; slot++, left--)
+        {
+            if (Interlocked.CompareExchange(ref _started[slot & (Slots - 1)], now, 0) == 0) return new(this, slot & (Slots - 1), now);
+        }
+
+        return new(this, -1, now);
+    }
+
+    private void End(int slot, long started)
+    {
+        if (slot >= 0) Volatile.Write(ref _started[slot], 0);
+        var now = time.GetTimestamp();
+        if (now - started < _stallTicks) return;
+        Volatile.Write(ref _lastStall, now);
+        if (time.GetElapsedTime(started, now) < Slow) return;
+        Volatile.Write(ref _lastSlow, now);
+        Interlocked.Increment(ref _slowCount);
+    }
+
+    private bool IsWithin(long moment, TimeSpan period) => moment != 0 && time.GetElapsedTime(moment) < period;
+
+    private int CountOlderThan(TimeSpan age)
+    {
+        var (now, count) = (time.GetTimestamp(), 0);
+        foreach (var started in _started) count += started != 0 && time.GetElapsedTime(started, now) >= age ? 1 : 0;
+        return count;
+    }
+
+    /// <summary>The default value stands for an operation that is not measured.</summary>
+    public readonly struct Operation(DiskActivity? activity, int slot, long started) : IDisposable
+    {
+        /// <summary>A timestamp above zero.</summary>
+        public long Started => started;
+
+        public void Dispose() => activity?.End(slot, started);
+    }
+}

@@ -1,0 +1,98 @@
+using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Runtime.Platform.Polling;
+
+/// <summary>The rounds of one polling thread: it waits for events, delivers them, and then runs what they left to the turn's end.</summary>
+/// <remarks>Another thread can finish a round whose thread is blocked. Each event and each item is taken by exactly one of them.</remarks>
+internal sealed class PollRound
+{
+    /// <summary>A longer turn saves nothing, and delays the first of its sockets.</summary>
+    private const int EventsMax = 256;
+
+    private readonly Descriptor _epoll;
+    private readonly ConcurrentDictionary<long, PolledSocket> _sockets;
+    private readonly byte[] _events = new byte[EventsMax * PollCalls.EventBytes];
+    private readonly Turn _turn = new();
+    private readonly Lock _gate = new();
+    private readonly Action _step;
+    private volatile int _count;
+    private volatile int _next;
+    private volatile int _turns;
+    private volatile int _steps;
+
+    /// <summary>Must be created on its thread.</summary>
+    public PollRound(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets) => (_epoll, _sockets, _step) = (epoll, sockets, () => _steps++);
+
+    /// <summary>Counts the beginnings and ends of turns, so it is odd during one.</summary>
+    public int Turns => _turns;
+
+    /// <summary>Counts turns, delivered events and items.</summary>
+    public int Steps => _steps;
+
+    /// <summary>Whether anything waits behind the current step.</summary>
+    public bool HasWork => _next < _count || _turn.HasWork;
+
+    /// <summary>What <see cref="PollerWatch"/> saw last.</summary>
+    public (int Turns, int Steps) Seen { get; set; }
+
+    /// <summary>Returns the number of events.</summary>
+    public int Wait(int timeoutMs)
+    {
+        try
+        {
+            var count = PollCalls.Wait(_epoll, _events, EventsMax, timeoutMs);
+            if (count >= 0) return count;
+            return Marshal.GetLastPInvokeError() == PollCalls.Interrupted ? 0 : throw PollCalls.Failed("epoll_wait");
+        }
+        catch (ObjectDisposedException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>Serves the events of the last wait.</summary>
+    public void Serve(int count, PollerWatch watch)
+    {
+        lock (_gate) (_next, _count) = (0, count);
+        Serve(this, isShared: count > 1, watch);
+    }
+
+    /// <summary>Serves what is left of a round whose thread is blocked.</summary>
+    public void Finish(PollRound blocked, PollerWatch watch) => Serve(blocked, isShared: false, watch);
+
+    private void Serve(PollRound source, bool isShared, PollerWatch watch)
+    {
+        _steps++;
+        _turns++;
+        watch.NoteWork();
+        _turn.Begin(isShared);
+        while (source.TryTake(out var events, out var id))
+        {
+            _steps++;
+            if (_sockets.TryGetValue(id, out var socket)) socket.Deliver(events, _turn);
+        }
+
+        while (source != this && source._turn.HasWork)
+        {
+            _steps++;
+            source._turn.RunNext();
+        }
+
+        _turn.End(_step);
+        _turns++;
+    }
+
+    private bool TryTake(out uint events, out long id)
+    {
+        (events, id) = (0, 0);
+        if (_next >= _count) return false;
+        lock (_gate)
+        {
+            if (_next >= _count) return false;
+            (events, id) = PollCalls.EventAt(_events, _next++);
+            return true;
+        }
+    }
+}

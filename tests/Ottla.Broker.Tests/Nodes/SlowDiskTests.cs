@@ -1,0 +1,156 @@
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>A file system call blocks until the test releases it, so whatever completes meanwhile did not wait for it.</summary>
+public sealed class SlowDiskTests : IDisposable
+{
+    /// <summary>More than all the threads that may block.</summary>
+    private const int Crowd = 200;
+
+    private readonly BlockingDisk _disk = new();
+    private readonly List<WireClient> _clients = [];
+
+    public void Dispose()
+    {
+        _disk.Dispose();
+        foreach (var client in _clients) client.Dispose();
+    }
+
+    [Theory]
+    [InlineData(FileOperation.Write, 10)]
+    [InlineData(FileOperation.Write, 10_000)]
+    [InlineData(FileOperation.Open, 10)]
+    [InlineData(FileOperation.Flush, 10)]
+    public async Task Producers_of_a_blocked_log_delay_nobody_else_and_lose_nothing(FileOperation operation, int valueBytes)
+    {
+        await using var node = await TestNode.Start(_disk.Files);
+        using var releasing = _disk;
+        var other = await Connect(node);
+        var slow = await other.CreateTopic("slow", 1, ("flush.messages", "1"), ("internal.segment.bytes", "10100"));
+        var fast = await other.CreateTopic("fast", 1, ("flush.messages", "1"));
+
+        // The next batch rolls the segment.
+        await other.Produce(slow, Batch.Of(new string('x', 10_000)));
+        _disk.Block(operation, "/slow-0/", ".log");
+        List<Task<ProduceResponse.PartitionProduceResponse>> waiting = [];
+        while (waiting.Count < Crowd) waiting.Add((await Connect(node)).Produce(slow, Batch.Of(new string('x', valueBytes))));
+        await _disk.WhenBlocked(1);
+
+        await IsServed(await Connect(node), fast);
+        Assert.DoesNotContain(waiting, answer => answer.IsCompleted);
+        Assert.Equal(1, _disk.Blocked);
+        _disk.Release();
+        Assert.Equal(Enumerable.Range(1, Crowd), (await Task.WhenAll(waiting)).Select(answer => (int)answer.BaseOffset).Order());
+    }
+
+    [Fact]
+    public async Task A_blocked_directory_with_many_partitions_holds_few_threads_and_is_named_by_a_metric()
+    {
+        await using var node = await TestNode.Start(_disk.Files);
+        using var releasing = _disk;
+        var other = await Connect(node);
+        var slow = await other.CreateTopic("slow", Crowd);
+        Assert.Equal(0, (await node.Metrics())["ottla_log_directory_slow{logDirectory=\"/data\"}"]);
+        _disk.Block(FileOperation.Write, "/slow-", ".log");
+        List<Task<ProduceResponse.PartitionProduceResponse>> waiting = [];
+        while (waiting.Count < Crowd) waiting.Add((await Connect(node)).Produce(slow, Batch.Of("x"), partition: waiting.Count));
+        await _disk.WhenBlocked(20);
+
+        Assert.Single((await (await Connect(node)).Ask<MetadataResponse>(new MetadataRequest { Topics = null }, 12)).Topics);
+        await Patience.Until(node.Metrics, metrics => metrics["ottla_log_directory_slow{logDirectory=\"/data\"}"] == 1);
+        Assert.InRange(_disk.Blocked, 20, Crowd / 2);
+        _disk.Release();
+        Assert.All(await Task.WhenAll(waiting), answer => Assert.Equal(ErrorCode.None, answer.ErrorCode));
+    }
+
+    [Fact]
+    public async Task Consumers_of_blocked_old_records_delay_nobody_else()
+    {
+        await using var node = await TestNode.Start(_disk.Files);
+        using var releasing = _disk;
+        var other = await Connect(node);
+        var (slow, fast) = (await other.CreateTopic("slow"), await other.CreateTopic("fast"));
+        await other.Produce(slow, Batch.Of([.. Enumerable.Repeat("x", 10_001)]));
+        _disk.Block(FileOperation.Read, "/slow-0/", ".log");
+        List<Task<FetchResponse.PartitionData>> waiting = [];
+        while (waiting.Count < Crowd) waiting.Add((await Connect(node)).Fetch(slow, 0));
+        await _disk.WhenBlocked(16);
+
+        await IsServed(await Connect(node), fast);
+        _disk.Release();
+        Assert.All(await Task.WhenAll(waiting), answer => Assert.Equal(ErrorCode.None, answer.ErrorCode));
+        Assert.Equal(10_001, (await other.Values(slow)).Length);
+    }
+
+    [Fact]
+    public async Task Large_requests_for_a_blocked_log_leave_memory_for_others_and_are_asked_to_come_again()
+    {
+        await using var node = await TestNode.Start(_disk.Files);
+        using var releasing = _disk;
+        var other = await Connect(node);
+        var (slow, fast) = (await other.CreateTopic("slow"), await other.CreateTopic("fast"));
+        var value = new string('x', 500_000);
+        _disk.Block(FileOperation.Write, "/slow-0/", ".log");
+        List<Task<Exception?>> waiting = [];
+        while (waiting.Count < 100)
+        {
+            var client = await Connect(node);
+            waiting.Add(Record.ExceptionAsync(() => client.Produce(slow, Batch.Of(value))).AsTask());
+            await Patience.Until(node.Metrics, metrics => metrics["ottla_log_directory_slow{logDirectory=\"/data\"}"] == 1);
+        }
+
+        Assert.Equal(ErrorCode.None, (await other.Produce(fast, Batch.Of(value))).ErrorCode);
+        _disk.Release();
+        var acknowledged = (await Task.WhenAll(waiting)).Count(failure => failure is null);
+        Assert.InRange(acknowledged, 1, 99);
+        Assert.Equal(acknowledged, (await other.Fetch(slow, 0)).HighWatermark);
+    }
+
+    [Fact]
+    public async Task A_follower_with_a_blocked_log_goes_on_replicating_the_others()
+    {
+        await using var cluster = await TestCluster.Start(["broker,controller", "broker"], ("min.insync.replicas", "2"), ("replica.lag.time.max.ms", "600000"));
+        using var releasing = _disk;
+        using var client = await cluster.Connect(1);
+        var (slow, fast) = (await Create("slow"), await Create("fast"));
+        _disk.Block(FileOperation.Write, "/slow-0/", ".log");
+        cluster.BeforeFileCall = (node, call) =>
+        {
+            if (node == 2) _disk.Before(call);
+        };
+        await client.Ask<ProduceResponse>(TopicClient.ProduceTo(slow, Batch.Of("first"), acks: 1), 13);
+        await _disk.WhenBlocked(1);
+
+        for (var record = 0; record < 3; record++) Assert.Equal(ErrorCode.None, (await client.Produce(fast, Batch.Of("served"))).ErrorCode);
+        Assert.Empty(await client.Values(slow));
+        _disk.Release();
+        foreach (var value in new[] { "second", "third" }) Assert.Equal(ErrorCode.None, (await client.Produce(slow, Batch.Of(value))).ErrorCode);
+        Assert.Equal(3, (await client.Fetch(slow, 0)).HighWatermark);
+
+        async Task<Topic> Create(string name)
+        {
+            var request = new CreateTopicsRequest
+            {
+                Topics = [new() { Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [1, 2] }] }],
+                TimeoutMs = 20_000,
+            };
+            return new(name, (await client.Ask<CreateTopicsResponse>(request, 7)).Topics[0].TopicId);
+        }
+    }
+
+    private static async Task IsServed(WireClient client, Topic topic)
+    {
+        Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("served"))).ErrorCode);
+        Assert.Equal(["served"], await client.Values(topic));
+        await client.CreateTopic("another");
+    }
+
+    private async Task<WireClient> Connect(TestNode node)
+    {
+        _clients.Add(await node.Connect());
+        return _clients[^1];
+    }
+}
