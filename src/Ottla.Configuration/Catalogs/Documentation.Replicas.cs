@@ -61,6 +61,9 @@ internal static partial class Documentation
         errors.deadletterqueue.topic.name.prefix Required prefix for the names of dead letter queue topics.
         errors.deadletterqueue.topic.name Dead letter queue topic for records that the group could not process. Empty disables it.
         errors.deadletterqueue.copy.record.enable Whether the dead letter queue receives a copy of the record or only its location.
+        ottla.errors.deadletterqueue.copy.headers.enable Whether a dead letter keeps the headers of the original record.
+        ottla.share.retry.backoff.ms Delay before a share group's record is delivered a second time. It doubles with each delivery; 0 disables it.
+        ottla.share.retry.backoff.max.ms Maximum delay before a share group's record is delivered again.
         errors.deadletterqueue.group.enable Whether groups may use this topic as a dead letter queue.
         """;
 }

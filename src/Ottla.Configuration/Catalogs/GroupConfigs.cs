@@ -50,6 +50,10 @@ public static class GroupConfigs
         share.renew.acknowledge.enable            bool     true        *              mid
         share.session.timeout.ms                  int      45000       1..            mid
 
+        # share groups, Ottla only; internal, so that DescribeConfigs lists them only where they are set
+        ottla.errors.deadletterqueue.copy.headers.enable bool false     *              mid   internal
+        ottla.share.retry.backoff.max.ms          int      300000      0..            mid   internal
+        ottla.share.retry.backoff.ms              int      0           0..            mid   internal
         # streams groups (KIP-1071)
         streams.acceptable.recovery.lag    long     10000       0..            mid   internal
         streams.assignment.interval.ms     int      1000        0..            mid

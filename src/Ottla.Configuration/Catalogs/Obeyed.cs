@@ -21,7 +21,7 @@ public static class Obeyed
 
     public static bool ByTopic(string name) => (_ofTopics ??= Read(OfTopics)).Contains(name);
 
-    public static bool ByGroup(string name) => name is "consumer.session.timeout.ms" or "consumer.heartbeat.interval.ms" or "consumer.assignment.interval.ms";
+    public static bool ByGroup(string name) => GroupConfigs.Catalog.Knows(name) && WithoutEffect.Reason(name) is null;
 
     /// <summary>A broker config with or without a `listener.name.` prefix.</summary>
     internal static bool ByBrokerOrListener(string name) => ListenerConfigs.BaseNameOf(name) is var baseName && baseName != name ? ByListener(baseName) : ByBroker(name);
@@ -51,6 +51,23 @@ public static class Obeyed
         group.consumer.min.session.timeout.ms group.consumer.min.heartbeat.interval.ms group.consumer.min.assignment.interval.ms
         group.consumer.max.session.timeout.ms group.consumer.max.heartbeat.interval.ms group.consumer.max.assignment.interval.ms
         group.consumer.assignors group.consumer.migration.policy group.consumer.regex.refresh.interval.ms
+        group.share.session.timeout.ms group.share.heartbeat.interval.ms group.share.assignment.interval.ms group.share.max.size
+        group.share.min.session.timeout.ms group.share.min.heartbeat.interval.ms group.share.min.assignment.interval.ms
+        group.share.max.session.timeout.ms group.share.max.heartbeat.interval.ms group.share.max.assignment.interval.ms
+        group.share.delivery.count.limit group.share.min.delivery.count.limit group.share.max.delivery.count.limit
+        group.share.record.lock.duration.ms group.share.min.record.lock.duration.ms group.share.max.record.lock.duration.ms
+        group.share.partition.max.record.locks group.share.min.partition.max.record.locks group.share.max.partition.max.record.locks
+        group.share.max.share.sessions errors.deadletterqueue.auto.create.topics.enable errors.deadletterqueue.topic.name.prefix
+        share.coordinator.append.linger.ms share.coordinator.cold.partition.snapshot.interval.ms share.coordinator.load.buffer.size
+        share.coordinator.snapshot.update.records.per.snapshot share.coordinator.write.timeout.ms share.coordinator.state.topic.min.isr
+        share.coordinator.state.topic.num.partitions share.coordinator.state.topic.replication.factor
+        share.coordinator.state.topic.segment.bytes share.coordinator.state.topic.prune.interval.ms
+        group.streams.session.timeout.ms group.streams.heartbeat.interval.ms group.streams.assignment.interval.ms group.streams.max.size
+        group.streams.min.session.timeout.ms group.streams.min.heartbeat.interval.ms group.streams.min.assignment.interval.ms
+        group.streams.max.session.timeout.ms group.streams.max.heartbeat.interval.ms group.streams.max.assignment.interval.ms
+        group.streams.initial.rebalance.delay.ms group.streams.num.standby.replicas group.streams.max.standby.replicas
+        group.streams.rack.aware.assignment.tags group.streams.acceptable.recovery.lag
+        group.streams.task.offset.interval.ms group.streams.min.task.offset.interval.ms
         producer.id.expiration.ms producer.id.expiration.check.interval.ms
         transaction.max.timeout.ms transaction.abort.timed.out.transaction.cleanup.interval.ms transactional.id.expiration.ms
         transaction.remove.expired.transaction.cleanup.interval.ms transaction.partition.verification.enable
@@ -112,6 +129,6 @@ public static class Obeyed
         compression.type compression.gzip.level compression.lz4.level compression.zstd.level
         message.timestamp.type message.timestamp.before.max.ms message.timestamp.after.max.ms
         min.insync.replicas unclean.leader.election.enable file.delete.delay.ms
-        leader.replication.throttled.replicas follower.replication.throttled.replicas
+        leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable
         """;
 }

@@ -15,8 +15,15 @@ public static class WithoutEffect
         sasl.oauthbearer.assertion.algorithm the algorithm follows from the type of the private key
         sasl.oauthbearer.scope.claim. the authorizer does not use scopes
         remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. tiered storage is not supported yet
-        group.share.,share.,errors.deadletterqueue. share groups are not supported yet
-        group.streams.,streams. streams groups are not supported yet
+        group.share.assignors share groups always use the simple assignor
+        group.share.dlq.manager.,group.share.persister.,group.streams.topology.description. Ottla cannot load Java classes
+        group.share.initialize.retry. the initialization of share partitions is retried every second
+        group.streams.assignors,streams.assignor.name streams groups always use the sticky assignor
+        group.streams.num.warmup.,group.streams.max.warmup.,streams.num.warmup. the sticky assignor does not use warm-up tasks
+        share.coordinator.state.topic.compression.codec share group state is stored uncompressed
+        share.coordinator.threads the share coordinator uses the shared threads
+        group.share.assignor.offload.,share.assignor.offload. assignments are computed on the event loop that owns the group
+        group.streams.assignor.offload.,streams.assignor.offload. assignments are computed on the event loop that owns the group
         num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. all work shares one thread per processor
         num.replica.alter.log.dirs.threads moves between log directories use the shared threads, limited by replica.alter.log.dirs.io.max.bytes.per.second
         fetch.purgatory.,producer.purgatory.,delete.records.purgatory. delayed requests leave nothing behind to purge
@@ -30,7 +37,7 @@ public static class WithoutEffect
         internal.metadata.max. it is only for Kafka's own tests
         log.preallocate,preallocate segment files grow as records are appended
         offsets.topic.compression.codec committed offsets are stored uncompressed, and compacted
-        group.coordinator.cached.buffer.max.bytes coordinators use the shared buffer pool
+        group.coordinator.cached.buffer.max.bytes,share.coordinator.cached.buffer.max.bytes coordinators use the shared buffer pool
         group.consumer.assignor.offload.,consumer.assignor.offload. assignments are computed on the event loop that owns the group
         unstable. only stable versions are supported
         kafka.metrics.,metric.,metrics. metrics are scraped from ottla.http.listener or pushed with OpenTelemetry

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Ottla.Configuration.Definitions;
 
 /// <summary>What a config accepts beyond its type. <see cref="Check"/> answers in Kafka's words, <see cref="Describe"/> in ours.</summary>
@@ -134,17 +136,23 @@ internal sealed class OffsetReset(string[] words) : AllowedValues
     {
         var text = value.AsText();
         if (text is null || Array.IndexOf(words, text) >= 0) return null;
-        var isDuration = text.StartsWith(DurationPrefix, StringComparison.Ordinal) && IsDuration(text.AsSpan(DurationPrefix.Length));
-        if (isDuration) return null;
+        if (DurationMsOf(text) is not null) return null;
         return $"The value must be one of '{string.Join("', '", words)}' or of the format 'by_duration:<PnDTnHnMn.nS>'";
     }
 
     internal override string Describe(ConfigDefinition config) =>
         $"one of {string.Join(", ", words)}, or by_duration:PnDTnHnMn.nS such as by_duration:PT1H";
 
+    /// <summary>The duration of a `by_duration:` policy, at most about three centuries; null for any other text.</summary>
+    internal static long? DurationMsOf(string text) =>
+        text.StartsWith(DurationPrefix, StringComparison.Ordinal) && IsDuration(text.AsSpan(DurationPrefix.Length), out var seconds)
+            ? (long)(Math.Min(seconds, 1e10) * 1000)
+            : null;
+
     /// <summary>PnDTnHnMn.nS without a sign; at least one part.</summary>
-    internal static bool IsDuration(ReadOnlySpan<char> text)
+    private static bool IsDuration(ReadOnlySpan<char> text, out double seconds)
     {
+        seconds = 0;
         if (text.Length < 3 || (text[0] | 0x20) != 'p') return false;
         var units = "dhms";
         var next = 0;
@@ -166,6 +174,8 @@ internal sealed class OffsetReset(string[] words) : AllowedValues
             var unit = units.IndexOf((char)(text[at] | 0x20), next);
             if (unit < 0 || inTime == (unit == 0)) return false;
             if (text[from..at].Contains('.') && unit != 3) return false;
+            if (!double.TryParse(text[from..at], CultureInfo.InvariantCulture, out var number)) return false;
+            seconds += number * unit switch { 0 => 86_400, 1 => 3_600, 2 => 60, _ => 1 };
             next = unit + 1;
             parts++;
             at++;

@@ -80,6 +80,16 @@ public sealed partial class EffectiveConfig
         return ConfigValue.Of(definition.Type, value.AsList()[0]);
     }
 
+    /// <summary>An integer config of a group, within the broker's bounds: a restart can have moved them since it was set.</summary>
+    public int BoundedGroupValueOf(string name, IReadOnlyDictionary<string, string> ofGroup)
+    {
+        var value = GroupValueOf(name, ofGroup).AsInt();
+        if (!ofGroup.ContainsKey(name)) return value;
+        var (least, most) = GroupConfigs.BoundsOf(name);
+        if (least is not null) value = Math.Max(value, ValueOf(least).AsInt());
+        return most is null ? value : Math.Min(value, ValueOf(most).AsInt());
+    }
+
     /// <summary>`log.retention.ms` and its like in the one unit that topics use; -1 for a retention without limit.</summary>
     public ConfigValue BrokerValueForTopics(string name) => name switch
     {

@@ -85,6 +85,8 @@ internal static class RelationChecks
             yield return new("group.coordinator.rebalance.protocols", "classic groups cannot be disabled");
         if (reader.Int("group.max.session.timeout.ms") < reader.Int("group.min.session.timeout.ms"))
             yield return new("group.max.session.timeout.ms", "it must not be below group.min.session.timeout.ms");
+        if (reader.Int("group.share.max.share.sessions") < reader.Int("group.share.max.size"))
+            yield return new("group.share.max.share.sessions", "it must not be below group.share.max.size");
         foreach (var kind in (string[])["consumer", "share", "streams"])
         {
             foreach (var config in (string[])["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"])
