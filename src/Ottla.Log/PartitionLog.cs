@@ -201,6 +201,15 @@ public sealed class PartitionLog
     public LogSlice Read(Offset from, int maxBytes, LastStableOffset upTo, bool atLeastOneBatch, out IReadOnlyList<AbortedTransaction> aborted) =>
         LogReader.ReadCommitted(_log, from, maxBytes, upTo.Value, atLeastOneBatch, out aborted);
 
+    /// <summary>As <see cref="Read(Offset, int, HighWatermark, bool)"/>, but only as far as the listing asks, which receives the batch headers.</summary>
+    public LogSlice ReadBatches(
+        Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch, BatchListing listing, bool withAborted, out IReadOnlyList<AbortedTransaction> aborted)
+    {
+        if (withAborted) return LogReader.ReadCommitted(_log, from, maxBytes, upTo, atLeastOneBatch, out aborted, listing);
+        aborted = [];
+        return LogReader.Read(_log, from, maxBytes, upTo, atLeastOneBatch, listing);
+    }
+
     /// <summary>As <see cref="Read(Offset, int, HighWatermark, bool)"/>, for those who see all that is in the log: followers, coordinators that load.</summary>
     public LogSlice ReadToEnd(Offset from, int maxBytes, bool atLeastOneBatch) =>
         LogReader.Read(_log, from, maxBytes, new(long.MaxValue), atLeastOneBatch);

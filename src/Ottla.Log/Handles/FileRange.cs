@@ -32,7 +32,14 @@ public sealed class FileRange : IRecordsSource
     /// <summary>Where in <see cref="File"/> the range begins.</summary>
     public long Position { get; }
 
-    public int Length { get; }
+    public int Length { get; private set; }
+
+    /// <summary>Drops batches from the end, before the range is handed on.</summary>
+    public void Truncate(int length)
+    {
+        Invariant.That(length > 0 && length <= Length);
+        Length = length;
+    }
 
     /// <summary>The disk failed while the range was sent.</summary>
     public void Failed(IOException fault) => Owner?.Failed(fault);

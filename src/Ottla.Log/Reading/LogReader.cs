@@ -1,5 +1,6 @@
 using Ottla.Log.Handles;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 
@@ -14,12 +15,13 @@ internal static class LogReader
     /// <param name="maxBytes">Bytes of records.</param>
     /// <param name="upTo">First offset that is not given.</param>
     /// <param name="atLeastOneBatch">The first batch comes even where it is larger than <paramref name="maxBytes"/>.</param>
-    public static LogSlice Read(LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch)
+    /// <param name="listing">Limits the read by offsets too, and receives the batch headers.</param>
+    public static LogSlice Read(LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch, BatchListing? listing = null)
     {
         while (true)
         {
             var replacements = log.Replacements;
-            var slice = ReadOnce(log, from, maxBytes, upTo, atLeastOneBatch);
+            var slice = ReadOnce(log, from, maxBytes, upTo, atLeastOneBatch, listing);
 
             // what it missed, compaction has put elsewhere
             if (slice.Error == ErrorCode.None || replacements == log.Replacements) return slice;
@@ -29,12 +31,12 @@ internal static class LogReader
     /// <summary>As <see cref="Read"/>, with the aborted transactions that touch what was found, of the same moment: the records that compaction leaves need
     /// other ones.</summary>
     public static LogSlice ReadCommitted(
-        LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch, out IReadOnlyList<AbortedTransaction> aborted)
+        LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch, out IReadOnlyList<AbortedTransaction> aborted, BatchListing? listing = null)
     {
         while (true)
         {
             var replacements = log.Replacements;
-            var slice = Read(log, from, maxBytes, upTo, atLeastOneBatch);
+            var slice = Read(log, from, maxBytes, upTo, atLeastOneBatch, listing);
             aborted = [];
             var isKept = false;
             try
@@ -51,9 +53,9 @@ internal static class LogReader
         }
     }
 
-    private static LogSlice ReadOnce(LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch)
+    private static LogSlice ReadOnce(LogState log, Offset from, int maxBytes, Offset upTo, bool atLeastOneBatch, BatchListing? listing)
     {
-        var request = new Request(from.Value, maxBytes, upTo.Value, atLeastOneBatch, log.HintsVersion);
+        var request = new Request(from.Value, maxBytes, upTo.Value, atLeastOneBatch, log.HintsVersion, listing);
         var logEnd = log.End;
         if (request.From < log.Start || request.From > logEnd) return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
         if (request.From >= request.UpTo || request.From == logEnd) return LogSlice.Nothing(from);
@@ -104,8 +106,11 @@ internal static class LogReader
                 if (firstOffset >= request.UpTo) return Gap(request);
             }
 
-            var (limit, nextOffset) = LimitOf(log, segment, lease.File, start, request.UpTo, end);
-            if (limit - start > request.MaxBytes)
+            var (limit, nextOffset) = request.Listing is null
+                ? LimitOf(log, segment, lease.File, start, request.UpTo, end)
+                : List(segment, lease.File, start, end, request);
+            if (request.Listing is not null && limit == start && nextOffset >= request.UpTo) return Gap(request);
+            if (request.Listing is null && limit - start > request.MaxBytes)
             {
                 (limit, nextOffset) = segment.LastBoundary(lease.File, start, (int)Math.Min(int.MaxValue, start + (long)request.MaxBytes), end);
                 if (limit <= start)
@@ -142,13 +147,38 @@ internal static class LogReader
         }
     }
 
+    /// <summary>Walks over the batches that a listing asks for, and returns where they end. If there are none, the offset is that of
+    /// the batch at <paramref name="start"/>.</summary>
+    private static (int Position, long NextOffset) List(Segment segment, IStorageFile file, int start, SegmentEnd end, in Request request)
+    {
+        var headers = request.Listing!.Headers;
+        headers.Clear();
+        var (limit, nextOffset) = (start, request.From);
+        var walk = new HeaderWalk(file, start, end.Bytes, stackalloc byte[HeaderWalk.BufferBytes]);
+        while (nextOffset <= request.Listing.Through.Value && nextOffset < request.UpTo && headers.Count < BatchListing.HeadersMax)
+        {
+            if (!walk.Next())
+            {
+                if (headers.Count == 0 && walk.End != BatchesEnd.Whole) throw new CorruptBatchException(segment.Path, walk.NextPosition, walk.End);
+                break;
+            }
+
+            var fits = walk.NextPosition - start <= request.MaxBytes || (headers.Count == 0 && request.AtLeastOneBatch);
+            if (!fits || walk.Header.BaseOffset.Value >= request.UpTo) return (limit, headers.Count == 0 ? walk.Header.BaseOffset.Value : nextOffset);
+            headers.Add(walk.Header);
+            (limit, nextOffset) = (walk.NextPosition, walk.Header.NextOffset.Value);
+        }
+
+        return (limit, nextOffset);
+    }
+
     private static (int Position, long NextOffset) FirstBatchEnd(Segment segment, IStorageFile file, int start, SegmentEnd end)
     {
-        var walk = new HeaderWalk(file, start, end.Bytes, stackalloc byte[Ottla.Protocol.Batches.BatchHeader.Size]);
+        var walk = new HeaderWalk(file, start, end.Bytes, stackalloc byte[BatchHeader.Size]);
         if (!walk.Next()) throw new CorruptBatchException(segment.Path, walk.NextPosition, walk.End);
         return (walk.NextPosition, walk.Header.NextOffset.Value);
     }
 
     /// <summary>What is asked for; <see cref="HintsVersion"/> is of before anything was looked at.</summary>
-    private readonly record struct Request(long From, int MaxBytes, long UpTo, bool AtLeastOneBatch, int HintsVersion);
+    private readonly record struct Request(long From, int MaxBytes, long UpTo, bool AtLeastOneBatch, int HintsVersion, BatchListing? Listing);
 }

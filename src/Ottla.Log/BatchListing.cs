@@ -1,0 +1,17 @@
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log;
+
+/// <summary>Limits a read by offsets as well as by bytes, and receives the headers of the batches that were read.</summary>
+/// <remarks>For share groups, which hand out a number of records. The reader owns it and can reuse it.</remarks>
+public sealed class BatchListing
+{
+    /// <summary>Bounds the time of one read where every batch has one small record.</summary>
+    internal const int HeadersMax = 10_000;
+
+    /// <summary>The read ends with the batch that contains this offset, or with the first one after it.</summary>
+    public Offset Through { get; set; }
+
+    public List<BatchHeader> Headers { get; } = [];
+}
