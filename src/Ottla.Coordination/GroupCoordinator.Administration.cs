@@ -1,3 +1,4 @@
+using Ottla.Broker.Coordination.Share;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -34,7 +35,14 @@ public sealed partial class GroupCoordinator
         groupId, context, error => new() { GroupId = groupId, ErrorCode = error },
         (shard, reply, decision) => decision.Answer(reply, shard.Administration.Describe(groupId, context.ApiVersion)));
 
-    private Task<DeleteGroupsResponse.DeletableGroupResult> DeleteOne(string groupId, Caller context) => OfGroup<DeleteGroupsResponse.DeletableGroupResult>(
+    private async Task<DeleteGroupsResponse.DeletableGroupResult> DeleteOne(string groupId, Caller context)
+    {
+        var result = await DeleteStateless(groupId, context).ConfigureAwait(false);
+        if (result.ErrorCode == ShareGroup.HasState) result.ErrorCode = await DeleteShareGroup(groupId, context).ConfigureAwait(false);
+        return result;
+    }
+
+    private Task<DeleteGroupsResponse.DeletableGroupResult> DeleteStateless(string groupId, Caller context) => OfGroup<DeleteGroupsResponse.DeletableGroupResult>(
         groupId, context, error => new() { GroupId = groupId, ErrorCode = error },
         (shard, reply, decision) => decision.Answer(reply, new() { GroupId = groupId, ErrorCode = shard.Administration.Delete(groupId, decision) }));
 }

@@ -41,7 +41,8 @@ public sealed partial class GroupCoordinator(
         }
         var own = new Random(random.Next());
         var loop = new EventLoop($"{OffsetsTopic}-{partition}", fault, loops);
-        var host = new ShardHost<GroupShard>(partition, epoch, loop, log, () => new GroupShard(settings, topics, own, Events), _options, time, logger, _faults);
+        var host = new ShardHost<GroupShard>(
+            partition, epoch, loop, log, () => new GroupShard(settings, topics, own, Events, StartShareStateWork), _options, time, logger, _faults);
         _shards[partition] = host;
         return host.Load();
     }
@@ -63,7 +64,14 @@ public sealed partial class GroupCoordinator(
     /// <summary>The topics were deleted: so is what groups have committed for them. A zero id stands for whatever bears the name.</summary>
     public void OnTopicsDeleted(IReadOnlyDictionary<string, Uuid> deleted)
     {
-        foreach (var host in Shards) host.ForEachKey((group, shard, decision) => shard.Offsets.DropTopics(group, deleted, decision));
+        foreach (var host in Shards)
+        {
+            host.ForEachKey((group, shard, decision) =>
+            {
+                shard.Offsets.DropTopics(group, deleted, decision);
+                shard.SharePartitions.DropTopics(group, deleted.Values, decision);
+            });
+        }
     }
 
     /// <summary>Partition of `__consumer_offsets` to which a group belongs.</summary>

@@ -17,9 +17,6 @@ internal static class GroupRecordCodec
     /// <summary>The one version with a time of expiry, for clients that set their own retention.</summary>
     private const short OffsetCommitWithExpiryVersion = 1;
 
-    /// <summary>Stands for a value of a group that is not served here.</summary>
-    private static readonly object _foreign = new();
-
     public static RawRecord Write(CoordinatorRecord record)
     {
         using var writer = new MessageWriter();
@@ -43,6 +40,18 @@ internal static class GroupRecordCodec
             case ConsumerGroupTargetAssignmentMemberKey k: StoredRecords.WriteKey(writer, k); break;
             case ConsumerGroupCurrentMemberAssignmentKey k: StoredRecords.WriteKey(writer, k); break;
             case ConsumerGroupRegularExpressionKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupMemberMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupTargetAssignmentMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupTargetAssignmentMemberKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupCurrentMemberAssignmentKey k: StoredRecords.WriteKey(writer, k); break;
+            case ShareGroupStatePartitionMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupMemberMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupTargetAssignmentMetadataKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupTargetAssignmentMemberKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupCurrentMemberAssignmentKey k: StoredRecords.WriteKey(writer, k); break;
+            case StreamsGroupTopologyKey k: StoredRecords.WriteKey(writer, k); break;
             default: throw new ArgumentException($"{key.GetType().Name} is no key of a group's record.", nameof(key));
         }
     }
@@ -61,12 +70,23 @@ internal static class GroupRecordCodec
             case ConsumerGroupTargetAssignmentMemberValue v: StoredRecords.WriteValue(writer, v, 0); break;
             case ConsumerGroupCurrentMemberAssignmentValue v: StoredRecords.WriteValue(writer, v, 0); break;
             case ConsumerGroupRegularExpressionValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupMemberMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupTargetAssignmentMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupTargetAssignmentMemberValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupCurrentMemberAssignmentValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case ShareGroupStatePartitionMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupMemberMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupTargetAssignmentMetadataValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupTargetAssignmentMemberValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupCurrentMemberAssignmentValue v: StoredRecords.WriteValue(writer, v, 0); break;
+            case StreamsGroupTopologyValue v: StoredRecords.WriteValue(writer, v, 0); break;
             default: throw new ArgumentException($"{value.GetType().Name} is no value of a group's record.", nameof(value));
         }
     }
 
-    /// <summary>Null: a record of a kind that this coordinator does not keep (of share and streams groups, or newer ones). Of the former it
-    /// knows by one record whether they are there.</summary>
+    /// <summary>Returns null for a record type that this version does not know.</summary>
     /// <exception cref="MalformedMessageException">The bytes are not what their key says.</exception>
     /// <exception cref="UnsupportedVersionException">A value of a version that is newer than this program.</exception>
     public static CoordinatorRecord? Read(RawRecord record) => StoredRecords.ReadRecordKey(record.Key) switch
@@ -79,9 +99,19 @@ internal static class GroupRecordCodec
         6 => Read<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(record),
         7 => Read<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(record),
         8 => Read<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(record),
-        11 => ReadForeign<ShareGroupMetadataKey>(record),
+        10 => Read<ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue>(record),
+        11 => Read<ShareGroupMetadataKey, ShareGroupMetadataValue>(record),
+        12 => Read<ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue>(record),
+        13 => Read<ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue>(record),
+        14 => Read<ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue>(record),
+        15 => Read<ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue>(record),
         16 => Read<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(record),
-        17 => ReadForeign<StreamsGroupMetadataKey>(record),
+        17 => Read<StreamsGroupMetadataKey, StreamsGroupMetadataValue>(record),
+        19 => Read<StreamsGroupMemberMetadataKey, StreamsGroupMemberMetadataValue>(record),
+        20 => Read<StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue>(record),
+        21 => Read<StreamsGroupTargetAssignmentMemberKey, StreamsGroupTargetAssignmentMemberValue>(record),
+        22 => Read<StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue>(record),
+        23 => Read<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(record),
         _ => null,
     };
 
@@ -89,10 +119,6 @@ internal static class GroupRecordCodec
         where TKey : class, IStoredRecord<TKey>
         where TValue : class, IStoredRecord<TValue> =>
         new(StoredRecords.ReadKey<TKey>(record.Key), record.Value is { } value ? StoredRecords.ReadValue<TValue>(value) : null);
-
-    /// <summary>The value is not looked into: it may be newer than this program.</summary>
-    private static CoordinatorRecord ReadForeign<TKey>(RawRecord record) where TKey : class, IStoredRecord<TKey> =>
-        new(StoredRecords.ReadKey<TKey>(record.Key), record.Value is null ? null : _foreign);
 
     /// <summary>Brokers before 0.9 wrote commitments under another key; the layout is the same.</summary>
     private static CoordinatorRecord ReadLegacyCommit(RawRecord record)

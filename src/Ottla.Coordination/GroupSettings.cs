@@ -1,4 +1,5 @@
 using Ottla.Broker.Coordination.Consumer;
+using Ottla.Configuration.Settings;
 
 namespace Ottla.Broker.Coordination;
 
@@ -62,6 +63,12 @@ public sealed record GroupSettings
 
     /// <summary>What a group's own configuration (`kafka-configs --entity-type groups`) overrides; null where it has none.</summary>
     public Func<string, GroupOverrides?> Overrides { get; init; } = static _ => null;
+
+    /// <summary>The current settings of a share group, by its ID.</summary>
+    internal Func<string, ShareGroupSettings> OfShareGroup { get; init; } = static _ => new();
+
+    /// <summary>The current settings of a streams group, by its ID.</summary>
+    internal Func<string, StreamsGroupSettings> OfStreamsGroup { get; init; } = static _ => new();
 }
 
 /// <summary>Configuration of one group: `consumer.session.timeout.ms`, `consumer.heartbeat.interval.ms`,

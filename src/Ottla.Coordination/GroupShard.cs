@@ -1,8 +1,10 @@
 using Ottla.Broker.Coordination.Classic;
 using Ottla.Broker.Coordination.Consumer;
 using Ottla.Broker.Coordination.Groups;
-using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Offsets;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.Share;
+using Ottla.Broker.Coordination.Streams;
 using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -21,8 +23,11 @@ internal sealed class GroupShard : IShard
 
     private readonly GroupTable _table;
     private readonly ConsumerReplay _consumerReplay;
+    private readonly ShareReplay _shareReplay;
+    private readonly StreamsReplay _streamsReplay;
 
-    public GroupShard(GroupSettings settings, ITopicCatalog topics, Random random, GroupEvents? events = null)
+    public GroupShard(
+        GroupSettings settings, ITopicCatalog topics, Random random, GroupEvents? events = null, Action<string>? startShareStateWork = null)
     {
         _table = new GroupTable(settings, Deadlines, topics, random) { Events = events ?? new() };
         Classic = new ClassicGroups(_table);
@@ -31,6 +36,11 @@ internal sealed class GroupShard : IShard
         Consumer = new ConsumerGroups(_table, Classic);
         Descriptions = new ConsumerDescriptions(_table);
         _consumerReplay = new ConsumerReplay(_table);
+        SharePartitions = new ShareGroupPartitions(_table, group => startShareStateWork?.Invoke(group));
+        Share = new ShareGroups(_table, SharePartitions);
+        _shareReplay = new ShareReplay(_table);
+        Streams = new StreamsGroups(_table);
+        _streamsReplay = new StreamsReplay(_table);
     }
 
     public Deadlines Deadlines { get; } = new();
@@ -44,6 +54,12 @@ internal sealed class GroupShard : IShard
     public ConsumerGroups Consumer { get; }
 
     public ConsumerDescriptions Descriptions { get; }
+
+    public ShareGroups Share { get; }
+
+    public ShareGroupPartitions SharePartitions { get; }
+
+    public StreamsGroups Streams { get; }
 
     public IReadOnlyDictionary<string, Group> Groups => _table.All;
 
@@ -75,15 +91,10 @@ internal sealed class GroupShard : IShard
                 _consumerReplay.Current(key, (ConsumerGroupCurrentMemberAssignmentValue?)record.Value);
                 break;
             case ConsumerGroupRegularExpressionKey key: _consumerReplay.Regex(key, (ConsumerGroupRegularExpressionValue?)record.Value); break;
-            case ShareGroupMetadataKey key: ReplayForeign(key.GroupId, GroupKind.Share, record.Value is not null); break;
-            case StreamsGroupMetadataKey key: ReplayForeign(key.GroupId, GroupKind.Streams, record.Value is not null); break;
+            default:
+                if (!_shareReplay.TryReplay(record)) _streamsReplay.Replay(offset, record);
+                break;
         }
-    }
-
-    private void ReplayForeign(string groupId, GroupKind kind, bool isThere)
-    {
-        if (isThere) _table.Put(new ForeignGroup(groupId, kind));
-        else if (_table.TryGet<ForeignGroup>(groupId, out _)) _table.Remove(groupId);
     }
 
     public void ReplayEndTransaction(ProducerId producer, bool commit) => Offsets.Store.EndTransaction(producer, commit);
@@ -95,6 +106,8 @@ internal sealed class GroupShard : IShard
     {
         if (_table.TryGet<ClassicGroup>(groupId, out var classic)) Classic.Loaded(classic, decision);
         else if (_table.TryGet<ConsumerGroup>(groupId, out var consumer)) Consumer.Loaded(consumer, decision);
+        else if (_table.TryGet<ShareGroup>(groupId, out var share)) Share.Loaded(share, decision);
+        else if (_table.TryGet<StreamsGroup>(groupId, out var streams)) Streams.Loaded(streams, decision);
     }
 
     /// <summary>What a consumer group is, records alone say, and none was written; the members of a classic group, whom a step changes at
@@ -107,7 +120,7 @@ internal sealed class GroupShard : IShard
     public void Join(JoinGroupRequest request, Caller context, Reply<JoinGroupResponse> reply, Decision decision)
     {
         var join = ClassicGroups.Join.Of(request, context, reply);
-        if (_table.TryGet<ForeignGroup>(request.GroupId, out _))
+        if (_table.All.GetValueOrDefault(request.GroupId) is ShareGroup or StreamsGroup { IsEmpty: false })
             decision.Answer(reply, ClassicGroups.RefusedJoin(ErrorCode.InconsistentGroupProtocol, request.MemberId));
         else if (_table.TryGet<ConsumerGroup>(request.GroupId, out var consumer) && !consumer.IsEmpty) Consumer.JoinGroup(consumer, join, decision);
         else Classic.JoinGroup(join, decision);
@@ -158,6 +171,9 @@ internal sealed class GroupShard : IShard
                 Consumer.SessionExpired(deadline.Key, deadline.Member, decision);
                 break;
             case DeadlineKind.ConsumerRebalance: Consumer.RevocationExpired(deadline.Key, deadline.Member, decision); break;
+            case DeadlineKind.ShareSession: Share.SessionExpired(deadline.Key, deadline.Member, decision); break;
+            case DeadlineKind.ShareStateRetry: SharePartitions.Resume(deadline.Key, decision); break;
+            case DeadlineKind.StreamsSession or DeadlineKind.StreamsRevocation: Streams.Expired(deadline, decision); break;
         }
 
         // who is put out of a consumer group stays in it until the log has that, and keeps his partitions from the others

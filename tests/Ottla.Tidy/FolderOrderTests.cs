@@ -13,14 +13,15 @@ public sealed class FolderOrderTests
         ["Ottla.Coordination"] =
         [
             "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",
-            "Shards/", "Groups/", "Classic/", "Consumer/", "Offsets/", "Administration.cs GroupRecordCodec.cs", "GroupShard.cs", "GroupCoordinator.",
-            "Transactions/",
+            "Shards/", "Groups/", "Classic/", "Consumer/", "ShareState/", "Share/", "Streams/", "Offsets/", "Administration.cs GroupRecordCodec.cs",
+            "GroupShard.cs", "GroupCoordinator.", "Transactions/",
         ],
         ["Ottla.Broker"] =
         [
             "TypeForwards.cs", "Metrics/Exposition/", "Metrics/Node", "NodeStatus.cs", "BrokerHost.cs", "Metrics/Recording/", "Security/", "Quotas/", "Net/",
-            "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/", "Handlers/", "Access/", "Metrics/Sources/", "Wiring/",
-            "BrokerServer.",
+            "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/",
+            "Shares/InFlight/", "Shares/", "Shares/State/", "Shares/DeadLettering/", "Shares/Leading/", "Shares/Sessions/",
+            "Handlers/", "Access/", "Metrics/Sources/", "Wiring/", "BrokerServer.",
         ],
     };
 

@@ -1,7 +1,7 @@
-using System.Globalization;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.ShareState;
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Net;
 using Ottla.Metadata.Image;
@@ -14,8 +14,8 @@ namespace Ottla.Broker.Handlers;
 /// <remarks>
 /// v1: the kind of key: 0 group, 1 transaction, 2 share group (KIP-932). v4: several keys (KIP-699). v5: a new retriable error (KIP-890).
 /// v6: share groups. The first question about a group creates `__consumer_offsets`, the first about a transactional id
-/// `__transaction_state`; the answer waits for it, which is sooner than the client's next try. This broker coordinates no share groups; those
-/// of Apache Kafka in the same cluster do, and ask any broker which of them keeps a group's state of one partition.
+/// `__transaction_state`, the first about a share partition `__share_group_state`. The response waits for the topic, which is sooner
+/// than the client's next try.
 /// </remarks>
 internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinator groups, TransactionCoordinator transactions, ITopicCreation creation)
     : IHandler<FindCoordinatorRequest, FindCoordinatorResponse>
@@ -28,7 +28,7 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
 
     public async ValueTask<FindCoordinatorResponse?> Handle(FindCoordinatorRequest request, RequestContext context)
     {
-        if (TopicOf(request.KeyType) is { } topic and not TopicNames.ShareGroupState && cluster.Image.Topics.Find(topic) is null)
+        if (TopicOf(request.KeyType) is { } topic && cluster.Image.Topics.Find(topic) is null)
             await creation.EnsureInternal(topic).ConfigureAwait(false);
         var response = new FindCoordinatorResponse();
         if (context.ApiVersion >= 4)
@@ -51,7 +51,7 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
     {
         if (TopicOf(kind) is not { } topic) return Nobody(key, ErrorCode.InvalidRequest, $"Unknown coordinator type {kind}");
         var image = cluster.Image;
-        if (kind == Share && !IsSharePartition(key)) return Nobody(key, ErrorCode.InvalidRequest, "A share coordinator key must have the form GROUP:TOPIC-ID:PARTITION");
+        if (kind == Share && !SharePartitionKey.IsValidText(key)) return Nobody(key, ErrorCode.InvalidRequest, "A share coordinator key must have the form GROUP:TOPIC-ID:PARTITION");
         if (image.Topics.Find(topic) is not { } state) return Nobody(key, ErrorCode.CoordinatorNotAvailable, null);
         var partition = state.Partition(kind switch
         {
@@ -72,9 +72,6 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
         Share => TopicNames.ShareGroupState,
         _ => null,
     };
-
-    private static bool IsSharePartition(string key) =>
-        key.Split(':') is [_, var topic, var partition] && Uuid.TryParse(topic, out _) && int.TryParse(partition, CultureInfo.InvariantCulture, out var index) && index >= 0;
 
     private static FindCoordinatorResponse.Coordinator Nobody(string key, ErrorCode error, string? message) =>
         new() { Key = key, NodeId = PartitionRegistration.NoLeader, Host = "", Port = -1, ErrorCode = error, ErrorMessage = message ?? error.UsualMessage() };

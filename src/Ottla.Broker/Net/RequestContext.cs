@@ -140,9 +140,13 @@ internal sealed class RequestContext : IDisposable
     public Caller ForCoordinators() =>
         new(ClientId ?? "", _printedHost ??= "/" + ClientHost, ApiVersion, ApiKey, IsOneOfMany: Turn is not null) { MayDescribeTopic = Access?.MayDescribeTopic };
 
+    /// <summary>Raised when the connection has ended, for what lives as long as it does.</summary>
+    public event Action? Closed;
+
     /// <summary>The connection has ended.</summary>
     public void Dispose()
     {
+        Closed?.Invoke();
         Clock?.GiveUp();
         _ending?.Dispose();
     }

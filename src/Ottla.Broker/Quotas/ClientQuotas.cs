@@ -40,6 +40,10 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
     public (bool IsAllowed, int ThrottleMs) Fetches(string user, string? clientId, long bytes) =>
         Find(QuotaKind.Fetch, user, clientId, out var limit) is { } meter ? meter.TryRecord(bytes, limit, NowMs) : (true, 0);
 
+    /// <summary>Records bytes that a share consumer is sent, and returns the throttle time in ms.</summary>
+    public int ShareFetched(string user, string? clientId, int bytes) =>
+        Find(QuotaKind.Fetch, user, clientId, out var limit) is { } meter ? meter.Record(bytes, limit, NowMs) : 0;
+
     /// <summary>What a client could be sent if nothing had been lately: more is not worth reading.</summary>
     public int FetchBytesMax(string user, string? clientId) => _table.Find(QuotaKind.Fetch, user, clientId ?? "") is { } limit
         ? (int)Math.Clamp(limit.PerSecond * Math.Max(1, window.Samples - 1) * window.SampleMs / 1000, 1, int.MaxValue)

@@ -29,6 +29,13 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
     private volatile bool _isClosed;
 
+    /// <summary>Raised without a lock whenever consumers may be able to read more.</summary>
+    public event Action? HighWatermarkChanged
+    {
+        add => _fetches.HighWatermarkChanged += value;
+        remove => _fetches.HighWatermarkChanged -= value;
+    }
+
     public TopicPartition Name => name;
 
     public HostedTopic Topic => topic;

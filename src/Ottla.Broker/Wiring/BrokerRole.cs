@@ -28,6 +28,8 @@ internal sealed class BrokerRole
         var groups = Add(new GroupFeature(node, Replication, Topics));
         var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
         Add(new RecordsFeature(node, Replication, transactions.Gate));
+        Add(new ShareFeature(node, Replication, groups, Topics));
+        Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
         // last: it reports to the controller that an image is applied
         Add(new ClusterFeature(node, link));

@@ -48,6 +48,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
     {
         TopicNames.ConsumerOffsets => Ensure(topic, Offsets()),
         TopicNames.TransactionState => Ensure(topic, Transactions()),
+        TopicNames.ShareGroupState => Ensure(topic, ShareState()),
         _ => Task.CompletedTask,
     };
 
@@ -110,6 +111,7 @@ internal sealed partial class TopicCreation(ControllerLink controller, DynamicSe
         {
             (ErrorCode.InvalidReplicationFactor, TopicNames.ConsumerOffsets) => OffsetsFactor,
             (ErrorCode.InvalidReplicationFactor, TopicNames.TransactionState) => TransactionsFactor,
+            (ErrorCode.InvalidReplicationFactor, TopicNames.ShareGroupState) => ShareStateFactor,
             (ErrorCode.InvalidReplicationFactor, _) => "default.replication.factor",
             (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.ConsumerOffsets) => "offsets.topic.num.partitions",
             (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.TransactionState) => "transaction.state.log.num.partitions",

@@ -48,7 +48,7 @@ internal sealed partial class ClassicGroups
                 return;
             }
             // one with members is asked itself (ConsumerGroups.JoinGroup)
-            Invariant.That(!table.TryGet(join.GroupId, out former) || former is { Kind: GroupKind.Consumer, IsEmpty: true });
+            Invariant.That(!table.TryGet(join.GroupId, out former) || former is { Kind: GroupKind.Consumer or GroupKind.Streams, IsEmpty: true });
             group = new ClassicGroup(join.GroupId, decision.NowMs);
             former?.AppendTombstones(decision);
             table.Put(group);

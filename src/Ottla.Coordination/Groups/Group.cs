@@ -18,6 +18,9 @@ internal abstract class Group(string id)
 
     public abstract bool IsEmpty { get; }
 
+    /// <summary>Whether the group is deleted once it has neither members nor offsets.</summary>
+    public virtual bool CanExpire => true;
+
     /// <summary>Whether this member may commit; <paramref name="version"/> is that of OffsetCommit.</summary>
     public abstract CommitVerdict ValidateOffsetCommit(string memberId, string? instanceId, int generationOrEpoch, short version);
 

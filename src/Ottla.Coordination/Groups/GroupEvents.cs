@@ -8,6 +8,8 @@ internal sealed class GroupEvents
     private long _deletions;
     private long _classicRebalances;
     private long _consumerRebalances;
+    private long _shareRebalances;
+    private long _streamsRebalances;
 
     public long Commits => Volatile.Read(ref _commits);
 
@@ -18,6 +20,10 @@ internal sealed class GroupEvents
     public long ClassicRebalances => Volatile.Read(ref _classicRebalances);
 
     public long ConsumerRebalances => Volatile.Read(ref _consumerRebalances);
+
+    public long ShareRebalances => Volatile.Read(ref _shareRebalances);
+
+    public long StreamsRebalances => Volatile.Read(ref _streamsRebalances);
 
     /// <summary>A group commits an offset.</summary>
     public void Committed() => Interlocked.Increment(ref _commits);
@@ -33,4 +39,8 @@ internal sealed class GroupEvents
 
     /// <summary>A consumer group has other members, topics or subscriptions: a new epoch.</summary>
     public void ConsumerRebalanced() => Interlocked.Increment(ref _consumerRebalances);
+
+    public void ShareRebalanced() => Interlocked.Increment(ref _shareRebalances);
+
+    public void StreamsRebalanced() => Interlocked.Increment(ref _streamsRebalances);
 }

@@ -10,7 +10,7 @@ internal sealed partial class CommittedOffsets
     /// (KIP-211).</summary>
     public void Expire(string groupId, Decision decision)
     {
-        if (!table.TryGet<Group>(groupId, out var group)) return;
+        if (!table.TryGet<Group>(groupId, out var group) || !group.CanExpire) return;
         decision.MaySplit = true;
         if (ExpireOffsets(group, decision) && group.IsEmpty) group.AppendTombstones(decision);
     }

@@ -56,7 +56,7 @@ internal sealed partial class CommittedOffsets
         var namesMember = request.GenerationIdOrMemberEpoch >= 0 || request.MemberId.Length > 0 || request.GroupInstanceId is not null;
         if (!table.TryGet<Group>(request.GroupId, out var group))
             return request.GenerationIdOrMemberEpoch < 0 ? CommitVerdict.Taken : ErrorCode.IllegalGeneration;
-        if (!namesMember && group is not ForeignGroup) return CommitVerdict.Taken;
+        if (!namesMember && group.Kind != GroupKind.Share) return CommitVerdict.Taken;
         var verdict = group.ValidateOffsetCommit(request.MemberId, request.GroupInstanceId, request.GenerationIdOrMemberEpoch, MemberEpochsKnown);
         return verdict.Error switch
         {

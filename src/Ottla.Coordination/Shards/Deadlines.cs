@@ -26,6 +26,21 @@ internal enum DeadlineKind : byte
     /// <summary>The time that such a member has to fetch its assignment.</summary>
     ConsumerSync,
 
+    /// <summary>The session of a share group member.</summary>
+    ShareSession,
+
+    /// <summary>The next attempt to initialize or delete a share group's state.</summary>
+    ShareStateRetry,
+
+    /// <summary>The session of a streams group member.</summary>
+    StreamsSession,
+
+    /// <summary>The time that a streams group member has to revoke tasks.</summary>
+    StreamsRevocation,
+
+    /// <summary>The delay of a streams group's first assignment. It only matters whether it is set.</summary>
+    StreamsInitialDelay,
+
     /// <summary>The next look for offsets that have expired.</summary>
     OffsetsExpiry,
 
@@ -34,6 +49,12 @@ internal enum DeadlineKind : byte
 
     /// <summary>The next look for transactional ids that nobody uses any more.</summary>
     TransactionalIdsExpiry,
+
+    /// <summary>The next search for share partitions whose snapshot is old.</summary>
+    ShareColdSnapshots,
+
+    /// <summary>The next deletion of share state records that snapshots have replaced.</summary>
+    SharePruning,
 }
 
 /// <summary>Names a deadline; the member is empty where all of the key's is meant, the key where the whole shard is.</summary>

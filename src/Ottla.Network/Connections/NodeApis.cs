@@ -23,6 +23,18 @@ public static class NodeApis
     public static Api<AlterPartitionRequest, AlterPartitionResponse> AlterPartition => field ??= new();
     public static Api<AllocateProducerIdsRequest, AllocateProducerIdsResponse> AllocateProducerIds => field ??= new();
     public static Api<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse> AssignReplicasToDirs => field ??= new();
+    public static Api<ProduceRequest, ProduceResponse> Produce => field ??= new();
+
+    public static Api<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse> InitializeShareGroupState => field ??= new();
+
+    public static Api<ReadShareGroupStateRequest, ReadShareGroupStateResponse> ReadShareGroupState => field ??= new();
+
+    public static Api<WriteShareGroupStateRequest, WriteShareGroupStateResponse> WriteShareGroupState => field ??= new();
+
+    public static Api<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse> DeleteShareGroupState => field ??= new();
+
+    public static Api<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse> ReadShareGroupStateSummary => field ??= new();
+
     public static Api<WriteTxnMarkersRequest, WriteTxnMarkersResponse> WriteTxnMarkers => field ??= new();
     public static readonly Api<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> AddPartitionsToTxn = new(min: 4);
 }

@@ -60,6 +60,21 @@ internal sealed class TopicTraffic
 
     public void FetchFailed() => Interlocked.Increment(ref _counts.Mine.FailedFetchRequests);
 
+    public void ShareFetched(int bytes, bool isFailure)
+    {
+        var counts = _counts.Mine;
+        Interlocked.Increment(ref counts.ShareFetchRequests);
+        Interlocked.Add(ref counts.BytesOut, bytes);
+        if (isFailure) Interlocked.Increment(ref counts.FailedShareFetchRequests);
+    }
+
+    public void ShareAcknowledged(bool isFailure)
+    {
+        var counts = _counts.Mine;
+        Interlocked.Increment(ref counts.ShareAcknowledgements);
+        if (isFailure) Interlocked.Increment(ref counts.FailedShareAcknowledgements);
+    }
+
     /// <summary>This node follows, and has got that from the leader.</summary>
     public void Replicated(int bytes, bool isReassigning)
     {

@@ -14,13 +14,17 @@ internal sealed class TrafficCounts
     public long BytesOut;
     public long FetchRequests;
     public long FailedFetchRequests;
+    public long ShareFetchRequests;
+    public long FailedShareFetchRequests;
+    public long ShareAcknowledgements;
+    public long FailedShareAcknowledgements;
     public long ReplicationBytesIn;
     public long ReplicationBytesOut;
     public long ReassignmentBytesIn;
     public long ReassignmentBytesOut;
 
     public bool IsSilent => (BytesIn | MessagesIn | ProduceRequests | FailedProduceRequests | BytesRejected | BytesOut | FetchRequests | FailedFetchRequests
-        | ReplicationBytesIn | ReplicationBytesOut) == 0;
+        | ReplicationBytesIn | ReplicationBytesOut | ShareFetchRequests) == 0;
 
     public void Add(TrafficCounts other)
     {
@@ -35,6 +39,10 @@ internal sealed class TrafficCounts
         BytesOut += Volatile.Read(ref other.BytesOut);
         FetchRequests += Volatile.Read(ref other.FetchRequests);
         FailedFetchRequests += Volatile.Read(ref other.FailedFetchRequests);
+        ShareFetchRequests += Volatile.Read(ref other.ShareFetchRequests);
+        FailedShareFetchRequests += Volatile.Read(ref other.FailedShareFetchRequests);
+        ShareAcknowledgements += Volatile.Read(ref other.ShareAcknowledgements);
+        FailedShareAcknowledgements += Volatile.Read(ref other.FailedShareAcknowledgements);
         ReplicationBytesIn += Volatile.Read(ref other.ReplicationBytesIn);
         ReplicationBytesOut += Volatile.Read(ref other.ReplicationBytesOut);
         ReassignmentBytesIn += Volatile.Read(ref other.ReassignmentBytesIn);

@@ -30,6 +30,10 @@ internal sealed class GroupMetrics : IMetricSource
             Metric.Gauge(OfCoordinator + "classic_group_count", "Number of classic groups, by state.", samples => States(samples, GroupKind.Classic, ClassicStates)),
             Metric.Gauge(OfCoordinator + "consumer_group_count", "Number of consumer groups (KIP-848), by state.",
                 samples => States(samples, GroupKind.Consumer, ConsumerStates)),
+            Metric.Gauge(OfCoordinator + "share_group_count", "Number of share groups, by state.", samples => States(samples, GroupKind.Share, ShareStates)),
+            Metric.Gauge(OfCoordinator + "streams_group_count", "Number of streams groups, by state.", samples => States(samples, GroupKind.Streams, StreamsStates)),
+            Metric.Counter(OfCoordinator + "share_group_rebalance_count", "Rebalances of share groups.", () => groups.Events.ShareRebalances),
+            Metric.Counter(OfCoordinator + "streams_group_rebalance_count", "Rebalances of streams groups.", () => groups.Events.StreamsRebalances),
             Metric.Counter(OfCoordinator + "offset_commit_count", "Offsets committed by groups.", () => groups.Events.Commits),
             Metric.Counter(OfCoordinator + "offset_expiration_count", "Committed offsets that expired because their group was empty for offsets.retention.minutes.",
                 () => groups.Events.Expirations),
@@ -49,6 +53,8 @@ internal sealed class GroupMetrics : IMetricSource
 
     private static readonly string[] ClassicStates = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"];
     private static readonly string[] ConsumerStates = ["Empty", "Assigning", "Reconciling", "Stable", "Dead"];
+    private static readonly string[] ShareStates = ["Empty", "Stable", "Dead"];
+    private static readonly string[] StreamsStates = ["Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"];
 
     public IReadOnlyList<Metric> Metrics { get; }
 

@@ -25,6 +25,9 @@ internal sealed class FetchWaiters
     private List<Place>? _places;
     private volatile int _count;
 
+    /// <summary>For share partitions, which queue their fetches themselves.</summary>
+    public event Action? HighWatermarkChanged;
+
     public void Add(FetchWatch watch, FetchEntry entry, FetchSignal signals)
     {
         lock (_gate)
@@ -51,6 +54,7 @@ internal sealed class FetchWaiters
     /// <param name="turn">See <see cref="FetchWaiter.Signal"/>.</param>
     public void Wake(FetchSignal signal, Turn? turn = null)
     {
+        if ((signal & FetchSignal.HighWatermark) != 0) HighWatermarkChanged?.Invoke();
         if (_count == 0) return;
         lock (_gate)
         {

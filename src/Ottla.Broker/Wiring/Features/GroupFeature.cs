@@ -4,6 +4,7 @@ using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Metrics.Sources;
 using Ottla.Broker.Net;
+using Ottla.Broker.Shares;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 
@@ -20,8 +21,10 @@ internal sealed class GroupFeature : BrokerFeature
         _node = node;
         var host = node.Host;
         Log = replication.LogOf(TopicNames.ConsumerOffsets, node.Settings.Offsets.LoadBufferBytes);
+        Settings = CoordinatorSettings.Of(node.Settings, node.Dynamic, node.Cluster);
+        Protocols = new GroupProtocols(node.Cluster, node.Dynamic);
         Coordinator = new GroupCoordinator(
-            CoordinatorSettings.Of(node.Settings, node.Dynamic, node.Cluster), Log, new TopicCatalog(node.Cluster), host.Time, host.Random,
+            Settings, Log, new TopicCatalog(node.Cluster), host.Time, host.Random,
             node.Logger(nameof(GroupCoordinator)), host.Fault, host.Loops);
         _endOffsets = new EndOffsets(replication.Partitions, node.Cluster, topics.LeaderLinks, host.Time);
     }
@@ -29,6 +32,10 @@ internal sealed class GroupFeature : BrokerFeature
     public GroupCoordinator Coordinator { get; }
 
     public ICoordinatorLog Log { get; }
+
+    public GroupSettings Settings { get; }
+
+    public GroupProtocols Protocols { get; }
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [

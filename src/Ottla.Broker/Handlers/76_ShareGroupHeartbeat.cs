@@ -1,0 +1,20 @@
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Net;
+using Ottla.Broker.Shares;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>ShareGroupHeartbeat, key 76, version 1: joins or leaves a share group, and returns the member's partitions.</summary>
+/// <remarks>KIP-932. Decided on the loop of the group's shard, or on the connection's thread if nothing has changed.</remarks>
+internal sealed class ShareGroupHeartbeat(GroupCoordinator groups, GroupProtocols protocols)
+    : IHandler<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>
+{
+    public static VersionRange Versions => new(1, 1);
+
+    public ValueTask<ShareGroupHeartbeatResponse?> Handle(ShareGroupHeartbeatRequest request, RequestContext context) =>
+        protocols.WhyNoShareGroups is { } disabled
+            ? new(new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = disabled })
+            : new(groups.ShareHeartbeat(request, context.ForCoordinators())!);
+}

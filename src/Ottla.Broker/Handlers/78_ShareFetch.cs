@@ -1,0 +1,149 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Net;
+using Ottla.Broker.Replication;
+using Ottla.Broker.Shares;
+using Ottla.Broker.Shares.Sessions;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Quotas;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>ShareFetch, key 78, versions 1 to 2: acknowledges records of a share group and acquires more.</summary>
+/// <remarks>
+/// KIP-932. v2: the strict record limit (KIP-1206) and lock renewal (KIP-1222). Epoch 0 opens a session and epoch -1 closes it.
+/// Runs on the connection's thread, to its end if the acknowledgements are committed at once and records are available.
+/// Whole batches leave from their files; AcquiredRecords says which of their records are the member's.
+/// </remarks>
+internal sealed class ShareFetch(
+    ShareSessions sessions, PartitionFinder finder, GroupProtocols protocols, Func<string, ShareGroupSettings> settingsOf,
+    Func<int> fetchBytesMax, TimeProvider time) : IHandler<ShareFetchRequest, ShareFetchResponse>
+{
+    /// <summary>Clients retry a rejected session at once, so the rejection waits as a fetch would, up to this long.</summary>
+    private const int LimitWaitMsMax = 5_000;
+
+    public static VersionRange Versions => new(1, 2);
+
+    public async ValueTask<ShareFetchResponse?> Handle(ShareFetchRequest request, RequestContext context)
+    {
+        if (protocols.WhyNoShareGroups is { } disabled) return Failed(ErrorCode.UnsupportedVersion, disabled);
+        if (WhyInvalid(request) is { } invalid) return Failed(ErrorCode.InvalidRequest, invalid);
+        var (error, session) = request.ShareSessionEpoch == ShareSessions.OpenEpoch
+            ? (ErrorCode.ShareSessionLimitReached, sessions.Open(request.GroupId!, request.MemberId!, context))
+            : sessions.Continue(request.GroupId!, request.MemberId!, request.ShareSessionEpoch);
+        if (session is null) return await WithoutSession(error, request.MaxWaitMs, context).ConfigureAwait(false);
+
+        var settings = settingsOf(session.Group);
+        var response = new ShareFetchResponse { AcquisitionLockTimeoutMs = settings.RecordLockDurationMs };
+        var builder = new ShareFetchResponseBuilder(response);
+        var acknowledge = UpdateSession(request, session, settings, builder);
+        await acknowledge.Run().ConfigureAwait(false);
+        if (request.ShareSessionEpoch == ShareSessions.CloseEpoch)
+        {
+            await sessions.Close(session).ConfigureAwait(false);
+        }
+        else
+        {
+            var fetch = new FetchOperation(session, request, BytesMax(request, context), settings, static _ => ErrorCode.None);
+            var isComplete = fetch.TryComplete(isOver: request.MaxWaitMs <= 0);
+            acknowledge.WakeWaiters();
+            if (!isComplete)
+            {
+                context.ReleaseFrame();
+                await fetch.Wait(time, context.Ending).ConfigureAwait(false);
+            }
+
+            fetch.AddTo(builder);
+
+            // The records are locked already, so a client over its quota gets them and is throttled afterwards.
+            if (context.Quotas?.Has(QuotaKind.Fetch) == true)
+                context.Throttle(QuotaKind.Fetch, context.Quotas.ShareFetched(context.Principal.Name, context.ClientId, fetch.Bytes));
+        }
+
+        foreach (var result in acknowledge.Partitions)
+        {
+            var partition = builder.Of(result.Id);
+            (partition.AcknowledgeErrorCode, partition.AcknowledgeErrorMessage) = (result.Error, result.Message);
+        }
+
+        AddLeaders(response, context);
+        return response;
+    }
+
+    private static ShareFetchResponse Failed(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message };
+
+    private static string? WhyInvalid(ShareFetchRequest request) => ShareSessions.WhyInvalid(request.GroupId, request.MemberId) ?? request switch
+    {
+        { IsRenewAck: true } when (request.MaxWaitMs | request.MinBytes | request.MaxBytes | request.MaxRecords) != 0 =>
+            "MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0 in a request that renews locks.",
+        { ShareSessionEpoch: ShareSessions.OpenEpoch }
+            when request.Topics.Exists(static topic => topic.Partitions.Exists(static partition => partition.AcknowledgementBatches.Count > 0)) =>
+            "A request that opens a share session cannot acknowledge records.",
+        { ShareAcquireMode: not (0 or 1) } => $"Unknown share acquire mode {request.ShareAcquireMode}.",
+        _ => null,
+    };
+
+    /// <summary>Adds and forgets partitions, and collects the acknowledgements.</summary>
+    private static AcknowledgeOperation UpdateSession(
+        ShareFetchRequest request, ShareSession session, ShareGroupSettings settings, ShareFetchResponseBuilder response)
+    {
+        var acknowledge = new AcknowledgeOperation(session, settings, request.IsRenewAck);
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new TopicIdPartition(topic.TopicId, partition.PartitionIndex);
+                if (session.Add(id) is not ErrorCode.None and var error) response.Of(id).ErrorCode = error;
+                if (partition.AcknowledgementBatches.Count == 0) continue;
+                var acknowledgements = acknowledge.Add(id).Acknowledgements;
+                foreach (var batch in partition.AcknowledgementBatches)
+                    acknowledgements.Add(batch.FirstOffset, batch.LastOffset, CollectionsMarshal.AsSpan(batch.AcknowledgeTypes));
+            }
+        }
+
+        foreach (var topic in request.ForgottenTopicsData)
+        {
+            foreach (var partition in topic.Partitions) session.Forget(new(topic.TopicId, partition));
+        }
+
+        return acknowledge;
+    }
+
+    private async Task<ShareFetchResponse> WithoutSession(ErrorCode error, int maxWaitMs, RequestContext context)
+    {
+        if (error == ErrorCode.ShareSessionLimitReached)
+        {
+            context.ReleaseFrame();
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(maxWaitMs, 0, LimitWaitMsMax)), time, context.Ending)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return Failed(error, error.UsualMessage());
+    }
+
+    private int BytesMax(ShareFetchRequest request, RequestContext context)
+    {
+        var bytesMax = Math.Min(request.MaxBytes, fetchBytesMax());
+        return context.Quotas?.Has(QuotaKind.Fetch) == true
+            ? Math.Min(bytesMax, context.Quotas.FetchBytesMax(context.Principal.Name, context.ClientId))
+            : bytesMax;
+    }
+
+    /// <summary>Names the new leader of each partition that this broker no longer leads (KIP-951).</summary>
+    private void AddLeaders(ShareFetchResponse response, RequestContext context)
+    {
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (partition.ErrorCode != ErrorCode.NotLeaderOrFollower && partition.AcknowledgeErrorCode != ErrorCode.NotLeaderOrFollower) continue;
+                var leader = finder.LeaderOf("", topic.TopicId, byId: true, partition.PartitionIndex, context.ListenerName);
+                partition.CurrentLeader = new() { LeaderId = leader?.Leader ?? -1, LeaderEpoch = leader?.Epoch.Value ?? -1 };
+                if (leader is { Endpoint: { } endpoint, Leader: var id, Rack: var rack } && !response.NodeEndpoints.Exists(node => node.NodeId == id))
+                    response.NodeEndpoints.Add(new() { NodeId = id, Host = endpoint.Host, Port = endpoint.Port, Rack = rack });
+            }
+        }
+    }
+}

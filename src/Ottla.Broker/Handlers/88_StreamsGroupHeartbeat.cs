@@ -1,0 +1,45 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Coordination.Streams;
+using Ottla.Broker.Net;
+using Ottla.Broker.Shares;
+using Ottla.Configuration.Definitions;
+using Ottla.Metadata.Control;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>StreamsGroupHeartbeat, key 88, versions 0 to 1: joins or leaves a streams group, and returns the member's tasks.</summary>
+/// <remarks>
+/// KIP-1071. v1: a wider recovery lag, and the status for missing client tags. Decided on the loop of the group's shard. Missing
+/// internal topics are created in the background, on behalf of the client.
+/// </remarks>
+internal sealed class StreamsGroupHeartbeat(GroupCoordinator groups, GroupProtocols protocols, StreamsTopicCreation creation)
+    : IHandler<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse>
+{
+    public static VersionRange Versions => new(0, 1);
+
+    public async ValueTask<StreamsGroupHeartbeatResponse?> Handle(StreamsGroupHeartbeatRequest request, RequestContext context)
+    {
+        if (protocols.WhyNoStreamsGroups is { } disabled) return Failed(ErrorCode.UnsupportedVersion, disabled);
+        var topics = TopicsOf(request.Topology);
+        if (topics.Where(TopicNames.IsInternal).ToList() is [_, ..] own)
+            return Failed(ErrorCode.StreamsInvalidTopology, $"Use of Kafka internal topics {string.Join(',', own)} in a Kafka Streams topology is prohibited.");
+        if (topics.Where(static name => TopicName.WhyInvalid(name) is not null).ToList() is [_, ..] invalid)
+            return Failed(ErrorCode.StreamsInvalidTopology, $"Topic names {Quote.Of(string.Join(',', invalid))} are not valid topic names.");
+
+        var (response, missing) = await groups.StreamsHeartbeat(request, context.ForCoordinators()).ConfigureAwait(false);
+        if (missing.Count > 0 && creation.Request(missing, context) is { } failures)
+            response.Status!.Find(static status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics)!.StatusDetail += failures;
+        return response;
+    }
+
+    private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message };
+
+    private static List<string> TopicsOf(StreamsGroupHeartbeatRequest.TopologyData? topology) => topology is null ? [] :
+    [
+        .. topology.Subtopologies.SelectMany(static subtopology => subtopology.SourceTopics.Concat(subtopology.RepartitionSinkTopics)
+            .Concat(subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics).Select(static topic => topic.Name))).Distinct(),
+    ];
+}

@@ -1,0 +1,38 @@
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Net;
+using Ottla.Broker.Security;
+using Ottla.Broker.Shares;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>StreamsGroupDescribe, key 89, versions 0 to 1: the topology, members and tasks of streams groups.</summary>
+/// <remarks>
+/// KIP-1071. v1: the assignor's name, and the full topology description, which only a Java plugin stores. Each group is described
+/// on the loop of its shard.
+/// </remarks>
+internal sealed class StreamsGroupDescribe(GroupCoordinator groups, GroupProtocols protocols)
+    : IHandler<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>
+{
+    private const sbyte DescriptionNotStored = 1;
+
+    public static VersionRange Versions => new(0, 1);
+
+    public static StreamsGroupDescribeResponse Refuse(StreamsGroupDescribeRequest request, short version, ErrorCode error) =>
+        new() { Groups = request.GroupIds.ConvertAll(id => new StreamsGroupDescribeResponse.DescribedGroup { GroupId = id, ErrorCode = error }) };
+
+    public async ValueTask<StreamsGroupDescribeResponse?> Handle(StreamsGroupDescribeRequest request, RequestContext context)
+    {
+        if (protocols.WhyNoStreamsGroups is not null) return Refuse(request, context.ApiVersion, ErrorCode.UnsupportedVersion);
+        var caller = context.ForCoordinators();
+        var described = await Task.WhenAll(request.GroupIds.Select(id => groups.DescribeStreamsGroup(id, caller))).ConfigureAwait(false);
+        foreach (var group in described.Where(static group => group.ErrorCode == ErrorCode.None))
+        {
+            if (request.IncludeAuthorizedOperations) group.AuthorizedOperations = AuthorizedOperations.Group;
+            if (request.IncludeTopologyDescription) group.TopologyDescriptionStatus = DescriptionNotStored;
+        }
+
+        return new() { Groups = [.. described] };
+    }
+}

@@ -1,0 +1,57 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Net;
+using Ottla.Broker.Shares;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>AlterShareGroupOffsets, key 91, version 0: sets the start offsets of a share group that has no members.</summary>
+/// <remarks>KIP-932. The states and delivery counts of the partitions' records are discarded. A group that does not exist is created.</remarks>
+internal sealed class AlterShareGroupOffsets(GroupCoordinator groups, PublishedMetadata cluster, GroupProtocols protocols)
+    : IHandler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>
+{
+    public static VersionRange Versions => new(0, 0);
+
+    public async ValueTask<AlterShareGroupOffsetsResponse?> Handle(AlterShareGroupOffsetsRequest request, RequestContext context)
+    {
+        if (protocols.WhyNoShareGroups is { } disabled) return Failed(new(ErrorCode.UnsupportedVersion, disabled));
+        if (request.GroupId.Length == 0) return Failed(GroupError.Of(ErrorCode.InvalidGroupId));
+        var response = new AlterShareGroupOffsetsResponse();
+        Dictionary<TopicIdPartition, long> offsets = [];
+        foreach (var asked in request.Topics)
+        {
+            var topic = cluster.Image.Topics.Find(asked.TopicName);
+            response.Responses.Add(new() { TopicName = asked.TopicName, TopicId = topic?.Id ?? Uuid.Zero });
+            foreach (var partition in asked.Partitions)
+            {
+                var error = topic?.Partition(partition.PartitionIndex) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None;
+                if (error == ErrorCode.None) offsets[new(topic!.Id, partition.PartitionIndex)] = partition.StartOffset;
+                response.Responses[^1].Partitions.Add(new()
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = error,
+                    ErrorMessage = error == ErrorCode.None ? null : error.UsualMessage(),
+                });
+            }
+        }
+
+        var (groupError, failed) = await groups.AlterShareOffsets(request.GroupId, offsets, context.ForCoordinators()).ConfigureAwait(false);
+        if (groupError is not null) return Failed(groupError);
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (failed!.TryGetValue(new(topic.TopicId, partition.PartitionIndex), out var failure))
+                    (partition.ErrorCode, partition.ErrorMessage) = (failure.Error, failure.Message);
+            }
+        }
+
+        return response;
+    }
+
+    private static AlterShareGroupOffsetsResponse Failed(GroupError error) => new() { ErrorCode = error.Code, ErrorMessage = error.Message };
+}

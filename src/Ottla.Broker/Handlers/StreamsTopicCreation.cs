@@ -1,0 +1,72 @@
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>Creates the internal topics of streams groups in the background, and remembers why a creation failed.</summary>
+/// <remarks>Any thread. Every heartbeat asks for the missing topics, so each is requested again only after a pause.</remarks>
+/// <param name="create">Creates a topic on behalf of a client.</param>
+/// <param name="time">The clock.</param>
+/// <param name="fault">Ends the process after a bug.</param>
+internal sealed class StreamsTopicCreation(
+    Func<CreateTopicsRequest.CreatableTopic, RequestContext, Task<CreateTopicsResponse.CreatableTopicResult>> create,
+    TimeProvider time, Action<Exception> fault)
+{
+    /// <summary>Attempts that are remembered. Further topics are created when earlier ones have finished.</summary>
+    private const int AttemptsMax = 1_000;
+
+    private const int FailuresListedMax = 3;
+
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Attempt> _attempts = [];
+
+    /// <summary>Starts the creation of topics.</summary>
+    /// <returns>Why earlier attempts failed, as an addition to the heartbeat's status; null if none did.</returns>
+    public string? Request(IReadOnlyList<CreateTopicsRequest.CreatableTopic> topics, RequestContext client)
+    {
+        List<string> failures = [];
+        List<(CreateTopicsRequest.CreatableTopic Topic, Attempt Attempt)> started = [];
+        lock (_gate)
+        {
+            if (_attempts.Count >= AttemptsMax)
+            {
+                foreach (var (name, _) in _attempts.Where(pair => MayRepeat(pair.Value)).ToList()) _attempts.Remove(name);
+            }
+
+            foreach (var topic in topics)
+            {
+                var last = _attempts.GetValueOrDefault(topic.Name);
+                if (last?.Failure is { } failure) failures.Add($"{topic.Name} ({failure})");
+                if (last is null ? _attempts.Count < AttemptsMax : MayRepeat(last))
+                    started.Add((topic, _attempts[topic.Name] = new() { Failure = last?.Failure }));
+            }
+        }
+
+        foreach (var (topic, attempt) in started) Unawaited.Watch(Create(topic, attempt, client), fault);
+        return failures.Count == 0 ? null : $"; Creation failed: {string.Join(", ", failures.Take(FailuresListedMax))}.";
+    }
+
+    private bool MayRepeat(Attempt attempt) => attempt.EndedAt is { } ended && time.GetElapsedTime(ended) >= _pause;
+
+    private async Task Create(CreateTopicsRequest.CreatableTopic topic, Attempt attempt, RequestContext client)
+    {
+        var result = await create(topic, client).ConfigureAwait(false);
+        lock (_gate)
+        {
+            attempt.EndedAt = time.GetTimestamp();
+            if (result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists) _attempts.Remove(topic.Name);
+            else attempt.Failure = result.ErrorMessage ?? result.ErrorCode.ProtocolName();
+        }
+    }
+
+    private sealed class Attempt
+    {
+        public long? EndedAt { get; set; }
+
+        public string? Failure { get; set; }
+    }
+}

@@ -1,0 +1,121 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Configuration.Settings;
+using Ottla.Log;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Shares.DeadLettering;
+
+/// <summary>Builds one batch of dead letters from the records of a source partition.</summary>
+/// <remarks>
+/// Reads the log, and decompresses. Transaction markers and holes get no letter. A record that was deleted, cannot be decoded
+/// or is too large for the dead-letter topic gets a letter without its contents.
+/// </remarks>
+/// <param name="key">The share partition.</param>
+/// <param name="source">Its log.</param>
+/// <param name="settings">Says what is copied.</param>
+/// <param name="bytesMax">The size limit of the batch.</param>
+/// <param name="nowMs">The timestamp of the letters.</param>
+internal sealed class DeadLetterBatch(SharePartitionKey key, PartitionLog source, ShareGroupSettings settings, int bytesMax, long nowMs) : IDisposable
+{
+    /// <summary>The framing of a record or a header at its longest.</summary>
+    private const int FramingBytes = 36;
+
+    /// <summary>A batch is filled up to this size; a single letter can be as large as its topic allows.</summary>
+    private const int FilledBytes = 1 << 20;
+
+    private readonly BatchBuilder _builder = new(new BatchOptions());
+    private long _bytes = BatchHeader.Size;
+
+    public int Count => _builder.RecordCount;
+
+    /// <summary>The last source offset that this batch deals with.</summary>
+    public long Through { get; private set; } = -1;
+
+    /// <summary>Adds letters until the batch is full. It always deals with at least one offset.</summary>
+    /// <exception cref="IOException">The source cannot be read.</exception>
+    public void Add(IEnumerable<InFlightRange> ranges)
+    {
+        foreach (var range in ranges)
+        {
+            for (Through = range.First - 1; Through < range.Last;)
+            {
+                if (!AddNextBatch(range)) return;
+            }
+        }
+    }
+
+    public byte[] Build() => _builder.Build().ToArray();
+
+    public void Dispose() => _builder.Dispose();
+
+    /// <returns>False if the batch of letters is full.</returns>
+    private bool AddNextBatch(in InFlightRange range)
+    {
+        var slice = source.ReadToEnd(new(Through + 1), 1, atLeastOneBatch: true);
+        if (slice.Error != ErrorCode.None) return TryAdd(range, Through + 1, default, default, []);
+        if (slice.Records is { } file)
+        {
+            var bytes = new byte[file.Length];
+            using (file) file.ReadInto(bytes);
+            try
+            {
+                if (!AddRecords(range, bytes)) return false;
+            }
+            catch (MalformedMessageException)
+            {
+                while (Through < Math.Min(range.Last, slice.NextOffset.Value - 1))
+                {
+                    if (!TryAdd(range, Through + 1, default, default, [])) return false;
+                }
+            }
+        }
+
+        Through = slice.NextOffset.Value > Through + 1 || slice.Records is not null ? Math.Min(range.Last, slice.NextOffset.Value - 1) : range.Last;
+        return true;
+    }
+
+    private bool AddRecords(in InFlightRange range, byte[] batch)
+    {
+        using var records = BatchRecords.Open(batch);
+        if (records.Header.IsControl) return true;
+        foreach (var record in records)
+        {
+            if (record.Offset.Value <= Through || record.Offset.Value > range.Last) continue;
+            var headers = !settings.DeadLettersCopyHeaders ? [] : Array.FindAll(
+                record.Headers.ToArray(), static header => !header.Key.StartsWith(DeadLetters.HeaderPrefix, StringComparison.Ordinal));
+            var copies = settings.DeadLettersCopyRecord;
+            if (!TryAdd(range, record.Offset.Value, copies ? record.Key : default, copies ? record.Value : default, headers)) return false;
+        }
+
+        return true;
+    }
+
+    private bool TryAdd(in InFlightRange range, long offset, NullableBytes recordKey, NullableBytes value, RecordHeader[] original)
+    {
+        RecordHeader[] headers =
+        [
+            .. original,
+            Header(DeadLetters.TopicHeader, source.Partition.Topic),
+            Header(DeadLetters.PartitionHeader, key.Partition.ToString(CultureInfo.InvariantCulture)),
+            Header(DeadLetters.OffsetHeader, offset.ToString(CultureInfo.InvariantCulture)),
+            Header(DeadLetters.GroupHeader, key.Group),
+            Header(DeadLetters.DeliveryCountHeader, range.DeliveryCount.ToString(CultureInfo.InvariantCulture)),
+            Header(DeadLetters.MessageHeader, range.IsRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."),
+        ];
+        var size = (long)FramingBytes + recordKey.Span.Length + value.Span.Length
+            + headers.Sum(static header => (long)FramingBytes + Encoding.UTF8.GetByteCount(header.Key) + (header.Value?.Length ?? 0));
+        if (Count > 0 && _bytes + size > Math.Min(bytesMax, FilledBytes)) return false;
+        var hasContents = !recordKey.IsNull || !value.IsNull || original.Length > 0;
+        if (hasContents && _bytes + size > bytesMax) return TryAdd(range, offset, default, default, []);
+        _builder.Append(nowMs, recordKey, value, headers);
+        (_bytes, Through) = (_bytes + size, offset);
+        return true;
+    }
+
+    private static RecordHeader Header(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
+}

@@ -1,0 +1,152 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Replication;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Configuration.Definitions;
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
+using Ottla.Log;
+using Ottla.Metadata.Image;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Logging;
+
+namespace Ottla.Broker.Shares.DeadLettering;
+
+/// <summary>Writes the records that share groups give up to their dead-letter topics (KIP-1191), at least once.</summary>
+/// <remarks>
+/// Any thread that may read the disk. A retriable failure leaves the records waiting, and their share partition tries again.
+/// If the topic is misconfigured the records are skipped, as in Kafka, but they are logged and counted.
+/// </remarks>
+/// <param name="finder">Finds a dead-letter partition that this broker leads.</param>
+/// <param name="cluster">Topics and their configs.</param>
+/// <param name="settings">The broker's configs.</param>
+/// <param name="links">To the other leaders.</param>
+/// <param name="createTopic">Creates a topic.</param>
+/// <param name="counters">Counts written and skipped letters.</param>
+/// <param name="time">Clock and timers.</param>
+/// <param name="log">For skipped and delayed letters.</param>
+internal sealed partial class DeadLetterWriter(
+    PartitionFinder finder, PublishedMetadata cluster, DynamicSettings settings, BrokerLinks links,
+    Func<CreateTopicsRequest.CreatableTopic, Task<CreateTopicsResponse.CreatableTopicResult>> createTopic,
+    ShareCounters counters, TimeProvider time, ILogger log)
+{
+    private const int ProduceTimeoutMs = 10_000;
+
+    /// <summary>The ranges of one attempt, so that a log line can name them all.</summary>
+    private const int RangesMax = 200;
+
+    private readonly SparseLog _delays = new(time, TimeSpan.FromSeconds(30));
+
+    /// <summary>Writes or skips the first of the ranges, as many as fit into one batch.</summary>
+    /// <returns>The last offset that is dealt with; null after a retriable failure.</returns>
+    public async Task<long?> Write(SharePartitionKey key, Partition source, List<InFlightRange> ranges, ShareGroupSettings group)
+    {
+        ranges = ranges[..Math.Min(ranges.Count, RangesMax)];
+        var name = group.DeadLetterTopic;
+        if (name.Length == 0) return ranges[^1].Last;
+        var config = settings.Current.Config;
+        var topic = cluster.Image.Topics.Find(name);
+        var topicConfigs = cluster.Image.Configs.Of(new(ConfigResourceType.Topic, name));
+        var unusable = DeadLetters.WhyUnusable(
+            name, topic is null ? null : config.TopicValueOf(DeadLetters.EnableConfig, topicConfigs).AsBoolean(),
+            config.ValueOf(DeadLetters.PrefixConfig).AsText() ?? "", config.ValueOf(DeadLetters.AutoCreateConfig).AsBoolean());
+        if (unusable is not null) return Skip(key, source, name, ranges, ranges[^1].Last, unusable);
+        if (topic is null) return await Create(key, source, name, ranges).ConfigureAwait(false);
+
+        var bytesMax = config.TopicValueOf("max.message.bytes", topicConfigs).AsInt();
+        if (Build(key, source, ranges, group, bytesMax) is not var (batch, count, through)) return null;
+        var error = count == 0 ? ErrorCode.None : await Produce(topic, key.Partition % topic.PartitionCount, batch).ConfigureAwait(false);
+        if (error == ErrorCode.None)
+        {
+            counters.AddDeadLetters(count);
+            return through;
+        }
+
+        if (!error.IsRetriable()) return Skip(key, source, name, ranges, through, $"it rejected them with {error.ProtocolName()}");
+        if (_delays.MaySay(out var suppressed)) LogDelayed(log, Quote.Of(key.Group), source.Name, name, error.ProtocolName(), suppressed);
+        return null;
+    }
+
+    private (byte[] Batch, int Count, long Through)? Build(
+        SharePartitionKey key, Partition source, List<InFlightRange> ranges, ShareGroupSettings group, int bytesMax)
+    {
+        if (source.Log is not { } sourceLog) return null;
+        using var letters = new DeadLetterBatch(key, sourceLog, group, bytesMax, time.GetUtcNow().ToUnixTimeMilliseconds());
+        try
+        {
+            letters.Add(ranges);
+            return (letters.Count == 0 ? [] : letters.Build(), letters.Count, letters.Through);
+        }
+        catch (IOException fault)
+        {
+            source.Failed(sourceLog, fault, "reading dead letters");
+            return null;
+        }
+    }
+
+    private async Task<long?> Create(SharePartitionKey key, Partition source, string name, List<InFlightRange> ranges)
+    {
+        var created = await createTopic(new()
+        {
+            Name = name,
+            NumPartitions = settings.Current.Topics.NumPartitions,
+            ReplicationFactor = -1,
+            Configs = [new() { Name = DeadLetters.EnableConfig, Value = "true" }],
+        }).ConfigureAwait(false);
+        if (created.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists || created.ErrorCode.IsRetriable()) return null;
+        return Skip(key, source, name, ranges, ranges[^1].Last, $"it cannot be created: {created.ErrorMessage ?? created.ErrorCode.ProtocolName()}");
+    }
+
+    private async Task<ErrorCode> Produce(TopicImage topic, int index, byte[] batch)
+    {
+        if (topic.Partition(index) is not { HasLeader: true, Leader: var leader }) return ErrorCode.LeaderNotAvailable;
+        if (leader == cluster.Self.Value) return await Append(topic.Name, index, batch).ConfigureAwait(false);
+        if (links.To(new(leader)) is not { } link) return ErrorCode.LeaderNotAvailable;
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = ProduceTimeoutMs,
+            TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = index, Records = new(batch) }] }],
+        };
+        using var answer = await link.Send(NodeApis.Produce, request, 2 * ProduceTimeoutMs).ConfigureAwait(false);
+        return answer.HasMessage && answer.Message.Responses is [{ PartitionResponses: [var result] }] ? result.ErrorCode : ErrorCode.NetworkException;
+    }
+
+    private async Task<ErrorCode> Append(string topic, int index, byte[] batch)
+    {
+        if (finder.Find(topic, index) is not { } partition) return ErrorCode.NotLeaderOrFollower;
+        using var prepared = PreparedBatch.From(batch, partition.Topic.Policy, time.GetUtcNow().ToUnixTimeMilliseconds());
+        if (!prepared.Verdict.IsValid) return prepared.Verdict.Error;
+        PendingBatch[] pending = [prepared.Pending];
+        var appended = partition.Append(pending, wantsAllReplicas: true);
+        if (appended.Error != ErrorCode.None) return appended.Error;
+        if (pending[0].Error != ErrorCode.None) return pending[0].Error;
+
+        // No timeout: the wait ends with the leadership, and writing again before that would only add duplicates.
+        return await appended.Committed.ConfigureAwait(false);
+    }
+
+    private long Skip(SharePartitionKey key, Partition source, string topic, List<InFlightRange> ranges, long through, string reason)
+    {
+        var skipped = ranges.Where(range => range.First <= through).Select(range => range.Slice(range.First, through)).ToList();
+        counters.AddSkippedDeadLetters(skipped.Sum(static range => range.Size));
+        var offsets = string.Join(", ", skipped.Select(static range => range.Size == 1 ? $"{range.First}" : $"{range.First}-{range.Last}"));
+        LogSkipped(log, Quote.Of(key.Group), offsets, source.Name, Quote.Of(topic), reason);
+        return through;
+    }
+
+    [LoggerMessage(EventId = 1501, Level = LogLevel.Error, Message =
+        "Share group {Group} skipped offsets {Offsets} of {Partition} without writing dead letters; the records stay in that partition "
+        + "until its retention ends. The dead-letter topic {Topic} cannot be used: {Reason}")]
+    private static partial void LogSkipped(ILogger logger, string? group, string offsets, TopicPartition partition, string? topic, string reason);
+
+    [LoggerMessage(EventId = 1502, Level = LogLevel.Warning, Message =
+        "Share group {Group} cannot write dead letters of {Partition} to {Topic} ({Error}). Nothing is lost, and the write is retried; "
+        + "delivery stops when the in-flight window is full ({Suppressed} similar messages suppressed)")]
+    private static partial void LogDelayed(ILogger logger, string? group, TopicPartition partition, string topic, string error, int suppressed);
+}

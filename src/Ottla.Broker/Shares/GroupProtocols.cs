@@ -1,0 +1,35 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Configs;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Features;
+
+namespace Ottla.Broker.Shares;
+
+/// <summary>Whether share groups and streams groups are enabled in the cluster. Any thread.</summary>
+/// <param name="cluster">Has the feature levels.</param>
+/// <param name="settings">Has `group.coordinator.rebalance.protocols`.</param>
+internal sealed class GroupProtocols(PublishedMetadata cluster, DynamicSettings settings)
+{
+    private const short DeadLettersLevel = 2;
+
+    private bool? _isStreamsConfigured;
+
+    /// <summary>Why share groups are disabled; null if they are enabled.</summary>
+    public string? WhyNoShareGroups => cluster.Image.Features.Level(FeatureCatalog.ShareVersionName) > 0
+        ? null
+        : "Share groups are disabled. Enable them with: ottla features upgrade --feature share.version=2";
+
+    /// <summary>Why streams groups are disabled; null if they are enabled.</summary>
+    public string? WhyNoStreamsGroups =>
+        !(_isStreamsConfigured ??= settings.Current.Config.ValueOf("group.coordinator.rebalance.protocols").AsList().Contains("streams"))
+            ? "Streams groups are disabled by group.coordinator.rebalance.protocols. Use group.protocol=classic."
+        : cluster.Image.Features.Level(FeatureCatalog.StreamsVersionName) == 0
+            ? "Streams groups are disabled. Enable them with: ottla features upgrade --feature streams.version=1"
+        : null;
+
+    /// <summary>Removes a group's dead-letter topic while the cluster can have brokers that cannot read the archiving state.</summary>
+    public ShareGroupSettings Limit(ShareGroupSettings group) =>
+        group.DeadLetterTopic.Length == 0 || cluster.Image.Features.Level(FeatureCatalog.ShareVersionName) >= DeadLettersLevel
+            ? group
+            : group with { DeadLetterTopic = "" };
+}

@@ -1,0 +1,44 @@
+using Ottla.Broker.Coordination.ShareState;
+
+namespace Ottla.Broker.Shares.InFlight;
+
+/// <summary>Consecutive offsets of a share partition that are in the same state.</summary>
+internal readonly record struct InFlightRange(long First, long Last, DeliveryState State, short DeliveryCount)
+{
+    /// <summary>The member that holds the lock of an acquired range.</summary>
+    public string? Member { get; init; }
+
+    /// <summary>When the lock of an acquired range expires, or the delay of an available one ends; otherwise 0.</summary>
+    public long DueMs { get; init; }
+
+    /// <summary>How many records were delivered together the first time. Later deliveries take fractions of that.</summary>
+    public int FirstDeliverySize { get; init; }
+
+    /// <summary>An archiving range was rejected, as opposed to having reached the delivery limit.</summary>
+    public bool IsRejected { get; init; }
+
+    /// <summary>The share coordinator does not have this state yet.</summary>
+    public bool IsDirty { get; init; }
+
+    public long Size => Last - First + 1;
+
+    public bool IsComplete => State is DeliveryState.Acknowledged or DeliveryState.Archived;
+
+    public bool IsDelayed => State == DeliveryState.Available && DueMs != 0;
+
+    public bool IsAcquirable => State == DeliveryState.Available && DueMs == 0;
+
+    /// <summary>Acquiring is not stored: until it ends, the stored state is the one from before.</summary>
+    public StateRange Stored => State == DeliveryState.Acquired
+        ? new(First, Last, DeliveryState.Available, (short)(DeliveryCount - 1))
+        : new(First, Last, State, DeliveryCount);
+
+    public InFlightRange Slice(long first, long last) => this with { First = Math.Max(First, first), Last = Math.Min(Last, last) };
+
+    /// <summary>The same offsets and delivery count in another state, to be stored.</summary>
+    public InFlightRange In(DeliveryState state) => new(First, Last, state, DeliveryCount) { IsDirty = true };
+
+    public bool CanJoin(in InFlightRange next) =>
+        State == next.State && DeliveryCount == next.DeliveryCount && DueMs == next.DueMs && Member == next.Member
+        && FirstDeliverySize == next.FirstDeliverySize && IsRejected == next.IsRejected;
+}

@@ -1,0 +1,104 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.InFlight;
+
+/// <summary>The offsets from a share partition's start offset to the first one never delivered, as a sorted list of ranges.</summary>
+/// <remarks>The ranges leave no holes, and equal neighbors are joined: the work depends on acquisitions, not on records.</remarks>
+internal sealed class InFlightRanges(long start)
+{
+    private readonly List<InFlightRange> _ranges = [];
+    private readonly long[] _offsetsByState = new long[(int)DeliveryState.Archived + 1];
+
+    /// <summary>Everything before it is complete.</summary>
+    public long Start { get; private set; } = start;
+
+    /// <summary>Nothing at or after it has been delivered.</summary>
+    public long End { get; private set; } = start;
+
+    public ReadOnlySpan<InFlightRange> All => CollectionsMarshal.AsSpan(_ranges);
+
+    /// <summary>The available offsets that wait for their retry backoff.</summary>
+    public long Delayed { get; private set; }
+
+    public long CountOf(DeliveryState state) => _offsetsByState[(int)state];
+
+    /// <summary>The part of a range that begins at an offset and ends at <paramref name="last"/> or earlier.</summary>
+    /// <remarks>Offsets from <see cref="End"/> on are available.</remarks>
+    public InFlightRange At(long offset, long last) =>
+        offset >= End ? new(offset, last, DeliveryState.Available, 0) : _ranges[IndexOf(offset)].Slice(offset, last);
+
+    /// <summary>Sets the state of offsets that lie within one range, or after all of them.</summary>
+    public void Put(InFlightRange piece)
+    {
+        Invariant.That(piece.First >= Start && piece.Last >= piece.First);
+        if (piece.First > End) Put(new(End, piece.First - 1, DeliveryState.Available, 0));
+        var index = _ranges.Count;
+        if (piece.First == End)
+        {
+            _ranges.Add(piece);
+            End = piece.Last + 1;
+        }
+        else
+        {
+            index = IndexOf(piece.First);
+            var former = _ranges[index];
+            Invariant.That(piece.Last <= former.Last);
+            Count(former, -piece.Size);
+            _ranges[index] = piece;
+            if (piece.Last < former.Last) _ranges.Insert(index + 1, former with { First = piece.Last + 1 });
+            if (piece.First > former.First) _ranges.Insert(index++, former with { Last = piece.First - 1 });
+        }
+
+        Count(piece, piece.Size);
+        JoinWithNext(index);
+        JoinWithNext(index - 1);
+    }
+
+    /// <summary>Moves the start offset past the complete ranges at the beginning.</summary>
+    public void AdvanceStart()
+    {
+        var complete = 0;
+        for (; complete < _ranges.Count && _ranges[complete].IsComplete; complete++) Count(_ranges[complete], -_ranges[complete].Size);
+        _ranges.RemoveRange(0, complete);
+        Start = _ranges.Count > 0 ? _ranges[0].First : End;
+    }
+
+    public void MarkAll(bool isDirty)
+    {
+        foreach (ref var range in CollectionsMarshal.AsSpan(_ranges))
+        {
+            if (range.IsDirty != isDirty) range = range with { IsDirty = isDirty };
+        }
+    }
+
+    private int IndexOf(long offset)
+    {
+        Invariant.That(offset >= Start && offset < End);
+        var ranges = All;
+        var (low, high) = (0, ranges.Length - 1);
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (ranges[middle].Last < offset) low = middle + 1;
+            else high = middle;
+        }
+
+        return low;
+    }
+
+    private void JoinWithNext(int index)
+    {
+        var ranges = All;
+        if (index < 0 || index + 1 >= ranges.Length || !ranges[index].CanJoin(ranges[index + 1])) return;
+        _ranges[index] = ranges[index] with { Last = ranges[index + 1].Last, IsDirty = ranges[index].IsDirty || ranges[index + 1].IsDirty };
+        _ranges.RemoveAt(index + 1);
+    }
+
+    private void Count(in InFlightRange range, long offsets)
+    {
+        _offsetsByState[(int)range.State] += offsets;
+        if (range.IsDelayed) Delayed += offsets;
+    }
+}

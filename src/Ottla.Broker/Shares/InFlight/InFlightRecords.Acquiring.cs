@@ -1,0 +1,191 @@
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+using AcquiredRange = Ottla.Protocol.Messages.ShareFetchResponse.AcquiredRecords;
+
+namespace Ottla.Broker.Shares.InFlight;
+
+/// <summary>What a member asks of one partition.</summary>
+/// <param name="Member">Gets the locks.</param>
+/// <param name="MaxRecords">How many records it wants.</param>
+/// <param name="IsStrict">`record_limit` mode (KIP-1206); otherwise the limit is rounded up to the end of a batch.</param>
+/// <param name="BatchSize">The preferred length of the acquired ranges, which end where batches end.</param>
+internal readonly record struct AcquireRequest(string Member, int MaxRecords, bool IsStrict, int BatchSize);
+
+/// <summary>The offsets of one batch in the log.</summary>
+/// <param name="First">Its base offset.</param>
+/// <param name="Last">Its last offset.</param>
+/// <param name="IsAborted">It belongs to an aborted transaction, and the group reads only committed records.</param>
+internal readonly record struct BatchOffsets(long First, long Last, bool IsAborted = false);
+
+internal sealed partial class InFlightRecords
+{
+    /// <summary>
+    /// No new records are acquired while there are this many ranges. Acknowledgements can then still split a window and one
+    /// oversized batch, and the total stays below <see cref="ShareStateShard.RangesMax"/>.
+    /// </summary>
+    public const int RangesMax = 10_000;
+
+    /// <summary>A larger batch is acquired in parts even if the member asks for whole batches.</summary>
+    private const int BatchRecordsMax = 20_000;
+
+    /// <summary>The batches between two acquired ranges are sent too, so one response does not span a longer distance.</summary>
+    private const int SkippedOffsetsMax = 1_000;
+
+    /// <summary>The offsets to read from the log for the next acquisition; null if nothing can be acquired.</summary>
+    /// <param name="maxRecords">How many records the member wants.</param>
+    /// <param name="readable">The high watermark, or the last stable offset.</param>
+    /// <param name="settings">The group's settings.</param>
+    public (long From, long Through)? NextRead(int maxRecords, long readable, ShareGroupSettings settings)
+    {
+        var (from, through, wanted) = (-1L, -1L, (long)maxRecords);
+        if (_ranges.CountOf(DeliveryState.Available) > _ranges.Delayed)
+        {
+            foreach (ref readonly var range in _ranges.All)
+            {
+                if (range.IsAcquirable && !Include(range.First, range.Size)) break;
+            }
+        }
+
+        Include(_ranges.End, WindowEnd(settings) - _ranges.End);
+        return from < 0 ? null : (from, through);
+
+        bool Include(long first, long size)
+        {
+            if (wanted <= 0 || size <= 0 || first >= readable || (from >= 0 && first - through > SkippedOffsetsMax)) return false;
+            if (from < 0) from = first;
+            through = first + Math.Min(size, wanted) - 1;
+            wanted -= size;
+            return true;
+        }
+    }
+
+    /// <summary>The log has no records at these offsets.</summary>
+    public void SkipHole(long first, long last)
+    {
+        ArchiveAvailable(first, last);
+        _ranges.AdvanceStart();
+    }
+
+    /// <summary>Locks available records in the batches that were read from <paramref name="from"/> on.</summary>
+    /// <returns>The acquired ranges in ascending order. There can be none if the batches were all aborted.</returns>
+    public List<AcquiredRange> Acquire(
+        in AcquireRequest request, long from, ReadOnlySpan<BatchOffsets> batches, ShareGroupSettings settings, long nowMs)
+    {
+        var selection = new Selection(request, _ranges.End, WindowEnd(settings), settings.DeliveryCountLimit);
+        var at = from;
+        foreach (var batch in batches)
+        {
+            if (batch.First > at && selection.Ranges.Count == 0)
+            {
+                ArchiveAvailable(at, batch.First - 1);
+                at = batch.First;
+            }
+
+            // A later hole is acquired with its batch, and the member reports it as a gap, unless it would use up the limit.
+            if (selection.Remaining <= Math.Max(0, batch.First - at)) break;
+            if (batch.IsAborted) ArchiveAvailable(at, batch.Last);
+            else if (!Select(ref selection, at, batch.Last)) break;
+            at = batch.Last + 1;
+        }
+
+        foreach (var range in selection.Ranges) Lock(range, request.Member, nowMs + settings.RecordLockDurationMs);
+        _ranges.AdvanceStart();
+        return selection.Ranges;
+    }
+
+    /// <summary>The first offset that the in-flight window does not admit.</summary>
+    /// <remarks>
+    /// As in Kafka, the window begins at the start offset. With a retry backoff, a delayed record would hold it there and
+    /// stop the queue, so the window then counts only the records that are neither complete nor delayed.
+    /// </remarks>
+    private long WindowEnd(ShareGroupSettings settings)
+    {
+        if (_ranges.All.Length >= RangesMax) return _ranges.End;
+        var uncounted = settings.RetryBackoffMs == 0
+            ? 0
+            : _ranges.Delayed + _ranges.CountOf(DeliveryState.Acknowledged) + _ranges.CountOf(DeliveryState.Archived);
+        return _ranges.Start + uncounted + settings.RecordLocksMax;
+    }
+
+    private void ArchiveAvailable(long first, long last) => Archive(first, last, static range => range.State == DeliveryState.Available);
+
+    /// <returns>False if the acquisition ends within this batch.</returns>
+    private bool Select(ref Selection selection, long first, long last)
+    {
+        for (var at = first; at <= last;)
+        {
+            var range = _ranges.At(at, last);
+            at = range.Last + 1;
+            if (range.IsAcquirable && !selection.TakeAll(range, startsBatch: range.First == first)) return false;
+        }
+
+        return true;
+    }
+
+    private void Lock(AcquiredRange acquired, string member, long dueMs)
+    {
+        var size = (int)(acquired.LastOffset - acquired.FirstOffset + 1);
+        for (var at = acquired.FirstOffset; at <= acquired.LastOffset;)
+        {
+            var range = _ranges.At(at, acquired.LastOffset);
+            Invariant.That(range.IsAcquirable);
+            at = range.Last + 1;
+            Put(range with
+            {
+                State = DeliveryState.Acquired,
+                DeliveryCount = acquired.DeliveryCount,
+                Member = member,
+                DueMs = dueMs,
+                FirstDeliverySize = range.DeliveryCount == 0 ? size : range.FirstDeliverySize,
+            });
+        }
+    }
+
+    /// <summary>The ranges that one acquisition has chosen so far, and what its limits still allow.</summary>
+    private struct Selection(AcquireRequest request, long newFrom, long windowEnd, int deliveryLimit)
+    {
+        private bool _isNarrowed;
+
+        public List<AcquiredRange> Ranges { get; } = new(1);
+
+        public long Remaining { get; private set; } = request.MaxRecords;
+
+        /// <summary>Takes as much of an available range as the limits allow, and returns whether that was all of it.</summary>
+        public bool TakeAll(in InFlightRange range, bool startsBatch)
+        {
+            var count = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
+            var narrowed = NarrowedSize(range);
+            if (Ranges.Count > 0 && (_isNarrowed ? Ranges[^1].DeliveryCount != count : narrowed is not null)) return false;
+            if (narrowed is not null && !_isNarrowed) (_isNarrowed, Remaining) = (true, Math.Min(Remaining, narrowed.Value));
+            var isStrict = request.IsStrict || _isNarrowed;
+            var size = Math.Min(range.Size, isStrict ? Remaining : BatchRecordsMax);
+            if (range.First >= newFrom)
+            {
+                var room = windowEnd - range.First;
+                if (isStrict || room <= 0) size = Math.Min(size, room);
+            }
+
+            if (size <= 0) return false;
+            Remaining -= size;
+            var previous = Ranges.Count > 0 ? Ranges[^1] : null;
+            if (previous is not null && previous.LastOffset + 1 == range.First && previous.DeliveryCount == count
+                && (isStrict || !startsBatch || range.First - previous.FirstOffset < request.BatchSize))
+                previous.LastOffset += size;
+            else
+                Ranges.Add(new() { FirstOffset = range.First, LastOffset = range.First + size - 1, DeliveryCount = count });
+            return size == range.Size;
+        }
+
+        /// <summary>
+        /// From half of the delivery limit on, each delivery takes half as many records as the one before, and the last takes
+        /// one. A record that always fails then does not use up the deliveries of its neighbors.
+        /// </summary>
+        private readonly int? NarrowedSize(in InFlightRange range)
+        {
+            var halvings = range.DeliveryCount - Math.Max(2, (deliveryLimit + 1) / 2) + 1;
+            if (halvings <= 0) return null;
+            return range.DeliveryCount >= deliveryLimit - 1 ? 1 : Math.Max(1, range.FirstDeliverySize >> Math.Min(halvings, 31));
+        }
+    }
+}

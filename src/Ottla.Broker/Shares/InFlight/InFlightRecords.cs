@@ -1,0 +1,224 @@
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.InFlight;
+
+/// <summary>The state machine of a share partition: which records are available, locked or complete.</summary>
+/// <remarks>
+/// It does no I/O and reads no clock; its owner serializes the calls. A change takes effect at once and is marked for the
+/// next write to the share coordinator (<see cref="TakeChanges"/>). The owner confirms an acknowledgement only after that
+/// write, so a failed write needs no rollback: the changes are written again. Acquiring is in a file of its own.
+/// </remarks>
+internal sealed partial class InFlightRecords
+{
+    private readonly InFlightRanges _ranges;
+
+    /// <param name="startOffset">The stored start offset.</param>
+    /// <param name="stored">Sorted and disjoint. Offsets between them were acquired when the previous leader stopped.</param>
+    /// <param name="settings">The group's settings.</param>
+    public InFlightRecords(long startOffset, ReadOnlySpan<StateRange> stored, ShareGroupSettings settings)
+    {
+        _ranges = new InFlightRanges(startOffset);
+        foreach (var (first, last, state, count) in StateRange.Merge([], stored, startOffset))
+        {
+            var range = new InFlightRange(first, last, state, Math.Max(count, (short)0));
+            _ranges.Put(state switch
+            {
+                DeliveryState.Acknowledged or DeliveryState.Archived => range,
+                DeliveryState.Archiving => range with { IsRejected = count < settings.DeliveryCountLimit },
+                _ => range with { State = DeliveryState.Available, FirstDeliverySize = (int)Math.Min(range.Size, int.MaxValue) },
+            });
+        }
+
+        _ranges.AdvanceStart();
+    }
+
+    public long StartOffset => _ranges.Start;
+
+    /// <summary>Whether something has changed since the last <see cref="TakeChanges"/>.</summary>
+    public bool HasChanges { get; private set; }
+
+    /// <summary>When to call <see cref="Expire"/>. It can be too early, never too late.</summary>
+    public long NextDueMs { get; private set; } = long.MaxValue;
+
+    public long Acquired => _ranges.CountOf(DeliveryState.Acquired);
+
+    public long Delayed => _ranges.Delayed;
+
+    public long Archiving => _ranges.CountOf(DeliveryState.Archiving);
+
+    /// <summary>Applies all acknowledgements of a member, or none.</summary>
+    public (ErrorCode Error, string? Message) Acknowledge(
+        string member, ReadOnlySpan<AcknowledgedRange> acknowledged, ShareGroupSettings settings, long nowMs)
+    {
+        foreach (var range in acknowledged)
+        {
+            if (Check(member, range, settings) is { Error: not ErrorCode.None } failure) return failure;
+        }
+
+        foreach (var (first, last, type) in acknowledged)
+        {
+            for (var at = Math.Max(first, _ranges.Start); at <= last;)
+            {
+                var held = _ranges.At(at, last);
+                at = held.Last + 1;
+                if (type == AcknowledgeType.Renew) Put(held with { DueMs = nowMs + settings.RecordLockDurationMs });
+                else if (type == AcknowledgeType.Release) Release(held, settings, nowMs);
+                else if (type == AcknowledgeType.Reject) GiveUp(held, isRejected: true, settings);
+                else Change(held.In(type == AcknowledgeType.Accept ? DeliveryState.Acknowledged : DeliveryState.Archived));
+            }
+        }
+
+        _ranges.AdvanceStart();
+        return (ErrorCode.None, null);
+    }
+
+    /// <summary>Releases everything that a member holds, because its session has ended.</summary>
+    public void ReleaseAll(string member, ShareGroupSettings settings, long nowMs)
+    {
+        foreach (var range in Where(range => range.Member == member)) Release(range, settings, nowMs);
+        _ranges.AdvanceStart();
+    }
+
+    /// <summary>Releases the records whose locks have expired, and makes those available whose delay has ended.</summary>
+    /// <returns>The number of expired locks.</returns>
+    public long Expire(ShareGroupSettings settings, long nowMs)
+    {
+        if (nowMs < NextDueMs) return 0;
+        NextDueMs = long.MaxValue;
+        var expired = 0L;
+        foreach (var range in Where(static range => range.DueMs != 0))
+        {
+            if (range.DueMs > nowMs)
+            {
+                NextDueMs = Math.Min(NextDueMs, range.DueMs);
+            }
+            else if (range.IsDelayed)
+            {
+                Put(range with { DueMs = 0 });
+            }
+            else
+            {
+                expired += range.Size;
+                Release(range, settings, nowMs);
+            }
+        }
+
+        _ranges.AdvanceStart();
+        return expired;
+    }
+
+    /// <summary>Completes everything before the log's start offset, except what still awaits the dead-letter topic.</summary>
+    public void DiscardBefore(long logStartOffset)
+    {
+        if (logStartOffset <= _ranges.Start) return;
+        Archive(_ranges.Start, logStartOffset - 1, static range => !range.IsComplete && range.State != DeliveryState.Archiving);
+        _ranges.AdvanceStart();
+    }
+
+    /// <summary>The ranges that await the dead-letter topic.</summary>
+    public List<InFlightRange> DeadLetters() => Where(static range => range.State == DeliveryState.Archiving);
+
+    /// <summary>These offsets have been written to the dead-letter topic, or skipped.</summary>
+    public void CompleteDeadLetters(long first, long last)
+    {
+        Archive(first, last, static range => range.State == DeliveryState.Archiving);
+        _ranges.AdvanceStart();
+    }
+
+    /// <summary>Returns what the share coordinator does not have yet, and assumes that it will be written.</summary>
+    public (long StartOffset, int CompleteCount, StateRange[] Ranges) TakeChanges()
+    {
+        List<StateRange>? changed = null;
+        foreach (ref readonly var range in _ranges.All)
+        {
+            if (range.IsDirty && range.Stored is not { State: DeliveryState.Available, DeliveryCount: 0 }) (changed ??= []).Add(range.Stored);
+        }
+
+        _ranges.MarkAll(isDirty: false);
+        HasChanges = false;
+        var complete = _ranges.CountOf(DeliveryState.Acknowledged) + _ranges.CountOf(DeliveryState.Archived);
+        return (_ranges.Start, (int)Math.Min(complete, int.MaxValue), changed?.ToArray() ?? []);
+    }
+
+    /// <summary>A write may have been lost, so the next one contains the whole state.</summary>
+    public void WriteFailed()
+    {
+        _ranges.MarkAll(isDirty: true);
+        HasChanges = true;
+    }
+
+    private (ErrorCode Error, string? Message) Check(string member, AcknowledgedRange acknowledged, ShareGroupSettings settings)
+    {
+        var (first, last, type) = acknowledged;
+        if (last < _ranges.Start) return (ErrorCode.None, null);
+        if (_ranges.All.IsEmpty)
+            return (ErrorCode.InvalidRecordState, "Batch record not found. The request batch offsets are not found in the cache.");
+        if (last >= _ranges.End)
+            return (ErrorCode.InvalidRequest, "Batch record not found. The last offset in request is past acquired records.");
+        if (type == AcknowledgeType.Renew && !settings.IsRenewEnabled)
+            return (ErrorCode.InvalidRecordState, "Renewing acquisition locks is not enabled for the group.");
+        for (var at = Math.Max(first, _ranges.Start); at <= last;)
+        {
+            var range = _ranges.At(at, last);
+            if (range.State != DeliveryState.Acquired)
+                return (ErrorCode.InvalidRecordState, $"Offset {at} cannot be acknowledged: it is not acquired. Its lock may have expired.");
+            if (range.Member != member)
+                return (ErrorCode.InvalidRecordState, $"Offset {at} cannot be acknowledged: another member has acquired it.");
+            at = range.Last + 1;
+        }
+
+        return (ErrorCode.None, null);
+    }
+
+    private void Release(InFlightRange held, ShareGroupSettings settings, long nowMs)
+    {
+        Invariant.That(held.State == DeliveryState.Acquired);
+        if (held.DeliveryCount >= settings.DeliveryCountLimit)
+        {
+            GiveUp(held, isRejected: false, settings);
+            return;
+        }
+
+        var delayMs = settings.RetryDelayMs(held.DeliveryCount);
+        Change(held.In(DeliveryState.Available) with { FirstDeliverySize = held.FirstDeliverySize, DueMs = delayMs > 0 ? nowMs + delayMs : 0 });
+    }
+
+    private void GiveUp(InFlightRange held, bool isRejected, ShareGroupSettings settings) => Change(settings.DeadLetterTopic.Length > 0
+        ? held.In(DeliveryState.Archiving) with { IsRejected = isRejected }
+        : held.In(DeliveryState.Archived));
+
+    private void Archive(long first, long last, Func<InFlightRange, bool> applies)
+    {
+        for (var at = Math.Max(first, _ranges.Start); at <= last;)
+        {
+            var range = _ranges.At(at, last);
+            at = range.Last + 1;
+            if (applies(range)) Change(range.In(DeliveryState.Archived));
+        }
+    }
+
+    private void Change(InFlightRange piece)
+    {
+        HasChanges = true;
+        Put(piece);
+    }
+
+    private void Put(InFlightRange piece)
+    {
+        _ranges.Put(piece);
+        if (piece.DueMs != 0) NextDueMs = Math.Min(NextDueMs, piece.DueMs);
+    }
+
+    private List<InFlightRange> Where(Func<InFlightRange, bool> matches)
+    {
+        List<InFlightRange> found = [];
+        foreach (var range in _ranges.All)
+        {
+            if (matches(range)) found.Add(range);
+        }
+
+        return found;
+    }
+}

@@ -1,0 +1,145 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Configuration.Settings;
+using Ottla.Log;
+using Ottla.Log.Handles;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Shares.Leading;
+
+/// <summary>What a fetch got from one partition. Whoever receives it sends or disposes the records.</summary>
+/// <param name="Error">Why the log could not be read.</param>
+/// <param name="Records">Whole batches, from the first acquired record to the last.</param>
+/// <param name="Ranges">The offsets in them that the member has acquired.</param>
+internal readonly record struct Acquisition(ErrorCode Error, FileRange? Records = null, List<ShareFetchResponse.AcquiredRecords>? Ranges = null);
+
+internal sealed partial class SharePartition
+{
+    /// <summary>Reads of one call that find only aborted batches or holes. The rest is left to the next turn of a waiter.</summary>
+    private const int EmptyReadsMax = 16;
+
+    private readonly BatchListing _listing = new();
+    private readonly List<BatchOffsets> _batches = [];
+
+    /// <summary>Locks records for a member and returns the file range that has them. Only batch headers are read.</summary>
+    /// <param name="request">The member and its limits.</param>
+    /// <param name="maxBytes">The limit for the records.</param>
+    /// <param name="atLeastOneBatch">The first batch is returned even if it is larger than that.</param>
+    /// <param name="settings">The group's settings.</param>
+    /// <param name="sessionEnded">Checked under the lock, so that a session that has released its records gets no more.</param>
+    public Acquisition Acquire(in AcquireRequest request, int maxBytes, bool atLeastOneBatch, ShareGroupSettings settings, Func<bool> sessionEnded)
+    {
+        Acquisition acquisition = default;
+        bool hasChanges;
+        lock (_gate)
+        {
+            if (_isClosed || _records is null || _mayBeStale || partition.Log is not { } log || sessionEnded()) return default;
+            var startBefore = _records.StartOffset;
+            try
+            {
+                var reads = 0;
+                while (!TryAcquire(log, request, maxBytes, atLeastOneBatch, settings, out acquisition) && ++reads < EmptyReadsMax)
+                {
+                    // Offsets without deliverable records were skipped.
+                }
+
+                if (reads > 0 || _records.StartOffset != startBefore) Wake();
+            }
+            catch (IOException fault)
+            {
+                acquisition = new(partition.Failed(log, fault, "reading"));
+            }
+
+            ArmTimer();
+            hasChanges = _records.HasChanges && !_isWriting && _retryAtMs == 0;
+        }
+
+        if (hasChanges) Unawaited.Watch(Flush().AsTask(), services.Fault);
+        return acquisition;
+    }
+
+    /// <summary>How many bytes an acquisition would find, up to about <paramref name="enough"/>.</summary>
+    public int AvailableBytes(int enough, ShareGroupSettings settings)
+    {
+        lock (_gate)
+        {
+            if (_isClosed || _records is null || partition.Log is not { } log) return 0;
+            var readable = Readable(log, settings);
+            if (_records.NextRead(1, readable, settings) is not var (from, _)) return 0;
+            try
+            {
+                var slice = log.Read(new(from), enough, new HighWatermark(new(readable)), atLeastOneBatch: true);
+                using (slice.Records) return slice.Error != ErrorCode.None || slice.NextOffset.Value < readable ? enough : slice.Length;
+            }
+            catch (IOException)
+            {
+                // The acquisition meets the same fault, and reports it.
+                return enough;
+            }
+        }
+    }
+
+    private bool HasAcquirable()
+    {
+        if (_records is null || _mayBeStale || partition.Log is not { } log) return false;
+        var settings = services.SettingsOf(key.Group);
+        return _records.NextRead(1, Readable(log, settings), settings) is not null;
+    }
+
+    private long Readable(PartitionLog log, ShareGroupSettings settings) =>
+        settings.IsReadCommitted ? partition.LastStableOffset(log).Value.Value : partition.HighWatermark.Value.Value;
+
+    /// <returns>False if the read only moved past offsets without deliverable records.</returns>
+    private bool TryAcquire(
+        PartitionLog log, in AcquireRequest request, int maxBytes, bool atLeastOneBatch, ShareGroupSettings settings, out Acquisition acquisition)
+    {
+        acquisition = default;
+        var records = _records!;
+        records.DiscardBefore(log.LogStartOffset.Value);
+        var readable = Readable(log, settings);
+        if (records.NextRead(request.MaxRecords, readable, settings) is not var (from, through)) return true;
+        _listing.Through = new(through);
+        var slice = log.ReadBatches(new(from), maxBytes, new(readable), atLeastOneBatch, _listing, settings.IsReadCommitted, out var aborted);
+        if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LogStartOffset.Value) return false;
+        if (slice.Records is not { } file)
+        {
+            acquisition = new(slice.Error == ErrorCode.OffsetOutOfRange ? partition.ClosedOr(ErrorCode.NotLeaderOrFollower) : slice.Error);
+            if (slice.NextOffset.Value <= from) return true;
+            records.SkipHole(from, slice.NextOffset.Value - 1);
+            return false;
+        }
+
+        _batches.Clear();
+        foreach (ref readonly var header in CollectionsMarshal.AsSpan(_listing.Headers))
+            _batches.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
+        var ranges = records.Acquire(request, from, CollectionsMarshal.AsSpan(_batches), settings, services.ClockMs);
+        if (ranges.Count == 0)
+        {
+            file.Dispose();
+            return false;
+        }
+
+        var length = 0;
+        for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= ranges[^1].LastOffset); i++) length += _listing.Headers[i].SizeInBytes;
+        file.Truncate(length);
+        file.Owner = partition;
+        acquisition = new(ErrorCode.None, file, ranges);
+        return true;
+    }
+
+    private static bool IsAborted(in BatchHeader batch, IReadOnlyList<AbortedTransaction> aborted)
+    {
+        if (!batch.IsTransactional || batch.IsControl) return false;
+        foreach (var transaction in aborted)
+        {
+            if (transaction.ProducerId == batch.ProducerId && transaction.FirstOffset <= batch.LastOffset && batch.BaseOffset <= transaction.LastOffset)
+                return true;
+        }
+
+        return false;
+    }
+}

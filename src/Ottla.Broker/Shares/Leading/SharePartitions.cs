@@ -1,0 +1,78 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Replication;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.Leading;
+
+/// <summary>The share partitions that are loaded on this broker.</summary>
+/// <remarks>Any thread. Bounded by the sessions: each uses at most the partitions that this broker leads.</remarks>
+internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServices services)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<SharePartitionKey, SharePartition> _loaded = [];
+    private bool _isStopped;
+
+    public SharePartition[] All
+    {
+        get
+        {
+            lock (_gate) return [.. _loaded.Values];
+        }
+    }
+
+    /// <summary>The partition if this broker leads it, or else why not.</summary>
+    public (ErrorCode Error, Partition? Partition) FindLed(TopicIdPartition at) => finder.Find("", at.Topic, byId: true, at.Partition) is { } found
+        ? (found.CheckLeader(LeaderEpoch.None), found)
+        : (finder.WhyNot("", at.Topic, byId: true, at.Partition), null);
+
+    /// <summary>Returns the share partition for a session, which must detach from it later. It may still be loading.</summary>
+    public (ErrorCode Error, SharePartition? Attached) Attach(string group, TopicIdPartition at)
+    {
+        var (error, partition) = FindLed(at);
+        if (error != ErrorCode.None) return (error, null);
+        var key = new SharePartitionKey(group, at.Topic, at.Partition);
+        SharePartition? found;
+        lock (_gate)
+        {
+            if (_isStopped) return (ErrorCode.NotLeaderOrFollower, null);
+            if (!_loaded.TryGetValue(key, out found) || found.IsClosed)
+            {
+                _loaded[key] = found = new SharePartition(key, partition!, services, Remove);
+                partition!.HighWatermarkChanged += found.WakeWaiters;
+            }
+        }
+
+        // The leadership can have changed before the new instance was visible to CheckLeadership.
+        found.CheckLeadership();
+        return found.TryAttach() ? (ErrorCode.None, found) : (ErrorCode.NotLeaderOrFollower, null);
+    }
+
+    /// <summary>Called after each change of topics in the metadata.</summary>
+    public void CheckLeadership()
+    {
+        foreach (var loaded in All) loaded.CheckLeadership();
+    }
+
+    /// <summary>A group's isolation level or window size can have changed.</summary>
+    public void WakeWaiters()
+    {
+        foreach (var loaded in All) loaded.WakeWaiters();
+    }
+
+    /// <summary>Locks end without being stored, so a shutdown does not count as a delivery.</summary>
+    public void Stop()
+    {
+        lock (_gate) _isStopped = true;
+        foreach (var loaded in All) loaded.Close();
+    }
+
+    private void Remove(SharePartition closed)
+    {
+        closed.Partition.HighWatermarkChanged -= closed.WakeWaiters;
+        lock (_gate)
+        {
+            if (_loaded.GetValueOrDefault(closed.Key) == closed) _loaded.Remove(closed.Key);
+        }
+    }
+}

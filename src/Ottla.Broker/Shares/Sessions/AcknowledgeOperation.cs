@@ -1,0 +1,80 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Replication;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Broker.Shares.Leading;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.Sessions;
+
+/// <summary>The acknowledgements for one partition, and their result.</summary>
+internal sealed class PartitionAcknowledgement(TopicIdPartition id, bool allowsRenew)
+{
+    public TopicIdPartition Id => id;
+
+    public Acknowledgements Acknowledgements { get; } = new(allowsRenew);
+
+    public ErrorCode Error { get; set; }
+
+    public string? Message { get; set; }
+
+    /// <summary>Where they were applied.</summary>
+    public SharePartition? AppliedTo { get; set; }
+}
+
+/// <summary>The acknowledgements that one ShareFetch or ShareAcknowledge request carries. Owned by that request.</summary>
+internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSettings settings, bool allowsRenew)
+{
+    public List<PartitionAcknowledgement> Partitions { get; } = [];
+
+    public PartitionAcknowledgement Add(TopicIdPartition id)
+    {
+        Partitions.Add(new(id, allowsRenew));
+        return Partitions[^1];
+    }
+
+    /// <summary>Applies the acknowledgements of every partition that has no error yet, and waits until they are stored.</summary>
+    public async ValueTask Run()
+    {
+        List<(PartitionAcknowledgement Partition, Task<ErrorCode> Stored)>? pending = null;
+        foreach (var partition in Partitions)
+        {
+            if (partition.Error == ErrorCode.None) Apply(partition);
+            if (partition.AppliedTo is null) continue;
+            var stored = partition.AppliedTo.Flush();
+            if (stored.IsCompletedSuccessfully) partition.Error = stored.Result;
+            else (pending ??= []).Add((partition, stored.AsTask()));
+        }
+
+        if (pending is not null)
+        {
+            WakeWaiters();
+            foreach (var (partition, stored) in pending) partition.Error = await stored.ConfigureAwait(false);
+        }
+
+        foreach (var partition in Partitions) partition.AppliedTo?.Partition.Topic.Traffic.ShareAcknowledged(partition.Error != ErrorCode.None);
+    }
+
+    /// <summary>A fetch calls this after its own acquisition, so that no waiter is woken for records that it takes itself.</summary>
+    public void WakeWaiters()
+    {
+        foreach (var partition in Partitions) partition.AppliedTo?.WakeWaiters();
+    }
+
+    private void Apply(PartitionAcknowledgement partition)
+    {
+        var acknowledgements = partition.Acknowledgements;
+        if (acknowledgements.Invalid is { } invalid)
+        {
+            (partition.Error, partition.Message) = (ErrorCode.InvalidRequest, invalid);
+            return;
+        }
+
+        var (error, attached) = session.Find(partition.Id);
+        if (acknowledgements.Ranges.IsEmpty) partition.Error = error == ErrorCode.InvalidRecordState ? ErrorCode.None : error;
+        else if (attached is null) partition.Error = error;
+        else (partition.Error, partition.Message) = attached.Acknowledge(session.Member, acknowledgements.Ranges, settings);
+        if (partition.Error == ErrorCode.None) partition.AppliedTo = attached;
+        else attached?.Partition.Topic.Traffic.ShareAcknowledged(isFailure: true);
+    }
+}

@@ -1,0 +1,148 @@
+using Ottla.Broker.Coordination.Consumer.Patterns;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Replication.Waiting;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Broker.Shares.Leading;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.Sessions;
+
+/// <summary>The acquiring half of one ShareFetch request. Owned by that request.</summary>
+/// <remarks>Acquiring cannot be repeated, so records are acquired once, when the response can be sent.</remarks>
+/// <param name="session">The member's session.</param>
+/// <param name="request">Its limits.</param>
+/// <param name="maxBytes">The request's limit, reduced by the broker's and by the client's quota.</param>
+/// <param name="settings">The group's settings.</param>
+/// <param name="denied">Returns an error for a topic that the client may not read.</param>
+internal sealed class FetchOperation(
+    ShareSession session, ShareFetchRequest request, int maxBytes, ShareGroupSettings settings, Func<Uuid, ErrorCode> denied)
+{
+    private const sbyte RecordLimitMode = 1;
+
+    /// <summary>As for Fetch: no client waits this long in one request.</summary>
+    private const int WaitMsMax = 10 * 60_000;
+
+    private readonly SessionPartition[] _entries = session.Fetched;
+    private readonly int _minBytes = Math.Min(request.MinBytes, maxBytes);
+    private (ShareStateResult? Failure, Acquisition Acquired)[]? _results;
+
+    /// <summary>The bytes of the records that were acquired.</summary>
+    public int Bytes { get; private set; }
+
+    private bool WantsRecords => request.MaxRecords > 0 && maxBytes > 0;
+
+    /// <summary>Acquires what is available, if that is enough or the wait is over.</summary>
+    /// <returns>Whether the response can be sent.</returns>
+    public bool TryComplete(bool isOver)
+    {
+        var hasNews = ResolveAll();
+        if (WantsRecords && (isOver || hasNews || _minBytes <= 1 || HasMinBytes())) hasNews |= AcquireAll();
+        return hasNews || isOver || session.IsClosed();
+    }
+
+    /// <summary>Waits until <see cref="TryComplete"/> succeeds, or until the client has gone and nothing must be acquired.</summary>
+    public async ValueTask Wait(TimeProvider time, CancellationToken ending)
+    {
+        using var waiter = new FetchWaiter(time, TimeSpan.FromMilliseconds(Math.Min(request.MaxWaitMs, WaitMsMax)), ending);
+        var places = new (SharePartition? At, LinkedListNode<FetchWaiter>? Node)[_entries.Length];
+        session.Waiter = waiter;
+        try
+        {
+            while (!ending.IsCancellationRequested)
+            {
+                var isOver = waiter.IsOver;
+                waiter.Reset();
+                for (var i = 0; i < places.Length; i++)
+                {
+                    if (_entries[i].Attached is not { } attached) continue;
+                    if (places[i].At != attached) places[i] = (attached, new(waiter));
+                    attached.AddWaiter(places[i].Node!, isSelective: _minBytes > 1 || !WantsRecords);
+                }
+
+                if (TryComplete(isOver)) return;
+
+                // A share partition that was attached just now does not know this waiter yet.
+                if (!places.Where((place, i) => _entries[i].Attached is { } attached && attached != place.At).Any())
+                    await waiter.Signalled.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            session.Waiter = null;
+            foreach (var (at, node) in places) at?.RemoveWaiter(node!);
+        }
+    }
+
+    /// <summary>Adds the partitions that have something to report: records, an error, the end of one, or that they are new.</summary>
+    public void AddTo(ShareFetchResponseBuilder response)
+    {
+        for (var i = 0; i < _entries.Length; i++)
+        {
+            var entry = _entries[i];
+            var (failure, acquired) = _results?[i] ?? default;
+            var error = failure?.Error ?? ErrorCode.None;
+            if (acquired.Records is null && error == ErrorCode.None && entry.ReportedError == ErrorCode.None) continue;
+            entry.ReportedError = error;
+            var partition = response.Of(entry.Id);
+            (partition.ErrorCode, partition.ErrorMessage) = (error, failure?.Message);
+            if (acquired.Records is { } records) (partition.Records, partition.AcquiredRecords) = (new(records), acquired.Ranges!);
+            entry.Attached?.Partition.Topic.Traffic.ShareFetched(acquired.Records?.Length ?? 0, error != ErrorCode.None);
+        }
+    }
+
+    /// <returns>Whether there is an error that the member does not know, or no partition to wait for.</returns>
+    private bool ResolveAll()
+    {
+        var (hasNewError, hasUsable) = (false, false);
+        for (var i = 0; i < _entries.Length; i++)
+        {
+            if (_results?[i].Failure is not null) continue;
+            var error = denied(_entries[i].Id.Topic);
+            var result = error == ErrorCode.None ? session.Resolve(_entries[i]) : ShareStateResult.Failure(error);
+            if (result.Error == ErrorCode.None) hasUsable = true;
+            else hasNewError |= Fail(i, result);
+        }
+
+        return hasNewError || !hasUsable;
+    }
+
+    private bool Fail(int index, ShareStateResult failure)
+    {
+        (_results ??= new (ShareStateResult?, Acquisition)[_entries.Length])[index].Failure = failure;
+        return failure.Error != _entries[index].ReportedError;
+    }
+
+    private SharePartition? Usable(int index) => _results?[index].Failure is null ? _entries[index].Attached : null;
+
+    private bool HasMinBytes()
+    {
+        var missing = _minBytes;
+        for (var i = 0; i < _entries.Length && missing > 0; i++) missing -= Usable(i)?.AvailableBytes(missing, settings) ?? 0;
+        return missing <= 0;
+    }
+
+    /// <returns>Whether there are records or a new error.</returns>
+    private bool AcquireAll()
+    {
+        var (remaining, hasNewError) = ((long)request.MaxRecords, false);
+
+        // Each request begins with another partition, so that a long backlog in one does not starve the others.
+        var first = _entries.Length == 0 ? 0 : Math.Max(0, request.ShareSessionEpoch) % _entries.Length;
+        for (var turn = 0; turn < _entries.Length && remaining > 0 && Bytes < maxBytes; turn++)
+        {
+            var index = (first + turn) % _entries.Length;
+            if (Usable(index) is not { } partition) continue;
+            var wanted = new AcquireRequest(session.Member, (int)remaining, request.ShareAcquireMode == RecordLimitMode, request.BatchSize);
+            var acquired = partition.Acquire(wanted, maxBytes - Bytes, atLeastOneBatch: Bytes == 0, settings, session.IsClosed);
+            if (acquired.Error != ErrorCode.None) hasNewError |= Fail(index, ShareStateResult.Failure(acquired.Error));
+            if (acquired.Records is null) continue;
+            (_results ??= new (ShareStateResult?, Acquisition)[_entries.Length])[index].Acquired = acquired;
+            Bytes += acquired.Records.Length;
+            foreach (var range in acquired.Ranges!) remaining -= range.LastOffset - range.FirstOffset + 1;
+        }
+
+        return Bytes > 0 || hasNewError;
+    }
+}

@@ -1,0 +1,21 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Shares.Sessions;
+
+/// <summary>Collects the results of acknowledging and of fetching into one entry for each partition.</summary>
+internal sealed class ShareFetchResponseBuilder(ShareFetchResponse response)
+{
+    private readonly Dictionary<TopicIdPartition, ShareFetchResponse.PartitionData> _partitions = [];
+    private readonly Dictionary<Uuid, ShareFetchResponse.ShareFetchableTopicResponse> _topics = [];
+
+    public ShareFetchResponse.PartitionData Of(TopicIdPartition id)
+    {
+        if (_partitions.TryGetValue(id, out var partition)) return partition;
+        if (!_topics.TryGetValue(id.Topic, out var topic)) response.Responses.Add(_topics[id.Topic] = topic = new() { TopicId = id.Topic });
+        topic.Partitions.Add(_partitions[id] = partition = new() { PartitionIndex = id.Partition, Records = Records.Empty });
+        return partition;
+    }
+}

@@ -1,0 +1,157 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Waiting;
+using Ottla.Broker.Shares.Leading;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.Sessions;
+
+/// <summary>One partition of a share session. Changed under the session's lock, or by the fetch that is in progress.</summary>
+internal sealed class SessionPartition(TopicIdPartition id)
+{
+    public TopicIdPartition Id => id;
+
+    /// <summary>False once the member has forgotten it; it can still acknowledge the records that it holds.</summary>
+    public bool IsFetched { get; set; }
+
+    public SharePartition? Attached { get; set; }
+
+    /// <summary>The error in the last response; null if no response has named the partition yet.</summary>
+    public ErrorCode? ReportedError { get; set; }
+}
+
+/// <summary>A member's session at this broker: the partitions that it fetches, and the owner of its record locks.</summary>
+/// <remarks>
+/// Any thread. The epoch orders a member's requests, but two connections can use one session, so it has a lock. That lock is
+/// taken before those of share partitions.
+/// </remarks>
+internal sealed class ShareSession
+{
+    /// <summary>Partitions that this broker does not lead cost a client nothing to name, so a session keeps only so many.</summary>
+    public const int UnledPartitionsMax = 1_000;
+
+    private readonly Lock _gate = new();
+    private readonly SharePartitions _partitions;
+    private readonly Dictionary<TopicIdPartition, SessionPartition> _entries = [];
+    private SessionPartition[]? _fetched;
+    private int _epoch;
+    private volatile bool _isClosed;
+
+    public ShareSession(string group, string member, SharePartitions partitions)
+    {
+        (Group, Member, _partitions) = (group, member, partitions);
+        IsClosed = () => _isClosed;
+    }
+
+    public string Group { get; }
+
+    public string Member { get; }
+
+    /// <summary>A delegate, because share partitions call it under their own lock.</summary>
+    public Func<bool> IsClosed { get; }
+
+    /// <summary>The fetch that waits, to be woken if the session is closed on another connection.</summary>
+    public FetchWaiter? Waiter { get; set; }
+
+    /// <summary>The partitions to fetch. The array is replaced, never changed.</summary>
+    public SessionPartition[] Fetched
+    {
+        get
+        {
+            lock (_gate) return _fetched ??= [.. _entries.Values.Where(static entry => entry.IsFetched)];
+        }
+    }
+
+    /// <summary>Begins again with no partitions to fetch. The member keeps its locks.</summary>
+    public void Restart()
+    {
+        lock (_gate)
+        {
+            _epoch = 1;
+            foreach (var id in _entries.Keys.ToList()) Forget(id);
+        }
+    }
+
+    /// <summary>Counts a request, if it has the expected epoch.</summary>
+    public bool TryAdvance(int epoch)
+    {
+        lock (_gate)
+        {
+            if (epoch != _epoch) return false;
+            _epoch = epoch == int.MaxValue ? 1 : epoch + 1;
+            return true;
+        }
+    }
+
+    /// <returns>An error if the partition is not led here and the session has no room for it.</returns>
+    public ErrorCode Add(TopicIdPartition id)
+    {
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue(id, out var entry))
+            {
+                if (_entries.Count >= UnledPartitionsMax && _partitions.FindLed(id).Error is not ErrorCode.None and var error) return error;
+                _entries[id] = entry = new(id);
+            }
+
+            if (!entry.IsFetched) (entry.IsFetched, entry.ReportedError, _fetched) = (true, null, null);
+            return ErrorCode.None;
+        }
+    }
+
+    public void Forget(TopicIdPartition id)
+    {
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue(id, out var entry)) return;
+            (entry.IsFetched, _fetched) = (false, null);
+            if (entry.Attached is null or { IsClosed: true }) _entries.Remove(id);
+        }
+    }
+
+    /// <summary>The share partition in which the member can hold records, or else why there is none.</summary>
+    public (ErrorCode Error, SharePartition? Attached) Find(TopicIdPartition id)
+    {
+        if (_partitions.FindLed(id).Error is not ErrorCode.None and var error) return (error, null);
+        lock (_gate)
+        {
+            return _entries.GetValueOrDefault(id)?.Attached is { IsClosed: false } attached
+                ? (ErrorCode.None, attached)
+                : (ErrorCode.InvalidRecordState, null);
+        }
+    }
+
+    /// <summary>Gives an entry an open share partition, or returns why it cannot have one.</summary>
+    public ShareStateResult Resolve(SessionPartition entry)
+    {
+        if (entry.Attached is { IsClosed: false, Partition.IsLeader: true }) return ShareStateResult.Success;
+        lock (_gate)
+        {
+            if (_isClosed || !entry.IsFetched) return ShareStateResult.Success;
+            entry.Attached?.CheckLeadership();
+            if (entry.Attached is { IsClosed: false }) return ShareStateResult.Success;
+            var failure = entry.Attached?.LoadFailure;
+            entry.Attached = null;
+            if (failure is not null) return failure;
+            (var error, entry.Attached) = _partitions.Attach(Group, entry.Id);
+            return error == ErrorCode.None ? ShareStateResult.Success : ShareStateResult.Failure(error);
+        }
+    }
+
+    /// <summary>Releases the member's records. The task ends when that is stored or has failed.</summary>
+    public Task Close()
+    {
+        List<SharePartition> attached;
+        lock (_gate)
+        {
+            _isClosed = true;
+            attached = [.. _entries.Values.Select(static entry => entry.Attached).OfType<SharePartition>()];
+            _entries.Clear();
+            _fetched = null;
+        }
+
+        Waiter?.Signal();
+        return Task.WhenAll(attached.Select(partition => partition.Detach(Member).AsTask()));
+    }
+}

@@ -1,0 +1,130 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Replication;
+using Ottla.Configuration.Settings;
+using Ottla.Log;
+using Ottla.Metadata.Image;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.State;
+
+/// <summary>Looks up offsets and timestamps in any partition of the cluster: directly if this broker leads it, else at its leader.</summary>
+/// <remarks>Any thread. Local lookups can read the disk. A partition whose leader does not respond has no result.</remarks>
+internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata cluster, BrokerLinks links)
+{
+    public const long Latest = -1;
+    public const long Earliest = -2;
+
+    private const int AsConsumer = -1;
+    private const int RequestTimeoutMs = 5_000;
+
+    /// <summary>The offset for a ListOffsets timestamp in a partition that this broker leads; -1 if no record is that late.</summary>
+    public static (ErrorCode Error, long Offset) Find(Partition partition, long timestamp)
+    {
+        if (partition.CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var error) return (error, -1);
+        if (partition.Log is not { } log) return (ErrorCode.KafkaStorageError, -1);
+        if (timestamp == Earliest) return (ErrorCode.None, log.LogStartOffset.Value);
+        if (!partition.KnowsHighWatermark) return (ErrorCode.OffsetNotAvailable, -1);
+        var end = partition.HighWatermark.Value;
+        if (timestamp == Latest) return (ErrorCode.None, end.Value);
+        try
+        {
+            return (ErrorCode.None, log.OffsetForTimestamp(timestamp) is { } found && found.Offset < end ? found.Offset.Value : -1);
+        }
+        catch (IOException fault)
+        {
+            return (partition.Failed(log, fault, "looking up a timestamp"), -1);
+        }
+        catch (CorruptBatchException)
+        {
+            return (ErrorCode.CorruptMessage, -1);
+        }
+    }
+
+    /// <summary>The timestamp with which `share.auto.offset.reset` looks up a group's first offset.</summary>
+    public static long StartTimestamp(ShareGroupSettings settings, TimeProvider time) =>
+        settings.StartAgeMs is { } ageMs ? Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds() - ageMs)
+        : settings.StartsAtEarliest ? Earliest
+        : Latest;
+
+    /// <summary>The offsets for one timestamp, with one request to each other leader.</summary>
+    public async Task<Dictionary<TopicPartition, long>> Offsets(IEnumerable<TopicPartition> partitions, long timestamp)
+    {
+        var topics = cluster.Image.Topics;
+        var byLeader = partitions.Distinct().GroupBy(partition => topics.Find(partition)?.Leader ?? PartitionRegistration.NoLeader);
+        var found = await Task.WhenAll(byLeader.Select(led => OffsetsAt(new(led.Key), led, timestamp))).ConfigureAwait(false);
+        return found.SelectMany(static offsets => offsets).DistinctBy(static pair => pair.Partition).ToDictionary();
+    }
+
+    /// <summary>The timestamp of the batch that contains an offset, or of the next batch; null if there is none.</summary>
+    public async Task<long?> TimestampAt(TopicPartition partition, long offset)
+    {
+        if (cluster.Image.Topics.Find(partition.Topic) is not { } topic || topic.Partition(partition.Partition) is not { } registration) return null;
+        if (registration.Leader == cluster.Self.Value) return LocalTimestampAt(partition, offset);
+        if (links.To(new(registration.Leader)) is not { } link) return null;
+        var request = new FetchRequest
+        {
+            MaxBytes = 1,
+            Topics = [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [new() { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 1 }] }],
+        };
+        using var answer = await link.Send(NodeApis.Fetch, request, RequestTimeoutMs).ConfigureAwait(false);
+        return answer.HasMessage && answer.Message.Responses is [{ Partitions: [var fetched] }] ? TimestampOf(fetched.Records.Memory.Span) : null;
+    }
+
+    private static long? TimestampOf(ReadOnlySpan<byte> batch)
+    {
+        if (!BatchHeader.TryRead(batch, out var header)) return null;
+        var isOfFirstRecord = header.TimestampType == TimestampType.CreateTime && !header.HasDeleteHorizon && header.BaseTimestamp >= 0;
+        return (isOfFirstRecord ? header.BaseTimestamp : header.MaxTimestamp) is >= 0 and var timestamp ? timestamp : null;
+    }
+
+    private long? LocalTimestampAt(TopicPartition name, long offset)
+    {
+        if (finder.Find(name.Topic, name.Partition) is not { Log: { } log } partition) return null;
+        try
+        {
+            using var records = log.Read(new(offset), 1, partition.HighWatermark, atLeastOneBatch: true).Records;
+            Span<byte> header = stackalloc byte[BatchHeader.Size];
+            return records is null ? null : TimestampOf(header[..records.ReadInto(header)]);
+        }
+        catch (IOException fault)
+        {
+            partition.Failed(log, fault, "reading a timestamp");
+            return null;
+        }
+    }
+
+    private async Task<List<(TopicPartition Partition, long Offset)>> OffsetsAt(BrokerId leader, IEnumerable<TopicPartition> partitions, long timestamp)
+    {
+        List<(TopicPartition, long)> offsets = [];
+        if (leader == cluster.Self)
+        {
+            foreach (var name in partitions)
+            {
+                if (finder.Find(name.Topic, name.Partition) is { } partition && Find(partition, timestamp) is (ErrorCode.None, var offset))
+                    offsets.Add((name, offset));
+            }
+
+            return offsets;
+        }
+
+        if (links.To(leader) is not { } link) return offsets;
+        var request = new ListOffsetsRequest { ReplicaId = AsConsumer };
+        foreach (var topic in partitions.GroupBy(static name => name.Topic))
+        {
+            request.Topics.Add(new() { Name = topic.Key });
+            foreach (var name in topic) request.Topics[^1].Partitions.Add(new() { PartitionIndex = name.Partition, Timestamp = timestamp });
+        }
+
+        using var answer = await link.Send(NodeApis.ListOffsets, request, RequestTimeoutMs).ConfigureAwait(false);
+        foreach (var topic in answer.HasMessage ? answer.Message.Topics : [])
+        {
+            foreach (var found in topic.Partitions.Where(static found => found.ErrorCode == ErrorCode.None))
+                offsets.Add((new(topic.Name, found.PartitionIndex), found.Offset));
+        }
+
+        return offsets;
+    }
+}

@@ -1,0 +1,100 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Broker.Replication;
+using Ottla.Metadata.Control;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Shares.State;
+
+/// <summary>Carries operations to share coordinators on other brokers, many in one request.</summary>
+/// <remarks>
+/// Any thread. A broker serves one request of a connection at a time, so each connection has one request in flight, and the
+/// operations that arrive meanwhile share the next one. Bounded by the callers: a share partition has one write in flight.
+/// </remarks>
+/// <param name="newLinks">Creates the connections of one lane.</param>
+/// <param name="fault">Ends the process after a bug.</param>
+internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action<Exception> fault) : IDisposable
+{
+    /// <summary>Connections to each broker. A request is for one group, so this many groups can commit at the same time.</summary>
+    private const int Lanes = 8;
+
+    /// <summary>Keeps a request small enough that a retry costs little.</summary>
+    private const int OperationsPerRequestMax = 500;
+
+    private readonly Lock _gate = new();
+    private readonly BrokerLinks?[] _links = new BrokerLinks?[Lanes];
+
+    /// <summary>A connection has an entry while it has a request in flight.</summary>
+    private readonly Dictionary<(BrokerId Broker, int Lane), List<Pending>> _waiting = [];
+    private bool _isDisposed;
+
+    /// <summary>Makes one attempt. COORDINATOR_NOT_AVAILABLE stands for a missing response, too.</summary>
+    public Task<ShareStateResult> Execute(BrokerId broker, ShareStateOperation operation)
+    {
+        var pending = new Pending(operation, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        var lane = ShardPlace.Of(operation.Key.Group, Lanes);
+        BrokerLinks links;
+        lock (_gate)
+        {
+            if (_isDisposed) return Task.FromResult(ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable));
+            if (_waiting.TryGetValue((broker, lane), out var waiting))
+            {
+                waiting.Add(pending);
+                return pending.Done.Task;
+            }
+
+            _waiting[(broker, lane)] = [pending];
+            links = _links[lane] ??= newLinks();
+        }
+
+        Unawaited.Watch(SendAll(broker, lane, links), fault);
+        return pending.Done.Task;
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _isDisposed = true;
+        foreach (var links in _links) links?.Dispose();
+    }
+
+    private async Task SendAll(BrokerId broker, int lane, BrokerLinks links)
+    {
+        while (TakeRequest(broker, lane) is { } request)
+        {
+            var results = links.To(broker) is { } link
+                ? await ShareStateMessages.Send(link, [.. request.Values.Select(static pending => pending.Operation)]).ConfigureAwait(false)
+                : [];
+            foreach (var (topic, partition, result) in results)
+            {
+                if (request.Remove((topic, partition), out var pending)) pending.Done.SetResult(result);
+            }
+
+            foreach (var pending in request.Values) pending.Done.SetResult(ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable));
+        }
+    }
+
+    /// <summary>Takes the oldest operation and all that fit into the same request; null if none waits.</summary>
+    private Dictionary<(Uuid Topic, int Partition), Pending>? TakeRequest(BrokerId broker, int lane)
+    {
+        lock (_gate)
+        {
+            var waiting = _waiting[(broker, lane)];
+            if (waiting.Count == 0)
+            {
+                _waiting.Remove((broker, lane));
+                return null;
+            }
+
+            var first = waiting[0].Operation;
+            Dictionary<(Uuid, int), Pending> request = [];
+            waiting.RemoveAll(pending => pending.Operation is { Key: var key, Action: var action }
+                && action == first.Action && key.Group == first.Key.Group && request.Count < OperationsPerRequestMax
+                && request.TryAdd((key.TopicId, key.Partition), pending));
+            return request;
+        }
+    }
+
+    private sealed record Pending(ShareStateOperation Operation, TaskCompletionSource<ShareStateResult> Done);
+}

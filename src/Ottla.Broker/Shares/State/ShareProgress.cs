@@ -1,0 +1,73 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.State;
+
+/// <summary>How far a group is in one partition.</summary>
+/// <param name="Key">The share partition.</param>
+/// <param name="Partition">The same by the topic's name.</param>
+/// <param name="Stored">The summary from the share coordinator, or its error.</param>
+/// <param name="EndOffset">The partition's high watermark; null if its leader did not report it.</param>
+internal sealed record PartitionProgress(SharePartitionKey Key, TopicPartition Partition, ShareStateResult Stored, long? EndOffset)
+{
+    /// <summary>The records from the start offset on that are not complete (KIP-1226); -1 if that is unknown.</summary>
+    public long Lag => Stored is { StartOffset: >= 0, CompleteCount: >= 0 } && EndOffset is { } end
+        ? Math.Max(0, end - Stored.StartOffset - Stored.CompleteCount)
+        : -1;
+}
+
+/// <summary>The work that a group has left in one partition, also before its first fetch.</summary>
+/// <param name="Key">The share partition.</param>
+/// <param name="Partition">The same by the topic's name.</param>
+/// <param name="StartOffset">The oldest record that is not complete.</param>
+/// <param name="Lag">The records that a consumer would still get.</param>
+internal sealed record Backlog(SharePartitionKey Key, TopicPartition Partition, long StartOffset, long Lag);
+
+/// <summary>Combines the state at the share coordinators with the offsets at the partition leaders. Any thread.</summary>
+internal sealed class ShareProgress(
+    IShareStateStore store, PartitionLookups lookups, PublishedMetadata cluster, Func<string, ShareGroupSettings> settingsOf, TimeProvider time)
+{
+    /// <summary>Share partitions of topics that no longer exist are left out.</summary>
+    public async Task<List<PartitionProgress>> Describe(IEnumerable<SharePartitionKey> keys)
+    {
+        var topics = cluster.Image.Topics;
+        var named = keys.Where(key => topics.Find(key.TopicId) is not null)
+            .Select(key => (Key: key, Partition: new TopicPartition(topics.Find(key.TopicId)!.Name, key.Partition))).ToList();
+
+        // The end offsets are read last, so that they are not below the start offsets.
+        var stored = await Task.WhenAll(named.Select(one => store.Execute(new(ShareStateAction.ReadSummary, one.Key)))).ConfigureAwait(false);
+        var ends = await lookups.Offsets(named.Select(static one => one.Partition), PartitionLookups.Latest).ConfigureAwait(false);
+        return [.. named.Zip(stored, (one, state) =>
+            new PartitionProgress(one.Key, one.Partition, state, ends.TryGetValue(one.Partition, out var end) ? end : null))];
+    }
+
+    /// <summary>Share partitions whose coordinator or leader did not respond are left out.</summary>
+    /// <remarks>Where no member has fetched yet, the start offset is the one that `share.auto.offset.reset` would choose now.</remarks>
+    public async Task<List<Backlog>> Backlogs(IEnumerable<SharePartitionKey> keys)
+    {
+        var known = (await Describe(keys).ConfigureAwait(false)).FindAll(static one => one is { Stored.Error: ErrorCode.None, EndOffset: not null });
+        var logStarts = await lookups.Offsets(known.Select(static one => one.Partition), PartitionLookups.Earliest).ConfigureAwait(false);
+        List<Backlog> backlogs = [];
+        foreach (var group in known.GroupBy(static one => one.Key.Group))
+        {
+            var timestamp = PartitionLookups.StartTimestamp(settingsOf(group.Key), time);
+            var unstarted = group.Where(static one => one.Stored.StartOffset < 0).Select(static one => one.Partition);
+            var resets = timestamp == PartitionLookups.Earliest ? logStarts
+                : timestamp == PartitionLookups.Latest ? []
+                : await lookups.Offsets(unstarted, timestamp).ConfigureAwait(false);
+            foreach (var (key, partition, stored, endOffset) in group)
+            {
+                var end = endOffset!.Value;
+                var start = stored.StartOffset >= 0 ? stored.StartOffset : resets.GetValueOrDefault(partition, -1) is >= 0 and var reset ? reset : end;
+
+                // Retention can have deleted records since the state was stored.
+                var retained = Math.Max(start, logStarts.GetValueOrDefault(partition));
+                backlogs.Add(new(key, partition, retained, Math.Max(0, Math.Min(end - retained, end - start - Math.Max(0, stored.CompleteCount)))));
+            }
+        }
+
+        return backlogs;
+    }
+}

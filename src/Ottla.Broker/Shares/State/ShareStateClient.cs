@@ -1,0 +1,65 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Shares.State;
+
+/// <summary>Finds the share coordinator of a share partition, here or on another broker, and retries while it moves or loads.</summary>
+/// <remarks>Any thread. Every operation is idempotent, so one that got no response is simply sent again.</remarks>
+/// <param name="local">This broker's coordinator.</param>
+/// <param name="remote">Those of the others.</param>
+/// <param name="cluster">Says who leads `__share_group_state`.</param>
+/// <param name="createTopic">Creates that topic.</param>
+/// <param name="time">Clock and timers.</param>
+/// <param name="stopping">Ends the retries.</param>
+internal sealed class ShareStateClient(
+    ShareCoordinator local, RemoteShareCoordinators remote, PublishedMetadata cluster, Func<Task> createTopic, TimeProvider time,
+    CancellationToken stopping) : IShareStateStore
+{
+    private const int PauseMsMax = 500;
+
+    /// <summary>Long enough for a coordinator's failover, and shorter than a client's default request timeout (30 s).</summary>
+    private static readonly TimeSpan _retryTime = TimeSpan.FromSeconds(15);
+
+    public Task<ShareStateResult> Execute(ShareStateOperation operation)
+    {
+        var first = Attempt(operation);
+        return first.IsCompletedSuccessfully && first.Result.Error == ErrorCode.None ? first : Retry(operation, first);
+    }
+
+    private async Task<ShareStateResult> Retry(ShareStateOperation operation, Task<ShareStateResult> attempt)
+    {
+        var begun = time.GetTimestamp();
+        for (var pauseMs = 5; ; pauseMs = Math.Min(PauseMsMax, 2 * pauseMs))
+        {
+            var result = await attempt.ConfigureAwait(false);
+            if (!IsRetriable(operation.Key, result.Error)) return result;
+            if (stopping.IsCancellationRequested || time.GetElapsedTime(begun) >= _retryTime)
+                return ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable);
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            attempt = Attempt(operation);
+        }
+    }
+
+    /// <summary>A coordinator that does not know a partition which this broker knows has older metadata.</summary>
+    private bool IsRetriable(SharePartitionKey key, ErrorCode error) => error == ErrorCode.UnknownTopicOrPartition
+        ? cluster.Image.Topics.Find(key.TopicId)?.Partition(key.Partition) is not null
+        : error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
+
+    private Task<ShareStateResult> Attempt(ShareStateOperation operation)
+    {
+        if (cluster.Image.Topics.Find(ShareCoordinator.StateTopic) is not { } topic) return WithoutTopic(operation);
+        if (topic.Partition(ShardPlace.Of(operation.Key.Text, topic.PartitionCount)) is not { HasLeader: true, Leader: var leader })
+            return Task.FromResult(ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable));
+        return leader == cluster.Self.Value ? local.Execute(operation) : remote.Execute(new(leader), operation);
+    }
+
+    private async Task<ShareStateResult> WithoutTopic(ShareStateOperation operation)
+    {
+        // Describing a group is no reason to create the topic: without it, nothing is initialized.
+        if (operation.Action == ShareStateAction.ReadSummary) return ShareStateResult.Success;
+        await createTopic().ConfigureAwait(false);
+        return ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable);
+    }
+}

@@ -1,0 +1,129 @@
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using ResultsByPartition = System.Collections.Generic.IEnumerable<(Ottla.Protocol.Primitives.Uuid Topic, int Partition, Ottla.Broker.Coordination.ShareState.ShareStateResult Result)>;
+
+namespace Ottla.Broker.Shares.State;
+
+/// <summary>Sends operations to a share coordinator on another broker, as one request of API key 83 to 87.</summary>
+internal static class ShareStateMessages
+{
+    /// <summary>Longer than the default `share.coordinator.write.timeout.ms`, so that the coordinator reports a slow commit itself.</summary>
+    private const int RequestTimeoutMs = 7_000;
+
+    /// <param name="link">To the coordinator.</param>
+    /// <param name="operations">All with the same action and group, for different partitions.</param>
+    /// <returns>The results that the response has; none if there was no response.</returns>
+    public static Task<ResultsByPartition> Send(NodeLink link, IReadOnlyList<ShareStateOperation> operations)
+    {
+        var group = operations[0].Key.Group;
+        var topics = operations.GroupBy(static operation => operation.Key.TopicId);
+        return operations[0].Action switch
+        {
+            ShareStateAction.Initialize => Initialize(link, group, topics),
+            ShareStateAction.Read => Read(link, group, topics),
+            ShareStateAction.Write => Write(link, group, topics),
+            ShareStateAction.Delete => Delete(link, group, topics),
+            _ => ReadSummary(link, group, topics),
+        };
+    }
+
+    private static async Task<ResultsByPartition> Initialize(NodeLink link, string group, IEnumerable<IGrouping<Uuid, ShareStateOperation>> topics)
+    {
+        var request = new InitializeShareGroupStateRequest { GroupId = group };
+        foreach (var topic in topics)
+        {
+            request.Topics.Add(new() { TopicId = topic.Key });
+            foreach (var one in topic)
+                request.Topics[^1].Partitions.Add(new() { Partition = one.Key.Partition, StateEpoch = one.StateEpoch, StartOffset = one.StartOffset });
+        }
+
+        using var answer = await link.Send(NodeApis.InitializeShareGroupState, request, RequestTimeoutMs).ConfigureAwait(false);
+        return !answer.HasMessage ? [] : answer.Message.Results.SelectMany(
+            static topic => topic.Partitions, static (topic, one) => (topic.TopicId, one.Partition, new ShareStateResult(one.ErrorCode, one.ErrorMessage)));
+    }
+
+    private static async Task<ResultsByPartition> Read(NodeLink link, string group, IEnumerable<IGrouping<Uuid, ShareStateOperation>> topics)
+    {
+        var request = new ReadShareGroupStateRequest { GroupId = group };
+        foreach (var topic in topics)
+        {
+            request.Topics.Add(new() { TopicId = topic.Key });
+            foreach (var one in topic) request.Topics[^1].Partitions.Add(new() { Partition = one.Key.Partition, LeaderEpoch = one.LeaderEpoch });
+        }
+
+        using var answer = await link.Send(NodeApis.ReadShareGroupState, request, RequestTimeoutMs).ConfigureAwait(false);
+        return !answer.HasMessage ? [] : answer.Message.Results.SelectMany(static topic => topic.Partitions, static (topic, one) =>
+            (topic.TopicId, one.Partition, new ShareStateResult(one.ErrorCode, one.ErrorMessage)
+            {
+                StateEpoch = one.StateEpoch,
+                StartOffset = one.StartOffset,
+                Ranges = [.. one.StateBatches.Select(static batch =>
+                    new StateRange(batch.FirstOffset, batch.LastOffset, (DeliveryState)batch.DeliveryState, batch.DeliveryCount))],
+            }));
+    }
+
+    private static async Task<ResultsByPartition> Write(NodeLink link, string group, IEnumerable<IGrouping<Uuid, ShareStateOperation>> topics)
+    {
+        var request = new WriteShareGroupStateRequest { GroupId = group };
+        foreach (var topic in topics)
+        {
+            request.Topics.Add(new() { TopicId = topic.Key });
+            request.Topics[^1].Partitions.AddRange(topic.Select(static one => new WriteShareGroupStateRequest.PartitionData
+            {
+                Partition = one.Key.Partition,
+                StateEpoch = one.StateEpoch,
+                LeaderEpoch = one.LeaderEpoch,
+                StartOffset = one.StartOffset,
+                DeliveryCompleteCount = one.CompleteCount,
+                StateBatches = [.. one.Ranges.Select(static range => new WriteShareGroupStateRequest.StateBatch
+                {
+                    FirstOffset = range.First,
+                    LastOffset = range.Last,
+                    DeliveryState = (sbyte)range.State,
+                    DeliveryCount = range.DeliveryCount,
+                })],
+            }));
+        }
+
+        using var answer = await link.Send(NodeApis.WriteShareGroupState, request, RequestTimeoutMs).ConfigureAwait(false);
+        return !answer.HasMessage ? [] : answer.Message.Results.SelectMany(
+            static topic => topic.Partitions, static (topic, one) => (topic.TopicId, one.Partition, new ShareStateResult(one.ErrorCode, one.ErrorMessage)));
+    }
+
+    private static async Task<ResultsByPartition> Delete(NodeLink link, string group, IEnumerable<IGrouping<Uuid, ShareStateOperation>> topics)
+    {
+        var request = new DeleteShareGroupStateRequest { GroupId = group };
+        foreach (var topic in topics)
+        {
+            request.Topics.Add(new() { TopicId = topic.Key });
+            foreach (var one in topic) request.Topics[^1].Partitions.Add(new() { Partition = one.Key.Partition });
+        }
+
+        using var answer = await link.Send(NodeApis.DeleteShareGroupState, request, RequestTimeoutMs).ConfigureAwait(false);
+        return !answer.HasMessage ? [] : answer.Message.Results.SelectMany(
+            static topic => topic.Partitions, static (topic, one) => (topic.TopicId, one.Partition, new ShareStateResult(one.ErrorCode, one.ErrorMessage)));
+    }
+
+    private static async Task<ResultsByPartition> ReadSummary(NodeLink link, string group, IEnumerable<IGrouping<Uuid, ShareStateOperation>> topics)
+    {
+        var request = new ReadShareGroupStateSummaryRequest { GroupId = group };
+        foreach (var topic in topics)
+        {
+            request.Topics.Add(new() { TopicId = topic.Key });
+            foreach (var one in topic) request.Topics[^1].Partitions.Add(new() { Partition = one.Key.Partition });
+        }
+
+        using var answer = await link.Send(NodeApis.ReadShareGroupStateSummary, request, RequestTimeoutMs).ConfigureAwait(false);
+        return !answer.HasMessage ? [] : answer.Message.Results.SelectMany(static topic => topic.Partitions, static (topic, one) =>
+            (topic.TopicId, one.Partition, new ShareStateResult(one.ErrorCode, one.ErrorMessage)
+            {
+                StateEpoch = one.StateEpoch,
+                LeaderEpoch = one.LeaderEpoch,
+                StartOffset = one.StartOffset,
+                CompleteCount = one.DeliveryCompleteCount,
+            }));
+    }
+}

@@ -1,0 +1,50 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Cluster.Forwarding;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Metadata.Service;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Wiring;
+
+/// <content>The topics of share groups and streams groups.</content>
+internal sealed partial class TopicCreation
+{
+    private const string ShareStateFactor = "share.coordinator.state.topic.replication.factor";
+
+    /// <summary>Creates a topic that a group needs. A replication factor of -1 stands for this broker's default.</summary>
+    /// <param name="wanted">The topic. It is not modified.</param>
+    /// <param name="client">On whose behalf; null for the broker itself. It is not used after the first wait.</param>
+    public async Task<CreateTopicsResponse.CreatableTopicResult> Create(CreateTopicsRequest.CreatableTopic wanted, RequestContext? client)
+    {
+        const string what = "automatic CreateTopics";
+        var topic = Plain(wanted.Name);
+        (topic.NumPartitions, topic.Configs) = (wanted.NumPartitions, wanted.Configs);
+        if (wanted.ReplicationFactor != -1) topic.ReplicationFactor = wanted.ReplicationFactor;
+        var asker = client is null ? Asker.Self(what) : new Asker(what, client.ClientId, client.ClientHost) { User = client.Principal.Name };
+        var (response, _) = await controller.Ask<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(
+            new CreateTopicsRequest { Topics = [topic] }, CreateTopics.Versions.Max, asker,
+            client is null ? ForwardedClient.OfThisNode : ForwardedClient.Of(client), CancellationToken.None).ConfigureAwait(false);
+        return response.Topics[0];
+    }
+
+    /// <summary>Not compacted, and without retention: the share coordinator deletes what its snapshots have replaced.</summary>
+    private CreateTopicsRequest.CreatableTopic ShareState()
+    {
+        var config = settings.Current.Config;
+        return new()
+        {
+            Name = TopicNames.ShareGroupState,
+            NumPartitions = config.ValueOf("share.coordinator.state.topic.num.partitions").AsInt(),
+            ReplicationFactor = ReplicationFactor(ShareStateFactor, (short)config.ValueOf(ShareStateFactor).AsLong()),
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "delete" },
+                new() { Name = "compression.type", Value = "producer" },
+                new() { Name = "segment.bytes", Value = config.ValueOf("share.coordinator.state.topic.segment.bytes").ToText() },
+                new() { Name = "min.insync.replicas", Value = config.ValueOf("share.coordinator.state.topic.min.isr").ToText() },
+                new() { Name = "retention.ms", Value = "-1" },
+            ],
+        };
+    }
+}

@@ -1,0 +1,26 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Groups;
+
+/// <summary>A share or streams group: its epoch counts changes of members and topics, and a target assignment follows it.</summary>
+internal abstract class EpochGroup(string id) : Group(id)
+{
+    /// <summary>A group that nobody has joined is in epoch 1, so its first assignment has epoch 2.</summary>
+    public int Epoch { get; set; } = 1;
+
+    /// <summary>The hash of the topics that the group uses, as of <see cref="Epoch"/>.</summary>
+    public long MetadataHash { get; set; }
+
+    /// <summary>The group epoch for which the target assignment was computed.</summary>
+    public int AssignmentEpoch { get; set; } = 1;
+
+    /// <summary>When the target assignment was computed; 0 for that of an empty group.</summary>
+    public long AssignmentTimestampMs { get; set; }
+
+    public override string ProtocolTypeName => Kind.WireName();
+
+    public override ErrorCode ValidateDelete() => IsEmpty ? ErrorCode.None : ErrorCode.NonEmptyGroup;
+
+    public bool IsWithinAssignmentInterval(long nowMs, int intervalMs) =>
+        AssignmentTimestampMs > 0 && nowMs >= AssignmentTimestampMs && nowMs < AssignmentTimestampMs + intervalMs;
+}

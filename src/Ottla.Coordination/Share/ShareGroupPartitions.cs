@@ -1,0 +1,134 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Share;
+
+/// <summary>Operations for the share coordinators, or the reason why there are none.</summary>
+internal sealed record ShareStateWork(IReadOnlyList<ShareStateOperation> Operations, GroupError? Error = null)
+{
+    public static ShareStateWork Failed(ErrorCode error) => new([], GroupError.Of(error));
+}
+
+/// <summary>The group coordinator's half of creating, resetting and deleting the state of share partitions.</summary>
+/// <remarks>
+/// Owned by the shard's loop. Each change has three steps: a record of the intention, operations at the share coordinators,
+/// and a record of the result. While an intention is open, a deadline repeats the last two steps.
+/// </remarks>
+/// <param name="table">The groups of the shard.</param>
+/// <param name="startWork">Has <see cref="PendingWork"/> of a group executed outside the loop, then calls <see cref="Complete"/>.</param>
+internal sealed class ShareGroupPartitions(GroupTable table, Action<string> startWork)
+{
+    /// <summary>The pause before failed operations are repeated. No member can consume the partitions meanwhile.</summary>
+    private const int RetryMs = 1_000;
+
+    /// <summary>The partitions that have state or are about to; none if this is no share group.</summary>
+    public PartitionSet Of(string groupId, bool withInitializing) => !table.TryGet<ShareGroup>(groupId, out var group) ? []
+        : withInitializing ? [.. group.Partitions.Initialized, .. group.Partitions.Initializing]
+        : group.Partitions.Initialized;
+
+    public void InitializeMissing(ShareGroup group, IEnumerable<TopicInfo> subscribed, Decision decision)
+    {
+        var known = group.Partitions;
+        var missing = subscribed.Where(topic => !known.Deleting.Contains(topic.Id)).SelectMany(PartitionsOf)
+            .Where(at => !known.Contains(at)).ToList();
+        if (missing.Count == 0) return;
+        Store(group, known.WithInitializing(missing), decision);
+        decision.WhenCommitted(() => startWork(group.Id));
+    }
+
+    /// <summary>Continues open work, after loading or after a failure.</summary>
+    public void Resume(string groupId, Decision decision)
+    {
+        if (table.TryGet<ShareGroup>(groupId, out var group) && group.Partitions.HasPendingWork)
+            decision.WhenCommitted(() => startWork(groupId));
+    }
+
+    public ShareStateWork PendingWork(string groupId, Decision decision)
+    {
+        if (!table.TryGet<ShareGroup>(groupId, out var group) || !group.Partitions.HasPendingWork) return new([]);
+        ScheduleRetry(groupId, decision);
+
+        // Partitions that were added to a consumed topic start at their beginning, or their first records would be skipped.
+        var consumed = group.Partitions.Initialized.Select(static at => at.Topic).ToHashSet();
+        var operations = group.Partitions.Initializing
+            .Select(at => Initialize(groupId, at, group.Epoch, consumed.Contains(at.Topic) ? 0 : -1)).ToList();
+        foreach (var id in group.Partitions.Deleting)
+        {
+            if (!table.Topics.TryGet(id, out var topic)) continue;
+            operations.AddRange(PartitionsOf(topic).Select(at =>
+                new ShareStateOperation(ShareStateAction.Delete, new(groupId, id, at.Partition))));
+        }
+
+        return new(operations);
+    }
+
+    /// <summary>Records that operations have succeeded: for each of their topics, all that were sent.</summary>
+    public void Complete(string groupId, IReadOnlyList<ShareStateOperation> succeeded, Decision decision)
+    {
+        if (!table.TryGet<ShareGroup>(groupId, out var group)) return;
+        var byAction = succeeded.ToLookup(static done => done.Action, static done => new TopicIdPartition(done.Key.TopicId, done.Key.Partition));
+        var finished = group.Partitions.Topics.Where(topic => !table.Topics.TryGet(topic, out _))
+            .Concat(byAction[ShareStateAction.Delete].Select(static at => at.Topic)).ToHashSet();
+        Store(group, group.Partitions.WithInitialized([.. byAction[ShareStateAction.Initialize]]).Without(finished), decision);
+    }
+
+    /// <summary>Begins to set the start offsets of a group without members. The group is created if it does not exist.</summary>
+    public ShareStateWork BeginAlter(string groupId, IReadOnlyDictionary<TopicIdPartition, long> offsets, Decision decision)
+    {
+        var error = table.All.ContainsKey(groupId) ? CheckEmpty(groupId) : null;
+        if (error is not null) return new([], error);
+        if (!table.TryGet<ShareGroup>(groupId, out var group)) group = new ShareGroup(groupId);
+
+        // The new epoch becomes the state epoch, which fences leaders that still hold the old state.
+        var epoch = group.Epoch + 1;
+        decision.Append(ShareRecords.Epoch(groupId, epoch, group.MetadataHash));
+        var partitions = group.Partitions.WithInitializing(offsets.Keys);
+        Store(group, partitions with { Deleting = [.. partitions.Deleting.Except(offsets.Keys.Select(static at => at.Topic))] }, decision);
+        return new([.. offsets.Select(offset => Initialize(groupId, offset.Key, epoch, offset.Value))]);
+    }
+
+    /// <summary>Marks topics of a group without members for deletion.</summary>
+    /// <param name="groupId">The group.</param>
+    /// <param name="topics">Null for all of its topics.</param>
+    /// <param name="decision">Gets the record.</param>
+    /// <returns>The topics among them that have state.</returns>
+    public (GroupError? Error, HashSet<Uuid> Topics) BeginDelete(string groupId, IEnumerable<Uuid>? topics, Decision decision)
+    {
+        if (CheckEmpty(groupId) is { } error) return (error, []);
+        var group = (ShareGroup)table.All[groupId];
+        var deleted = group.Partitions.Topics;
+        if (topics is not null) deleted.IntersectWith(topics);
+        Store(group, group.Partitions.WithDeleting(deleted), decision);
+        return (null, deleted);
+    }
+
+    /// <summary>Forgets deleted topics. The share coordinators drop their state on their own.</summary>
+    public void DropTopics(string groupId, IEnumerable<Uuid> deleted, Decision decision)
+    {
+        if (table.TryGet<ShareGroup>(groupId, out var group)) Store(group, group.Partitions.Without(deleted.ToHashSet()), decision);
+    }
+
+    private GroupError? CheckEmpty(string groupId) =>
+        !table.TryGet<ShareGroup>(groupId, out var group) ? GroupError.NotFound(table, groupId, GroupKind.Share)
+        : group.IsEmpty ? null
+        : GroupError.Of(ErrorCode.NonEmptyGroup);
+
+    private void Store(ShareGroup group, StatePartitions partitions, Decision decision)
+    {
+        if (partitions.IsSameAs(group.Partitions)) return;
+        decision.Append(ShareRecords.Partitions(group.Id, partitions, table.Topics));
+        if (partitions.HasPendingWork) ScheduleRetry(group.Id, decision);
+    }
+
+    private void ScheduleRetry(string groupId, Decision decision) =>
+        table.Deadlines.Set(new(DeadlineKind.ShareStateRetry, groupId, ""), decision.ClockMs + RetryMs);
+
+    private static ShareStateOperation Initialize(string groupId, TopicIdPartition at, int stateEpoch, long startOffset) =>
+        new(ShareStateAction.Initialize, new(groupId, at.Topic, at.Partition)) { StateEpoch = stateEpoch, StartOffset = startOffset };
+
+    private static IEnumerable<TopicIdPartition> PartitionsOf(TopicInfo topic) =>
+        Enumerable.Range(0, topic.Partitions).Select(number => new TopicIdPartition(topic.Id, number));
+}

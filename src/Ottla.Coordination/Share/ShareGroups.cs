@@ -1,0 +1,214 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Share;
+
+/// <summary>ShareGroupHeartbeat and ShareGroupDescribe over the groups of one shard.</summary>
+/// <remarks>
+/// Owned by the shard's loop. A heartbeat decides on records and a response; <see cref="ShareReplay"/> changes the state. A
+/// partition is assigned only after its state is initialized (<see cref="ShareGroupPartitions"/>).
+/// </remarks>
+internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partitions)
+{
+    public static ShareGroupHeartbeatResponse Failed(GroupError error) => new() { ErrorCode = error.Code, ErrorMessage = error.Message };
+
+    public ShareGroupHeartbeatResponse Heartbeat(ShareGroupHeartbeatRequest request, Caller caller, Decision decision)
+    {
+        if (Validate(request) is { } invalid) return Failed(invalid);
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        if (!table.TryGet<ShareGroup>(request.GroupId, out var group))
+        {
+            if (!isJoining || table.All.ContainsKey(request.GroupId))
+                return Failed(GroupError.NotFound(table, request.GroupId, GroupKind.Share));
+            group = new ShareGroup(request.GroupId);
+        }
+
+        var settings = table.Settings.OfShareGroup(group.Id);
+        var isLeaving = request.MemberEpoch == ConsumerMember.LeaveEpoch;
+        var known = group.Members.GetValueOrDefault(request.MemberId);
+        if (known is null && !isLeaving && group.Members.Count >= settings.MaxSize)
+            return Failed(GroupError.Full(GroupKind.Share, settings.MaxSize));
+        if (known is null && !isJoining) return Failed(GroupError.UnknownMember(group.Id, request.MemberId));
+        if (isLeaving)
+        {
+            Remove(group, request.MemberId, decision);
+            return new() { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
+        }
+
+        // A member with the previous epoch has missed a response.
+        if (!isJoining && request.MemberEpoch != known!.Epoch && request.MemberEpoch != known.PreviousEpoch)
+            return Failed(GroupError.FencedEpoch(GroupKind.Share, request.MemberEpoch, known.Epoch));
+        var member = Advance(group, known, Updated(known ?? new(request.MemberId), request, caller), settings, decision);
+        table.Deadlines.Set(SessionKey(group.Id, member.Id), decision.ClockMs + settings.SessionTimeoutMs);
+        var sendsAssignment = request.SubscribedTopicNames is not null || request.MemberEpoch != known!.Epoch
+            || !member.Assigned.IsSameAs(known.Assigned);
+        return new()
+        {
+            MemberId = member.Id,
+            MemberEpoch = member.Epoch,
+            HeartbeatIntervalMs = settings.HeartbeatIntervalMs,
+            Assignment = !sendsAssignment ? null : new()
+            {
+                TopicPartitions = member.Assigned.ByTopic(static (topic, numbers) =>
+                    new ShareGroupHeartbeatResponse.TopicPartitions { TopicId = topic, Partitions = numbers }),
+            },
+        };
+    }
+
+    /// <summary>Whether a heartbeat will be decided without looking at the other members.</summary>
+    public bool IsRoutine(ShareGroupHeartbeatRequest request) =>
+        request is { MemberEpoch: > 0, SubscribedTopicNames: null }
+        && table.TryGet<ShareGroup>(request.GroupId, out var group) && group.CheckedVersion == table.Topics.Version;
+
+    public ShareGroupDescribeResponse.DescribedGroup Describe(string groupId)
+    {
+        if (!table.TryGet<ShareGroup>(groupId, out var group))
+        {
+            var error = GroupError.NotFound(table, groupId, GroupKind.Share);
+            return new() { GroupId = groupId, ErrorCode = error.Code, ErrorMessage = error.Message };
+        }
+
+        return new()
+        {
+            GroupId = groupId,
+            GroupState = group.StateName,
+            GroupEpoch = group.Epoch,
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignorName = SimpleAssignor.Name,
+            Members = [.. group.Members.Values.Select(Describe)],
+        };
+    }
+
+    public void Loaded(ShareGroup group, Decision decision)
+    {
+        var timeoutMs = table.Settings.OfShareGroup(group.Id).SessionTimeoutMs;
+        foreach (var member in group.Members.Keys) table.Deadlines.Set(SessionKey(group.Id, member), decision.ClockMs + timeoutMs);
+        partitions.Resume(group.Id, decision);
+    }
+
+    public void SessionExpired(string groupId, string memberId, Decision decision)
+    {
+        if (table.TryGet<ShareGroup>(groupId, out var group) && group.Members.ContainsKey(memberId)) Remove(group, memberId, decision);
+    }
+
+    private static GroupError? Validate(ShareGroupHeartbeatRequest request) =>
+        GroupError.OfIdentity(request.GroupId, request.MemberId, request.RackId) ?? request switch
+        {
+            { MemberId.Length: > ShareMember.IdLengthMax } =>
+                GroupError.Invalid($"MemberId can't be longer than {ShareMember.IdLengthMax} characters."),
+            { MemberEpoch: ConsumerMember.JoinEpoch, SubscribedTopicNames: null or [] } =>
+                GroupError.Invalid("SubscribedTopicNames must be set in first request."),
+            { MemberEpoch: < ConsumerMember.LeaveEpoch } => GroupError.Invalid("MemberEpoch is invalid."),
+            _ => null,
+        };
+
+    private static DeadlineKey SessionKey(string group, string member) => new(DeadlineKind.ShareSession, group, member);
+
+    private static ShareMember Updated(ShareMember known, ShareGroupHeartbeatRequest request, Caller caller) => known with
+    {
+        RackId = request.RackId ?? known.RackId,
+        Topics = request.SubscribedTopicNames is { } names ? [.. names.Distinct().Order(StringComparer.Ordinal)] : known.Topics,
+        ClientId = caller.ClientId,
+        ClientHost = caller.ClientHost,
+    };
+
+    private ShareMember Advance(ShareGroup group, ShareMember? known, ShareMember member, ShareGroupSettings settings, Decision decision)
+    {
+        if (known is null || !member.HasSameMetadataAs(known)) decision.Append(ShareRecords.Member(group.Id, member));
+        var resubscribes = known is null || !member.Topics.AsSpan().SequenceEqual(known.Topics);
+        var (epoch, target) = resubscribes || group.CheckedVersion != table.Topics.Version
+            ? UpdateGroup(group, member, resubscribes, settings, decision)
+            : (group.AssignmentEpoch, group.TargetOf(member.Id));
+        if (member.Epoch == epoch && !resubscribes) return member;
+
+        // The target can be older than the subscription.
+        var subscribed = TopicsOf([member]).Select(static topic => topic.Id).ToHashSet();
+        member = member with { Epoch = epoch, PreviousEpoch = member.Epoch, Assigned = [.. target.Where(at => subscribed.Contains(at.Topic))] };
+        decision.Append(ShareRecords.Current(group.Id, member));
+        return member;
+    }
+
+    /// <summary>Brings the group epoch, the state partitions and the target assignment up to date.</summary>
+    /// <returns>The newest target of the member, and its epoch.</returns>
+    private (int Epoch, PartitionSet Target) UpdateGroup(
+        ShareGroup group, ShareMember member, bool resubscribes, ShareGroupSettings settings, Decision decision)
+    {
+        var version = table.Topics.Version;
+        List<ShareMember> members = [.. group.Members.Values.Where(other => other.Id != member.Id), member];
+        var topics = TopicsOf(members);
+        var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
+        var initialized = group.Partitions.Initialized.ToLookup(static at => at.Topic);
+        var assignable = topics.ToDictionary(static topic => topic.Name, topic => initialized[topic.Id].ToList());
+        var epoch = group.Epoch;
+        if (resubscribes || hash != group.MetadataHash || (group.AssignmentEpoch >= epoch && !IsFullyAssigned(group, assignable)))
+        {
+            decision.Append(ShareRecords.Epoch(group.Id, ++epoch, hash));
+            table.Events.ShareRebalanced();
+        }
+
+        partitions.InitializeMissing(group, topics, decision);
+        if (group.AssignmentEpoch >= epoch || group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
+        {
+            if (group.AssignmentEpoch >= epoch && !decision.Writes) group.CheckedVersion = version;
+            return (group.AssignmentEpoch, group.TargetOf(member.Id));
+        }
+
+        var target = SimpleAssignor.Assign(members, assignable, group.TargetOf);
+        foreach (var (id, assigned) in target)
+        {
+            if (!group.Target.TryGetValue(id, out var former) || !former.IsSameAs(assigned))
+                decision.Append(ShareRecords.Target(group.Id, id, assigned));
+        }
+
+        decision.Append(ShareRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
+        return (epoch, target[member.Id]);
+    }
+
+    private static bool IsFullyAssigned(ShareGroup group, Dictionary<string, List<TopicIdPartition>> assignable) =>
+        group.Target.Values.SelectMany(static target => target).ToHashSet().SetEquals(assignable.Values.SelectMany(static list => list));
+
+    /// <summary>The subscribed topics that exist.</summary>
+    private List<TopicInfo> TopicsOf(IEnumerable<ShareMember> members) =>
+    [
+        .. members.SelectMany(static member => member.Topics).Distinct()
+            .Select(name => table.Topics.TryGet(name, out var topic) ? topic : null).OfType<TopicInfo>(),
+    ];
+
+    private void Remove(ShareGroup group, string memberId, Decision decision)
+    {
+        ShareRecords.AppendMemberTombstones(decision, group.Id, memberId);
+        var topics = TopicsOf(group.Members.Values.Where(member => member.Id != memberId));
+        var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
+        decision.Append(ShareRecords.Epoch(group.Id, group.Epoch + 1, hash));
+        if (group.Members.Count == 1) decision.Append(ShareRecords.TargetEpoch(group.Id, group.Epoch + 1, 0));
+        table.Events.ShareRebalanced();
+        decision.WhenAppended((error, _) =>
+        {
+            if (error == ErrorCode.None) table.Deadlines.Cancel(SessionKey(group.Id, memberId));
+        });
+    }
+
+    private ShareGroupDescribeResponse.Member Describe(ShareMember member)
+    {
+        var described = new ShareGroupDescribeResponse.Member
+        {
+            MemberId = member.Id,
+            RackId = member.RackId,
+            MemberEpoch = member.Epoch,
+            ClientId = member.ClientId,
+            ClientHost = member.ClientHost,
+            SubscribedTopicNames = [.. member.Topics],
+        };
+        foreach (var (id, numbers) in member.Assigned.ByTopic(ValueTuple.Create))
+        {
+            if (table.Topics.TryGet(id, out var topic))
+                described.Assignment.TopicPartitions.Add(new() { TopicId = id, TopicName = topic.Name, Partitions = numbers });
+        }
+
+        return described;
+    }
+}

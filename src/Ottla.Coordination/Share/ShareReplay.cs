@@ -1,0 +1,104 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Share;
+
+/// <summary>Applies the records of share groups, while loading and after each append. Owned by the shard's loop.</summary>
+/// <remarks>In a compacted log any record can be a group's first, and a tombstone can refer to something unknown.</remarks>
+internal sealed class ShareReplay(GroupTable table)
+{
+    /// <returns>False if the record is not one of a share group.</returns>
+    public bool TryReplay(CoordinatorRecord record)
+    {
+        var groupId = record.Key switch
+        {
+            ShareGroupMetadataKey key => key.GroupId,
+            ShareGroupMemberMetadataKey key => key.GroupId,
+            ShareGroupTargetAssignmentMetadataKey key => key.GroupId,
+            ShareGroupTargetAssignmentMemberKey key => key.GroupId,
+            ShareGroupCurrentMemberAssignmentKey key => key.GroupId,
+            ShareGroupStatePartitionMetadataKey key => key.GroupId,
+            _ => null,
+        };
+        if (groupId is null) return false;
+        if (!table.TryGet<ShareGroup>(groupId, out var group))
+        {
+            if (record.Value is null) return true;
+            table.Put(group = new ShareGroup(groupId));
+        }
+
+        if (record.Key is not ShareGroupCurrentMemberAssignmentKey) group.CheckedVersion = null;
+        if (record.Value is null) Delete(group, record.Key);
+        else Apply(group, record);
+        return true;
+    }
+
+    private static void Apply(ShareGroup group, CoordinatorRecord record)
+    {
+        switch (record.Key, record.Value)
+        {
+            case (_, ShareGroupMetadataValue value):
+                (group.Epoch, group.MetadataHash) = (value.Epoch, value.MetadataHash);
+                break;
+            case (ShareGroupMemberMetadataKey key, ShareGroupMemberMetadataValue value):
+                group.Members[key.MemberId] = MemberOf(group, key.MemberId) with
+                {
+                    RackId = value.RackId,
+                    ClientId = value.ClientId,
+                    ClientHost = value.ClientHost,
+                    Topics = [.. value.SubscribedTopicNames.Distinct().Order(StringComparer.Ordinal)],
+                };
+                break;
+            case (_, ShareGroupTargetAssignmentMetadataValue value):
+                (group.AssignmentEpoch, group.AssignmentTimestampMs) = (value.AssignmentEpoch, value.AssignmentTimestamp);
+                break;
+            case (ShareGroupTargetAssignmentMemberKey key, ShareGroupTargetAssignmentMemberValue value):
+                group.Target[key.MemberId] = [.. value.TopicPartitions.SelectMany(static t => Partitions(t.TopicId, t.Partitions))];
+                break;
+            case (ShareGroupCurrentMemberAssignmentKey key, ShareGroupCurrentMemberAssignmentValue value):
+                group.Members[key.MemberId] = MemberOf(group, key.MemberId) with
+                {
+                    Epoch = value.MemberEpoch,
+                    PreviousEpoch = value.PreviousMemberEpoch,
+                    Assigned = [.. value.AssignedPartitions.SelectMany(static t => Partitions(t.TopicId, t.Partitions))],
+                };
+                break;
+            case (_, ShareGroupStatePartitionMetadataValue value):
+                group.Partitions = new StatePartitions(
+                    [.. value.InitializingTopics.SelectMany(static t => Partitions(t.TopicId, t.Partitions))],
+                    [.. value.InitializedTopics.SelectMany(static t => Partitions(t.TopicId, t.Partitions))],
+                    [.. value.DeletingTopics.Select(static t => t.TopicId)]);
+                break;
+        }
+    }
+
+    private void Delete(ShareGroup group, object recordKey)
+    {
+        switch (recordKey)
+        {
+            case ShareGroupMetadataKey:
+                table.Remove(group.Id);
+                break;
+            case ShareGroupMemberMetadataKey key:
+                group.Members.Remove(key.MemberId);
+                break;
+            case ShareGroupTargetAssignmentMemberKey key:
+                group.Target.Remove(key.MemberId);
+                break;
+            case ShareGroupCurrentMemberAssignmentKey key when group.Members.TryGetValue(key.MemberId, out var member):
+                group.Members[key.MemberId] = member with { Epoch = ConsumerMember.LeaveEpoch, Assigned = PartitionSet.None };
+                break;
+            case ShareGroupStatePartitionMetadataKey:
+                group.Partitions = StatePartitions.None;
+                break;
+        }
+    }
+
+    private static ShareMember MemberOf(ShareGroup group, string id) => group.Members.GetValueOrDefault(id) ?? new(id);
+
+    private static IEnumerable<TopicIdPartition> Partitions(Uuid topic, List<int> numbers) =>
+        numbers.Select(number => new TopicIdPartition(topic, number));
+}

@@ -1,0 +1,91 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Broker.Coordination.ShareState;
+
+/// <summary>The share coordinator of this node: one shard for each partition of `__share_group_state` that it leads.</summary>
+/// <remarks>
+/// Thread-safe: an operation runs on the loop of its shard. Leadership changes come from the metadata loop alone. A share
+/// partition that is coordinated elsewhere gets NOT_COORDINATOR; one whose shard is loading, COORDINATOR_LOAD_IN_PROGRESS.
+/// </remarks>
+/// <param name="settings">Called when a shard starts, so that a node without share groups never reads these configs.</param>
+/// <param name="log">The partitions of `__share_group_state`.</param>
+/// <param name="prune">Deletes the records of one of these partitions before an offset.</param>
+/// <param name="topics">Which topics exist.</param>
+/// <param name="time">Clock and timers.</param>
+/// <param name="logger">For load and append failures.</param>
+/// <param name="fault">Ends the process after a bug.</param>
+/// <param name="loops">Runs the shards' loops.</param>
+internal sealed class ShareCoordinator(
+    Func<ShareCoordinatorSettings> settings, ICoordinatorLog log, Action<int, Offset> prune, ITopicCatalog topics,
+    TimeProvider time, ILogger logger, Action<Exception> fault, ILoopScheduler loops)
+{
+    public const string StateTopic = "__share_group_state";
+
+    private readonly SharedTable<int, ShardHost<ShareStateShard>> _shards = [];
+    private readonly StepFaults _faults = new(StateTopic, time, logger);
+    private LoadingGarbage? _garbage;
+    private volatile bool _isStopped;
+    private long _writes;
+
+    /// <summary>WriteShareGroupState operations since the node started.</summary>
+    public long Writes => Volatile.Read(ref _writes);
+
+    /// <summary>In partition order, so that a simulation is repeatable.</summary>
+    private IEnumerable<ShardHost<ShareStateShard>> Shards => _shards.OrderBy(static s => s.Key).Select(static s => s.Value);
+
+    /// <summary>Loads a partition that this node now leads. The task ends when the shard serves or has given up.</summary>
+    public Task OnElected(int partition, LeaderEpoch epoch)
+    {
+        if (_isStopped || (_shards.TryGetValue(partition, out var known) && known.Epoch >= epoch)) return Task.CompletedTask;
+        _ = known?.Resign();
+        var current = settings();
+        var options = new ShardOptions(
+            StateTopic, "share partitions", current.WriteTimeoutMs, current.AppendLingerMs, _garbage ??= ShardOptions.NewGarbage(time));
+        var host = new ShardHost<ShareStateShard>(
+            partition, epoch, new EventLoop($"{StateTopic}-{partition}", fault, loops), log,
+            () => new ShareStateShard(current, topics, offset => prune(partition, offset)), options, time, logger, _faults);
+        _shards[partition] = host;
+        return host.Load();
+    }
+
+    public void OnResigned(int partition)
+    {
+        if (_shards.TryRemove(partition, out var host)) _ = host.Resign();
+    }
+
+    public void OnTopicsDeleted(IReadOnlySet<Uuid> deleted)
+    {
+        foreach (var host in Shards) host.ForEachKey((key, shard, decision) => shard.DropIfOf(key, deleted, decision));
+    }
+
+    public Task Stop()
+    {
+        _isStopped = true;
+        return Task.WhenAll(Shards.Select(static host => host.Resign()));
+    }
+
+    /// <summary>Completes when the operation's records, and those that it has read, are committed.</summary>
+    public Task<ShareStateResult> Execute(ShareStateOperation operation, Caller caller = default)
+    {
+        var key = operation.Key.Text;
+        if (!topics.TryGet(StateTopic, out var topic) || !_shards.TryGetValue(ShardPlace.Of(key, topic.Partitions), out var host))
+            return Task.FromResult(ShareStateResult.Failure(ErrorCode.NotCoordinator));
+        if (operation.Action == ShareStateAction.Write) Interlocked.Increment(ref _writes);
+        return host.Submit<ShareStateResult>(
+            new(key), caller, ShareStateResult.Failure,
+            (shard, reply, decision) => decision.Answer(reply, shard.Execute(operation, decision)),
+            isShort: operation.MayRunInline && !caller.IsOneOfMany ? static _ => true : null);
+    }
+
+    public async Task<(int Active, int Loading)> CountShards()
+    {
+        var served = await Task.WhenAll(Shards.Select(static host => host.Look(static _ => { }))).ConfigureAwait(false);
+        var active = served.Count(static isServed => isServed);
+        return (active, served.Length - active);
+    }
+}

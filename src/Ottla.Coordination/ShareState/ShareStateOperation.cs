@@ -1,0 +1,57 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.ShareState;
+
+/// <summary>The five requests that a share coordinator serves (API keys 83 to 87).</summary>
+internal enum ShareStateAction
+{
+    Initialize,
+    Read,
+    Write,
+    Delete,
+    ReadSummary,
+}
+
+/// <summary>One request to the share coordinator about one share partition. Each action uses the fields of its API.</summary>
+internal sealed record ShareStateOperation(ShareStateAction Action, SharePartitionKey Key)
+{
+    public int StateEpoch { get; init; }
+
+    public int LeaderEpoch { get; init; }
+
+    public long StartOffset { get; init; } = -1;
+
+    /// <summary>How many offsets at or after the start offset are acknowledged or archived; -1 if unknown.</summary>
+    public int CompleteCount { get; init; } = -1;
+
+    public StateRange[] Ranges { get; init; } = [];
+
+    /// <summary>An idle shard on this node may run it on the calling thread, which must not hold a lock then.</summary>
+    public bool MayRunInline { get; init; }
+}
+
+/// <summary>The result of a <see cref="ShareStateOperation"/>. Only the two reads fill in the state.</summary>
+internal sealed record ShareStateResult(ErrorCode Error, string? Message = null)
+{
+    public static readonly ShareStateResult Success = new(ErrorCode.None);
+
+    public int StateEpoch { get; init; }
+
+    public int LeaderEpoch { get; init; }
+
+    /// <summary>-1 until the partition leader has applied `share.auto.offset.reset`.</summary>
+    public long StartOffset { get; init; } = -1;
+
+    public int CompleteCount { get; init; } = -1;
+
+    public StateRange[] Ranges { get; init; } = [];
+
+    public static ShareStateResult Failure(ErrorCode error) => new(error, error.UsualMessage());
+}
+
+/// <summary>The share coordinators of the cluster, on whichever broker they run.</summary>
+internal interface IShareStateStore
+{
+    /// <summary>Any thread. Retriable errors are retried for a limited time.</summary>
+    Task<ShareStateResult> Execute(ShareStateOperation operation);
+}

@@ -1,0 +1,84 @@
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Coordination.ShareState;
+
+/// <summary>The records of `__share_group_state`. The key of a decoded record is a <see cref="SharePartitionKey"/>.</summary>
+internal static class ShareStateRecords
+{
+    /// <param name="state">The whole state, in the form of a write.</param>
+    /// <param name="snapshotEpoch">Counts the snapshots of the share partition.</param>
+    /// <param name="createdMs">When the state last changed. It differs from the next only in a cold snapshot.</param>
+    /// <param name="writtenMs">The current time.</param>
+    public static CoordinatorRecord Snapshot(ShareStateOperation state, int snapshotEpoch, long createdMs, long writtenMs) =>
+        new(state.Key, new ShareSnapshotValue
+        {
+            SnapshotEpoch = snapshotEpoch,
+            StateEpoch = state.StateEpoch,
+            LeaderEpoch = state.LeaderEpoch,
+            StartOffset = state.StartOffset,
+            DeliveryCompleteCount = state.CompleteCount,
+            CreateTimestamp = createdMs,
+            WriteTimestamp = writtenMs,
+            StateBatches = [.. state.Ranges.Select(static range => new ShareSnapshotValue.StateBatch
+            {
+                FirstOffset = range.First,
+                LastOffset = range.Last,
+                DeliveryState = (sbyte)range.State,
+                DeliveryCount = range.DeliveryCount,
+            })],
+        });
+
+    public static CoordinatorRecord Update(ShareStateOperation write, int snapshotEpoch) => new(write.Key, new ShareUpdateValue
+    {
+        SnapshotEpoch = snapshotEpoch,
+        LeaderEpoch = write.LeaderEpoch,
+        StartOffset = write.StartOffset,
+        DeliveryCompleteCount = write.CompleteCount,
+        StateBatches = [.. write.Ranges.Select(static range => new ShareUpdateValue.StateBatch
+        {
+            FirstOffset = range.First,
+            LastOffset = range.Last,
+            DeliveryState = (sbyte)range.State,
+            DeliveryCount = range.DeliveryCount,
+        })],
+    });
+
+    public static CoordinatorRecord Tombstone(SharePartitionKey key) => new(key, null);
+
+    public static RawRecord Write(CoordinatorRecord record)
+    {
+        var (group, topic, partition) = (SharePartitionKey)record.Key;
+        using var writer = new MessageWriter();
+        if (record.Value is ShareUpdateValue)
+            StoredRecords.WriteKey(writer, new ShareUpdateKey { GroupId = group, TopicId = topic, Partition = partition });
+        else
+            StoredRecords.WriteKey(writer, new ShareSnapshotKey { GroupId = group, TopicId = topic, Partition = partition });
+        var keyLength = writer.Length;
+        if (record.Value is ShareUpdateValue update) StoredRecords.WriteValue(writer, update, 0);
+        else if (record.Value is ShareSnapshotValue snapshot) StoredRecords.WriteValue(writer, snapshot, 0);
+        var bytes = writer.WrittenSpan.ToArray();
+        var value = record.Value is null ? default(ReadOnlyMemory<byte>?) : bytes.AsMemory(keyLength);
+        return new RawRecord(bytes.AsMemory(0, keyLength), value);
+    }
+
+    /// <summary>Returns null for a record type that this version does not know.</summary>
+    /// <exception cref="MalformedMessageException">The bytes do not match their record type.</exception>
+    public static CoordinatorRecord? Read(RawRecord record)
+    {
+        var type = StoredRecords.ReadRecordKey(record.Key);
+        if (type == ShareSnapshotKey.RecordKey)
+        {
+            var key = StoredRecords.ReadKey<ShareSnapshotKey>(record.Key);
+            var value = record.Value is { } bytes ? StoredRecords.ReadValue<ShareSnapshotValue>(bytes) : null;
+            return new(new SharePartitionKey(key.GroupId, key.TopicId, key.Partition), value);
+        }
+
+        if (type != ShareUpdateKey.RecordKey || record.Value is not { } update) return null;
+        var updated = StoredRecords.ReadKey<ShareUpdateKey>(record.Key);
+        return new(
+            new SharePartitionKey(updated.GroupId, updated.TopicId, updated.Partition),
+            StoredRecords.ReadValue<ShareUpdateValue>(update));
+    }
+}

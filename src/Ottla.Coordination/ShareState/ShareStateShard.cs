@@ -1,0 +1,203 @@
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.ShareState;
+
+/// <summary>The state machine of one partition of `__share_group_state`.</summary>
+/// <remarks>
+/// Owned by its shard's loop. The topic is not compacted: each share partition gets a snapshot after a number of updates,
+/// and the log is deleted up to the oldest snapshot that is still needed. An idle share partition would hold that offset
+/// back forever, so it gets a new ("cold") snapshot from time to time.
+/// </remarks>
+/// <param name="settings">Snapshot and prune intervals.</param>
+/// <param name="topics">Which partitions exist.</param>
+/// <param name="prune">Deletes the log before an offset.</param>
+internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicCatalog topics, Action<Offset> prune) : IShard
+{
+    /// <summary>A stored range takes 20 bytes, and a snapshot must fit into a batch of the default size (1 MiB).</summary>
+    public const int RangesMax = 50_000;
+
+    private readonly Dictionary<string, StoredShareState> _states = [];
+    private Offset _end = Offset.Zero;
+    private Offset _lastChange = Offset.None;
+    private Offset _pruned = Offset.Zero;
+
+    public Deadlines Deadlines { get; } = new();
+
+    public IEnumerable<string> Keys => _states.Keys;
+
+    public string Summary => $"{_states.Count} share partitions";
+
+    public ShareStateResult Execute(ShareStateOperation operation, Decision decision)
+    {
+        var stored = _states.GetValueOrDefault(operation.Key.Text);
+        if (Validate(operation, stored) is { } failure) return failure;
+        switch (operation.Action)
+        {
+            case ShareStateAction.Initialize:
+                Initialize(operation, stored, decision);
+                return ShareStateResult.Success;
+            case ShareStateAction.Read:
+                // The new leader epoch is stored, so that the previous leader stays fenced after a failover.
+                if (operation.LeaderEpoch > stored!.LeaderEpoch)
+                    Append(stored.AsWrite() with { LeaderEpoch = operation.LeaderEpoch }, stored, decision);
+                return stored.AsResult();
+            case ShareStateAction.Write:
+                return Write(operation, stored!, decision);
+            case ShareStateAction.Delete:
+                if (stored is not null) decision.Append(ShareStateRecords.Tombstone(operation.Key));
+                return ShareStateResult.Success;
+            default:
+                return stored?.AsResult() ?? ShareStateResult.Success;
+        }
+    }
+
+    public void DropIfOf(string key, IReadOnlySet<Uuid> deletedTopics, Decision decision)
+    {
+        if (_states.TryGetValue(key, out var stored) && deletedTopics.Contains(stored.Key.TopicId))
+            decision.Append(ShareStateRecords.Tombstone(stored.Key));
+    }
+
+    public CoordinatorRecord? Read(RawRecord record) => ShareStateRecords.Read(record);
+
+    public RawRecord Write(CoordinatorRecord record) => ShareStateRecords.Write(record);
+
+    public void Replay(Offset offset, ProducerId producer, CoordinatorRecord record)
+    {
+        var key = (SharePartitionKey)record.Key;
+        _end = offset + 1;
+        var isCold = record.Value is ShareSnapshotValue cold && cold.CreateTimestamp != cold.WriteTimestamp;
+        if (!isCold) _lastChange = offset;
+        switch (record.Value)
+        {
+            case ShareSnapshotValue snapshot:
+                _states[key.Text] = StoredShareState.From(key, offset, snapshot);
+                break;
+            case ShareUpdateValue update:
+                // After pruning, the log can begin with updates; a later snapshot or tombstone replaces their result.
+                if (!_states.TryGetValue(key.Text, out var stored)) _states[key.Text] = stored = new(key, offset);
+                stored.Apply(update);
+                break;
+            default:
+                _states.Remove(key.Text);
+                break;
+        }
+    }
+
+    public void ReplayEndTransaction(ProducerId producer, bool commit)
+    {
+        // No transaction writes to this topic.
+    }
+
+    public void Loaded(Decision decision)
+    {
+        Schedule(DeadlineKind.ShareColdSnapshots, decision);
+        Deadlines.Set(new(DeadlineKind.SharePruning, "", ""), decision.ClockMs + settings.PruneIntervalMs);
+    }
+
+    public void Loaded(string key, Decision decision)
+    {
+        // A share partition has no work in progress.
+    }
+
+    public IEnumerable<string> ConcernedBy(DeadlineKind kind, long nowMs) => kind == DeadlineKind.SharePruning
+        ? []
+        : _states.Values.Where(stored => IsCold(stored, nowMs) || !Exists(stored.Key)).Select(static stored => stored.Key.Text);
+
+    public void Sweep(DeadlineKind kind, string key, Decision decision)
+    {
+        if (!_states.TryGetValue(key, out var stored)) return;
+        decision.Append(Exists(stored.Key)
+            ? ShareStateRecords.Snapshot(
+                stored.AsWrite() with { Ranges = stored.Ranges }, stored.SnapshotEpoch + 1, stored.CreatedMs, decision.NowMs)
+            : ShareStateRecords.Tombstone(stored.Key));
+    }
+
+    public void Schedule(DeadlineKind kind, Decision decision)
+    {
+        var isPruning = kind == DeadlineKind.SharePruning;
+        Deadlines.Set(new(kind, "", ""), decision.ClockMs + (isPruning ? settings.PruneIntervalMs : settings.ColdSnapshotIntervalMs));
+        if (!isPruning) return;
+        var needed = _states.Count == 0 ? _end : _states.Values.Min(static stored => stored.SnapshotOffset);
+        if (needed <= _pruned) return;
+        _pruned = needed;
+
+        // The snapshots that replace the deleted records must be on all in-sync replicas first.
+        decision.WhenCommitted(() => prune(needed));
+    }
+
+    public void Fire(DeadlineKey deadline, Decision decision) =>
+        Invariant.Fail($"a share partition has no deadline of its own ({deadline.Kind})");
+
+    public void Abandon(string key)
+    {
+        // A step changes nothing before its records are in the log.
+    }
+
+    public void Resign()
+    {
+        // No request waits inside this state machine.
+    }
+
+    private bool IsCold(StoredShareState stored, long nowMs) =>
+        stored.SnapshotOffset < _lastChange && nowMs - stored.SnapshotWrittenMs >= settings.ColdSnapshotIntervalMs;
+
+    private bool Exists(SharePartitionKey key) => topics.TryGet(key.TopicId, out var topic) && key.Partition < topic.Partitions;
+
+    private ShareStateResult? Validate(ShareStateOperation operation, StoredShareState? stored)
+    {
+        var action = operation.Action;
+        var isOfLeader = action is ShareStateAction.Read or ShareStateAction.Write;
+        var hasStateEpoch = action is ShareStateAction.Initialize or ShareStateAction.Write;
+        if (operation.Key.Partition < 0) return Invalid("The partition id cannot be a negative number.");
+        if (isOfLeader && operation.LeaderEpoch < 0) return Invalid("The leader epoch cannot be a negative number.");
+        if (hasStateEpoch && operation.StateEpoch < 0) return Invalid("The state epoch cannot be a negative number.");
+        if (isOfLeader && stored is null) return Invalid($"{action} operation on uninitialized share partition not allowed.");
+        if (isOfLeader && operation.LeaderEpoch < stored!.LeaderEpoch) return ShareStateResult.Failure(ErrorCode.FencedLeaderEpoch);
+        if (hasStateEpoch && operation.StateEpoch < stored?.StateEpoch) return ShareStateResult.Failure(ErrorCode.FencedStateEpoch);
+        return Exists(operation.Key) ? null : ShareStateResult.Failure(ErrorCode.UnknownTopicOrPartition);
+    }
+
+    private static ShareStateResult Invalid(string message) => new(ErrorCode.InvalidRequest, message);
+
+    private static void Initialize(ShareStateOperation operation, StoredShareState? stored, Decision decision)
+    {
+        // A retry of the group coordinator that arrives late must not erase what was acknowledged since the first attempt.
+        if (operation.StartOffset < 0 && operation.StateEpoch == stored?.StateEpoch) return;
+        var state = operation with
+        {
+            LeaderEpoch = stored?.LeaderEpoch ?? 0,
+            StartOffset = Math.Max(-1, operation.StartOffset),
+            CompleteCount = operation.StartOffset < 0 ? -1 : 0,
+        };
+        decision.Append(ShareStateRecords.Snapshot(state, stored?.SnapshotEpoch + 1 ?? 0, decision.NowMs, decision.NowMs));
+    }
+
+    private ShareStateResult Write(ShareStateOperation write, StoredShareState stored, Decision decision)
+    {
+        if (!Array.TrueForAll(write.Ranges, static range => range.IsValid)) return Invalid("A state batch has invalid offsets.");
+
+        // A write that was overtaken by a later one does not move the start offset back.
+        if (write.StartOffset < stored.StartOffset)
+            write = write with { StartOffset = stored.StartOffset, CompleteCount = stored.CompleteCount };
+        var mayBeTooLarge = stored.Ranges.Length + 2L * write.Ranges.Length > RangesMax;
+        if (mayBeTooLarge && StateRange.Merge(stored.Ranges, write.Ranges, write.StartOffset).Length > RangesMax)
+            return Invalid($"A share partition cannot have more than {RangesMax} state batches.");
+        Append(write, stored, decision);
+        return ShareStateResult.Success;
+    }
+
+    private void Append(ShareStateOperation write, StoredShareState stored, Decision decision)
+    {
+        // Only a snapshot has a field for the state epoch.
+        if (stored.UpdatesSinceSnapshot < settings.UpdatesPerSnapshot && write.StateEpoch == stored.StateEpoch)
+        {
+            decision.Append(ShareStateRecords.Update(write, stored.SnapshotEpoch));
+            return;
+        }
+
+        var state = write with { Ranges = StateRange.Merge(stored.Ranges, write.Ranges, write.StartOffset) };
+        decision.Append(ShareStateRecords.Snapshot(state, stored.SnapshotEpoch + 1, decision.NowMs, decision.NowMs));
+    }
+}

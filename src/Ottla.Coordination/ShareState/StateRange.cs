@@ -1,0 +1,82 @@
+namespace Ottla.Broker.Coordination.ShareState;
+
+/// <summary>The state of a record in a share partition. The numbers are those of the stored format.</summary>
+internal enum DeliveryState : sbyte
+{
+    Available = 0,
+
+    /// <summary>Locked by a member. Never stored.</summary>
+    Acquired = 1,
+
+    Acknowledged = 2,
+
+    /// <summary>Waiting to be written to the dead-letter topic.</summary>
+    Archiving = 3,
+
+    /// <summary>Rejected, at the delivery limit, or not a record at all.</summary>
+    Archived = 4,
+}
+
+/// <summary>Consecutive offsets with the same stored state and delivery count.</summary>
+internal readonly record struct StateRange(long First, long Last, DeliveryState State, short DeliveryCount)
+{
+    public bool IsValid => First >= 0 && Last >= First && Last < long.MaxValue;
+
+    /// <summary>
+    /// Lays written ranges over stored ones and cuts the result at the start offset. Where they overlap, the higher
+    /// delivery count wins, then the higher state, as in Kafka. A write that arrives twice or late therefore undoes nothing.
+    /// </summary>
+    /// <param name="stored">Sorted and disjoint.</param>
+    /// <param name="written">In any order.</param>
+    /// <param name="startOffset">Offsets below it are dropped.</param>
+    /// <returns>Sorted and disjoint, with equal neighbors joined.</returns>
+    public static StateRange[] Merge(ReadOnlySpan<StateRange> stored, ReadOnlySpan<StateRange> written, long startOffset)
+    {
+        if (stored.IsEmpty && written.IsEmpty) return [];
+        if (!AreOrdered(written))
+        {
+            var half = written.Length / 2;
+            written = half == 0 ? [] : Merge(Merge([], written[..half], startOffset), written[half..], startOffset);
+        }
+
+        var merged = new List<StateRange>(stored.Length + written.Length + 1);
+        var next = Math.Max(0, startOffset);
+        while (true)
+        {
+            while (!stored.IsEmpty && stored[0].Last < next) stored = stored[1..];
+            while (!written.IsEmpty && written[0].Last < next) written = written[1..];
+            if (stored.IsEmpty && written.IsEmpty) return [.. merged];
+            var piece = stored.IsEmpty ? written[0].From(next)
+                : written.IsEmpty ? stored[0].From(next)
+                : FirstPiece(stored[0].From(next), written[0].From(next));
+            if (merged.Count > 0 && merged[^1].IsContinuedBy(piece)) merged[^1] = merged[^1] with { Last = piece.Last };
+            else merged.Add(piece);
+            next = piece.Last + 1;
+        }
+    }
+
+    private static StateRange FirstPiece(StateRange left, StateRange right)
+    {
+        if (left.First < right.First) return left with { Last = Math.Min(left.Last, right.First - 1) };
+        if (right.First < left.First) return right with { Last = Math.Min(right.Last, left.First - 1) };
+        var leftWins = left.DeliveryCount != right.DeliveryCount
+            ? left.DeliveryCount > right.DeliveryCount
+            : left.State > right.State;
+        return (leftWins ? left : right) with { Last = Math.Min(left.Last, right.Last) };
+    }
+
+    private static bool AreOrdered(ReadOnlySpan<StateRange> ranges)
+    {
+        for (var i = 0; i < ranges.Length; i++)
+        {
+            if (!ranges[i].IsValid || (i > 0 && ranges[i].First <= ranges[i - 1].Last)) return false;
+        }
+
+        return true;
+    }
+
+    private StateRange From(long offset) => this with { First = Math.Max(First, offset) };
+
+    private bool IsContinuedBy(StateRange next) =>
+        Last + 1 == next.First && State == next.State && DeliveryCount == next.DeliveryCount;
+}

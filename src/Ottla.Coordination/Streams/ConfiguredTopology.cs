@@ -1,0 +1,190 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Configuration.Definitions;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>A topology checked against the topics that exist: its tasks, or the reason why it has none yet. Immutable.</summary>
+/// <remarks>
+/// A subtopology has as many tasks, and its changelogs as many partitions, as its largest input topic. A repartition topic
+/// without a partition count of its own takes that of the topics it is copartitioned with, or else that of its largest writer.
+/// </remarks>
+internal sealed class ConfiguredTopology
+{
+    /// <summary>The assignment of a group is written in one batch; more tasks would not fit into one of the default size.</summary>
+    public const int TasksMax = 50_000;
+
+    private const int NamesListedMax = 3;
+
+    private readonly Dictionary<string, int> _partitions = [];
+    private readonly Dictionary<string, int> _tasks = [];
+
+    public ConfiguredTopology(StreamsGroupTopologyValue topology, ITopicCatalog topics)
+    {
+        Topology = topology;
+        Version = topics.Version;
+        MetadataHash = Consumer.MetadataHash.Of(topology.RequiredTopics(), topics);
+        if (FindSources(topics) && SizeRepartitionTopics() && AlignCopartitionedTopics() && CountTasks()) FindInternalTopics(topics);
+    }
+
+    public StreamsGroupTopologyValue Topology { get; }
+
+    /// <summary>The version of the topic catalog that was used.</summary>
+    public long Version { get; }
+
+    public long MetadataHash { get; }
+
+    /// <summary>Why no set of topics can ever satisfy the topology.</summary>
+    public GroupError? Error { get; private set; }
+
+    /// <summary>What is wrong with the topics at present.</summary>
+    public (StreamsStatus Status, string Detail)? Problem { get; private set; }
+
+    public IReadOnlyList<CreateTopicsRequest.CreatableTopic> TopicsToCreate { get; private set; } = [];
+
+    public bool IsReady => Error is null && Problem is null;
+
+    /// <summary>The number of tasks by subtopology. Complete only if the topology is ready.</summary>
+    public IReadOnlyDictionary<string, int> Tasks => _tasks;
+
+    /// <summary>The partition count that a topic has or must have; 0 if it is not known.</summary>
+    public int PartitionsOf(string topic) => _partitions.GetValueOrDefault(topic);
+
+    private bool FindSources(ITopicCatalog topics)
+    {
+        List<string> missing = [];
+        foreach (var name in Topology.SourceTopics())
+        {
+            if (topics.TryGet(name, out var topic)) _partitions[name] = topic.Partitions;
+            else missing.Add(name);
+        }
+
+        return missing.Count == 0 || Report(StreamsStatus.MissingSourceTopics, $"Source topics {Summarize(missing)} are missing.");
+    }
+
+    private bool SizeRepartitionTopics()
+    {
+        const string failed = "Failed to compute number of partitions for all repartition topics";
+        var read = Topology.Subtopologies.SelectMany(static subtopology => subtopology.RepartitionSourceTopics).ToList();
+        foreach (var topic in read.Where(static topic => topic.Partitions > 0)) _partitions.TryAdd(topic.Name, topic.Partitions);
+        var writers = Topology.Subtopologies
+            .SelectMany(static subtopology => subtopology.RepartitionSinkTopics, static (subtopology, sink) => (subtopology, sink))
+            .ToLookup(static pair => pair.sink, static pair => pair.subtopology);
+        var open = read.Select(static topic => topic.Name).Where(name => !_partitions.ContainsKey(name)).Distinct().ToList();
+        if (open.Exists(name => !writers.Contains(name)))
+            return Reject($"{failed}, because a repartition source topic is never used as a sink topic.");
+        while (open.Count > 0)
+        {
+            // In a cycle no topic has all of its inputs sized, and those that are known must do.
+            var next = open.Where(name => Inputs(name).All(static count => count > 0) && Inputs(name).Any()).ToList();
+            if (next.Count == 0) next = [.. open.Where(name => Inputs(name).Any(static count => count > 0))];
+            if (next.Count == 0) return Reject($"{failed}. There may be loops in the topology that cannot be resolved.");
+            foreach (var name in next) _partitions[name] = Inputs(name).Max();
+            open.RemoveAll(_partitions.ContainsKey);
+        }
+
+        return true;
+
+        IEnumerable<int> Inputs(string topic) => writers[topic].SelectMany(static writer => writer.InputTopics()).Select(PartitionsOf);
+    }
+
+    private bool AlignCopartitionedTopics()
+    {
+        foreach (var subtopology in Topology.Subtopologies)
+        {
+            foreach (var group in subtopology.CopartitionGroups)
+            {
+                if (group.SourceTopics.Exists(index => index < 0 || index >= subtopology.SourceTopics.Count)
+                    || group.RepartitionSourceTopics.Exists(index => index < 0 || index >= subtopology.RepartitionSourceTopics.Count))
+                    return Reject($"A copartition group of subtopology {Quote.Of(subtopology.SubtopologyId)} refers to an unknown topic.");
+                var repartitioned = group.RepartitionSourceTopics.ConvertAll(index => subtopology.RepartitionSourceTopics[index]);
+                var rigid = group.SourceTopics.Select(index => subtopology.SourceTopics[index])
+                    .Union(repartitioned.Where(static topic => topic.Partitions > 0).Select(static topic => topic.Name)).ToList();
+                if (rigid.Select(PartitionsOf).Distinct().Count() > 1)
+                {
+                    var counts = rigid.Order(StringComparer.Ordinal).Select(name => $"{name}={PartitionsOf(name)}");
+                    return Report(
+                        StreamsStatus.IncorrectlyPartitionedTopics,
+                        $"Following topics do not have the same number of partitions: [{{{Quote.Of(string.Join(", ", counts))}}}]");
+                }
+
+                var count = rigid.Count > 0 ? PartitionsOf(rigid[0]) : repartitioned.Max(topic => (int?)PartitionsOf(topic.Name)) ?? 0;
+                foreach (var topic in repartitioned) _partitions[topic.Name] = count;
+            }
+        }
+
+        return true;
+    }
+
+    private bool CountTasks()
+    {
+        var total = 0L;
+        foreach (var subtopology in Topology.Subtopologies)
+        {
+            var tasks = subtopology.InputTopics().Select(PartitionsOf).DefaultIfEmpty().Max();
+            if (tasks == 0) return Reject($"No source topics found for subtopology {Quote.Of(subtopology.SubtopologyId)}");
+            if (!_tasks.TryAdd(subtopology.SubtopologyId, tasks))
+                return Reject($"Subtopology {Quote.Of(subtopology.SubtopologyId)} is defined twice.");
+            total += tasks;
+        }
+
+        // A source topic can serve as a changelog, and keeps its size then.
+        var sized = _partitions.Keys.ToHashSet();
+        foreach (var subtopology in Topology.Subtopologies)
+        {
+            foreach (var changelog in subtopology.StateChangelogTopics.Where(topic => !sized.Contains(topic.Name)))
+                _partitions[changelog.Name] = Math.Max(PartitionsOf(changelog.Name), _tasks[subtopology.SubtopologyId]);
+        }
+
+        return total <= TasksMax || Reject($"The topology has {total} tasks; at most {TasksMax} are supported.");
+    }
+
+    private void FindInternalTopics(ITopicCatalog topics)
+    {
+        List<CreateTopicsRequest.CreatableTopic> missing = [];
+        foreach (var topic in Topology.InternalTopics().DistinctBy(static topic => topic.Name))
+        {
+            var expected = PartitionsOf(topic.Name);
+            if (!topics.TryGet(topic.Name, out var existing))
+            {
+                missing.Add(new()
+                {
+                    Name = topic.Name,
+                    NumPartitions = expected,
+                    ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
+                    Configs = [.. topic.TopicConfigs.Select(static config =>
+                        new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+                });
+            }
+            else if (existing.Partitions != expected)
+            {
+                Report(
+                    StreamsStatus.IncorrectlyPartitionedTopics,
+                    $"Existing topic {topic.Name} has different number of partitions: expected {expected}, found {existing.Partitions}");
+                return;
+            }
+        }
+
+        if (missing.Count == 0) return;
+        TopicsToCreate = missing;
+        Report(StreamsStatus.MissingInternalTopics, $"Internal topics are missing: {Summarize(missing.ConvertAll(static topic => topic.Name))}");
+    }
+
+    private static string Summarize(List<string> names) =>
+        string.Join(", ", names.Order(StringComparer.Ordinal).Take(NamesListedMax))
+        + (names.Count > NamesListedMax ? $" and {names.Count - NamesListedMax} additional topics" : "");
+
+    private bool Report(StreamsStatus status, string detail)
+    {
+        Problem = (status, detail);
+        return false;
+    }
+
+    private bool Reject(string message)
+    {
+        Error = new(ErrorCode.StreamsInvalidTopology, message);
+        return false;
+    }
+}

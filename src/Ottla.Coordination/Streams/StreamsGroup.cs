@@ -1,0 +1,142 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>The changelog positions that a member has reported, by task.</summary>
+internal sealed record TaskOffsets(
+    IReadOnlyList<StreamsGroupHeartbeatRequest.TaskOffset> Offsets, IReadOnlyList<StreamsGroupHeartbeatRequest.TaskOffset> EndOffsets)
+{
+    public static readonly TaskOffsets None = new([], []);
+}
+
+/// <summary>One streams group (KIP-1071): its topology, members and target assignment.</summary>
+/// <remarks>
+/// Owned by its shard's loop. A task is active in at most one member, and no process has the same task twice. Everything
+/// comes from records (<see cref="StreamsReplay"/>), except where a comment says that it is not stored.
+/// </remarks>
+internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup(id)
+{
+    private readonly Dictionary<string, StreamsMember> _members = [];
+    private readonly Dictionary<string, string> _staticMembers = [];
+    private readonly Dictionary<TaskId, List<(StreamsMember Member, TaskRole Role)>> _holders = [];
+    private ConfiguredTopology? _configured;
+
+    public StreamsGroupTopologyValue? Topology { get; set; }
+
+    /// <summary>The group's last metadata record. Its fields for Kafka's topology description plugin are carried forward.</summary>
+    public StreamsGroupMetadataValue Metadata { get; set; } = new();
+
+    public IReadOnlyDictionary<string, StreamsMember> Members => _members;
+
+    public Dictionary<string, TaskSet> Target { get; } = [];
+
+    /// <summary>Changes whenever the tasks behind a user endpoint do. Derived from log offsets, so it survives a failover.</summary>
+    public int EndpointEpoch { get; set; }
+
+    /// <summary>The member that requested the shutdown of the application. Not stored.</summary>
+    public string? ShutdownRequestedBy { get; set; }
+
+    /// <summary>By member ID. Not stored.</summary>
+    public Dictionary<string, TaskOffsets> ReportedOffsets { get; } = [];
+
+    public override GroupKind Kind => GroupKind.Streams;
+
+    public override bool IsEmpty => _members.Count == 0;
+
+    public override string StateName =>
+        IsEmpty ? "Empty"
+        : Topology is null || Topology.Epoch != Metadata.ValidatedTopologyEpoch ? "NotReady"
+        : Epoch > AssignmentEpoch ? "Assigning"
+        : _members.Values.All(member => member.IsReconciledTo(AssignmentEpoch)) ? "Stable"
+        : "Reconciling";
+
+    public override Func<Commitment, long>? ExpiryBase => static commitment => commitment.CommitTimestampMs;
+
+    /// <summary>Checks a topology against the current topics. The result is reused until either changes.</summary>
+    public ConfiguredTopology Configure(StreamsGroupTopologyValue topology) =>
+        _configured is { } known && known.Topology == topology && known.Version == topics.Version
+            ? known
+            : _configured = new ConfiguredTopology(topology, topics);
+
+    public StreamsMember? Member(string memberId) => _members.GetValueOrDefault(memberId);
+
+    public StreamsMember? StaticMember(string instanceId) => _staticMembers.TryGetValue(instanceId, out var memberId) ? Member(memberId) : null;
+
+    public TaskSet TargetOf(string memberId) => Target.GetValueOrDefault(memberId, TaskSet.None);
+
+    /// <summary>The members that have a task or have not revoked it yet.</summary>
+    public IReadOnlyList<(StreamsMember Member, TaskRole Role)> HoldersOf(TaskId task) => _holders.GetValueOrDefault(task) ?? [];
+
+    public void Put(StreamsMember member)
+    {
+        if (Member(member.Id) is { } former) Unindex(former);
+        _members[member.Id] = member;
+        if (member.InstanceId is not null) _staticMembers[member.InstanceId] = member.Id;
+        foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
+            (CollectionsMarshal.GetValueRefOrAddDefault(_holders, task.Id, out _) ??= []).Add((member, task.Role));
+    }
+
+    public void Remove(string memberId)
+    {
+        if (_members.Remove(memberId, out var member)) Unindex(member);
+        ReportedOffsets.Remove(memberId);
+        if (IsEmpty) ShutdownRequestedBy = null;
+    }
+
+    public override CommitVerdict ValidateOffsetCommit(string memberId, string? instanceId, int generationOrEpoch, short version)
+    {
+        if (generationOrEpoch < 0 && IsEmpty) return CommitVerdict.Taken;
+        if (Member(memberId) is not { } member) return ErrorCode.UnknownMemberId;
+        if (version < 9) return ErrorCode.UnsupportedVersion;
+        if (generationOrEpoch == member.Epoch) return CommitVerdict.Taken;
+        if (generationOrEpoch > member.Epoch) return ErrorCode.StaleMemberEpoch;
+
+        // A commit with an earlier epoch is valid for the tasks that the member has had since then (KIP-1251).
+        return new CommitVerdict(ErrorCode.None, (topicId, partition) =>
+        {
+            if (!topics.TryGet(topicId, out var topic) || SubtopologyReading(topic.Name) is not { } subtopology)
+                return ErrorCode.StaleMemberEpoch;
+            var id = new TaskId(subtopology, partition);
+            var task = member.Assigned.Find(id, TaskRole.Active) ?? member.PendingRevocation.Find(id, TaskRole.Active);
+            return generationOrEpoch >= task?.Epoch ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
+        });
+    }
+
+    public override ErrorCode ValidateOffsetFetch(string? memberId, int memberEpoch) =>
+        memberId is null && memberEpoch < 0 ? ErrorCode.None
+        : Member(memberId ?? "") is not { } member ? ErrorCode.UnknownMemberId
+        : memberEpoch == member.Epoch ? ErrorCode.None
+        : ErrorCode.StaleMemberEpoch;
+
+    public override ErrorCode ValidateOffsetDelete() => ErrorCode.None;
+
+    public override bool IsSubscribedTo(string topic) => !IsEmpty && SubtopologyReading(topic) is not null;
+
+    public override void AppendTombstones(Decision decision)
+    {
+        Invariant.That(IsEmpty);
+        decision.Append(new(new StreamsGroupTargetAssignmentMetadataKey { GroupId = Id }, null));
+        decision.Append(new(new StreamsGroupTopologyKey { GroupId = Id }, null));
+        decision.Append(new(new StreamsGroupMetadataKey { GroupId = Id }, null));
+    }
+
+    private string? SubtopologyReading(string topic) =>
+        Topology?.Subtopologies.Find(subtopology => subtopology.InputTopics().Contains(topic))?.SubtopologyId;
+
+    private void Unindex(StreamsMember member)
+    {
+        if (member.InstanceId is not null && _staticMembers.GetValueOrDefault(member.InstanceId) == member.Id)
+            _staticMembers.Remove(member.InstanceId);
+        foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
+        {
+            if (!_holders.TryGetValue(task.Id, out var holders)) continue;
+            holders.RemoveAll(holder => holder.Member.Id == member.Id);
+            if (holders.Count == 0) _holders.Remove(task.Id);
+        }
+    }
+}

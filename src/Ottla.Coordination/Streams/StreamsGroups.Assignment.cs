@@ -1,0 +1,182 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Definitions;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+internal sealed partial class StreamsGroups
+{
+    /// <summary>A heartbeat that has passed all checks.</summary>
+    /// <param name="Group">Not in the table yet if this heartbeat creates it.</param>
+    /// <param name="Known">The member as the group has it; under another ID if a static member returns.</param>
+    /// <param name="Member">The member with the metadata of this request.</param>
+    /// <param name="Request">The request.</param>
+    /// <param name="Owned">The tasks that it reports, if any.</param>
+    /// <param name="Topology">The group's topology, or the first member's.</param>
+    /// <param name="Settings">The group's settings.</param>
+    private sealed record ValidHeartbeat(
+        StreamsGroup Group, StreamsMember? Known, StreamsMember Member, StreamsGroupHeartbeatRequest Request, TaskSet? Owned,
+        ConfiguredTopology Topology, StreamsGroupSettings Settings)
+    {
+        public string FormerId => Known?.Id ?? Member.Id;
+
+        public List<StreamsGroupHeartbeatResponse.StatusData> Statuses { get; } = [];
+
+        /// <summary>All members of the group, with this one in the given form.</summary>
+        public IEnumerable<StreamsMember> MembersWith(StreamsMember member) =>
+            Group.Members.Values.Where(other => other.Id != FormerId).Append(member);
+
+        public void Report(StreamsStatus status, string detail) => Statuses.Add(new() { StatusCode = (sbyte)status, StatusDetail = detail });
+    }
+
+    private StreamsGroupHeartbeatResponse Advance(ValidHeartbeat heartbeat, short version, Decision decision)
+    {
+        var (group, known, member, request, owned, topology, settings) = heartbeat;
+        var isReplacement = heartbeat.FormerId != member.Id;
+        if (isReplacement) AppendMemberTombstones(group, heartbeat.FormerId, decision);
+        if (known is null || !member.HasSameMetadataAs(known)) decision.Append(StreamsRecords.Member(group.Id, member));
+        if (isReplacement) decision.Append(StreamsRecords.Target(group.Id, member.Id, group.TargetOf(heartbeat.FormerId)));
+        if (group.Topology is null) decision.Append(StreamsRecords.Topology(group.Id, topology.Topology));
+
+        var (targetEpoch, target) = UpdateTarget(heartbeat, UpdateEpoch(heartbeat, decision), decision);
+        var next = TaskReconciliation.Next(group, member, heartbeat.FormerId, targetEpoch, target, owned);
+        if (!ReferenceEquals(next, member))
+        {
+            decision.Append(StreamsRecords.Current(group.Id, next));
+            if (next.State != StreamsMemberState.UnrevokedTasks) table.Deadlines.Cancel(RevocationKey(group.Id, next.Id));
+            else table.Deadlines.Set(RevocationKey(group.Id, next.Id), decision.ClockMs + next.RebalanceTimeoutMs);
+        }
+
+        table.Deadlines.Set(SessionKey(group.Id, next.Id), decision.ClockMs + settings.SessionTimeoutMs);
+        if (decision.Writes) decision.WhenAppended((_, _) => KeepUnstored(request));
+        else KeepUnstored(request);
+        ReportStatuses(heartbeat, version);
+        return Respond(heartbeat, next);
+    }
+
+    /// <summary>Starts a new group epoch if anything has changed on which the assignment depends.</summary>
+    private int UpdateEpoch(ValidHeartbeat heartbeat, Decision decision)
+    {
+        var (group, known, member, _, _, topology, settings) = heartbeat;
+        var validated = topology.IsReady ? topology.Topology.Epoch : -1;
+        var configs = StreamsRecords.AssignmentConfigs(settings);
+        var hasSameConfigs = group.Metadata.LastAssignmentConfigs is { } last && last.Count == configs.Count
+            && configs.TrueForAll(config => last.Exists(other => other.Key == config.Key && other.Value == config.Value));
+        if (known is not null && member.HasSamePlacementAs(known) && hasSameConfigs
+            && topology.MetadataHash == group.MetadataHash && validated == group.Metadata.ValidatedTopologyEpoch)
+            return group.Epoch;
+        decision.Append(StreamsRecords.NextEpoch(group, topology.MetadataHash, validated, configs));
+        table.Events.StreamsRebalanced();
+        return group.Epoch + 1;
+    }
+
+    /// <summary>Computes the target assignment of the group epoch, unless it exists or is delayed.</summary>
+    /// <returns>The newest target of the member, and its epoch.</returns>
+    private (int Epoch, TaskSet Target) UpdateTarget(ValidHeartbeat heartbeat, int epoch, Decision decision)
+    {
+        var (group, _, member, request, _, topology, settings) = heartbeat;
+        var current = (group.AssignmentEpoch, group.TargetOf(heartbeat.FormerId));
+        if (group.AssignmentEpoch >= epoch) return current;
+        var delay = new DeadlineKey(DeadlineKind.StreamsInitialDelay, group.Id, "");
+        if (group.IsEmpty && settings.InitialRebalanceDelayMs > 0 && !table.Deadlines.IsSet(delay))
+            table.Deadlines.Set(delay, decision.ClockMs + settings.InitialRebalanceDelayMs);
+        var delayedBy = table.Deadlines.IsSet(delay) ? "initial rebalance delay"
+            : group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs) ? "assignment interval"
+            : null;
+        if (delayedBy is not null)
+        {
+            heartbeat.Report(StreamsStatus.AssignmentDelayed, $"Assignment delayed due to the configured {delayedBy}.");
+            return current;
+        }
+
+        var target = StickyTaskAssignor.Assign(heartbeat.MembersWith(member).Select(InputOf), topology, settings);
+        foreach (var (id, tasks) in target)
+        {
+            if (!group.Target.TryGetValue(id, out var former) || !former.IsSameAs(tasks)) decision.Append(StreamsRecords.Target(group.Id, id, tasks));
+        }
+
+        decision.Append(StreamsRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
+        return (epoch, target[member.Id]);
+
+        AssignorInput InputOf(StreamsMember one)
+        {
+            var isSender = one.Id == member.Id;
+            var offsets = (isSender ? request.TaskOffsets : null) ?? group.ReportedOffsets.GetValueOrDefault(one.Id, TaskOffsets.None).Offsets;
+            var previous = group.TargetOf(isSender ? heartbeat.FormerId : one.Id);
+            return new(one, previous, offsets.Select(static offset => new TaskId(offset.SubtopologyId, offset.Partition)));
+        }
+    }
+
+    /// <summary>Keeps the parts of a heartbeat that have no record. The member must exist by now.</summary>
+    private void KeepUnstored(StreamsGroupHeartbeatRequest request)
+    {
+        if (!table.TryGet<StreamsGroup>(request.GroupId, out var group) || group.Member(request.MemberId) is null) return;
+        if (request.ShutdownApplication) group.ShutdownRequestedBy ??= request.MemberId;
+        if (request.TaskOffsets is null && request.TaskEndOffsets is null) return;
+        var known = group.ReportedOffsets.GetValueOrDefault(request.MemberId, TaskOffsets.None);
+        group.ReportedOffsets[request.MemberId] = new(
+            [.. (request.TaskOffsets ?? known.Offsets).Take(ConfiguredTopology.TasksMax)],
+            [.. (request.TaskEndOffsets ?? known.EndOffsets).Take(ConfiguredTopology.TasksMax)]);
+    }
+
+    private static void ReportStatuses(ValidHeartbeat heartbeat, short version)
+    {
+        var (group, _, member, request, _, topology, settings) = heartbeat;
+        if (member.TopologyEpoch < topology.Topology.Epoch)
+        {
+            heartbeat.Report(
+                StreamsStatus.StaleTopology,
+                $"The member's topology epoch {member.TopologyEpoch} is behind the group's topology epoch {topology.Topology.Epoch}.");
+        }
+
+        if (topology.Problem is var (status, detail)) heartbeat.Report(status, detail);
+        if ((group.ShutdownRequestedBy ?? (request.ShutdownApplication ? member.Id : null)) is { } requester)
+        {
+            heartbeat.Report(
+                StreamsStatus.ShutdownApplication,
+                $"Streams group member {Quote.Of(requester)} encountered a fatal error and requested a shutdown for the entire application.");
+        }
+
+        if (version >= 1 && settings.RackAwareTags.Where(tag => member.Tag(tag) is null).ToList() is [_, ..] missing)
+        {
+            heartbeat.Report(
+                StreamsStatus.MissingClientTags,
+                $"Missing required client tags for rack-aware standby assignment: [{string.Join(", ", missing)}]. "
+                + "Configure them via 'client.tag.<tagKey>' in your Streams config.");
+        }
+    }
+
+    private static StreamsGroupHeartbeatResponse Respond(ValidHeartbeat heartbeat, StreamsMember next)
+    {
+        var (group, known, _, request, _, topology, settings) = heartbeat;
+        var response = new StreamsGroupHeartbeatResponse
+        {
+            MemberId = next.Id,
+            MemberEpoch = next.Epoch,
+            HeartbeatIntervalMs = settings.HeartbeatIntervalMs,
+            TaskOffsetIntervalMs = settings.TaskOffsetIntervalMs,
+            AcceptableRecoveryLag = settings.AcceptableRecoveryLag,
+            Status = heartbeat.Statuses,
+            EndpointInformationEpoch = group.EndpointEpoch,
+        };
+
+        // Tasks are also repeated to a member that reports others, for it may have missed the response that had them.
+        var sendsTasks = request.MemberEpoch != known?.Epoch || !next.Assigned.IsSameAs(known.Assigned)
+            || heartbeat.Owned?.All.All(next.Assigned.Contains) == false;
+        if (sendsTasks)
+        {
+            response.ActiveTasks = TasksOf(TaskRole.Active);
+            response.StandbyTasks = TasksOf(TaskRole.Standby);
+            response.WarmupTasks = TasksOf(TaskRole.Warmup);
+        }
+
+        if (request.EndpointInformationEpoch != group.EndpointEpoch || (sendsTasks && next.Endpoint is not null))
+            response.PartitionsByUserEndpoint = StreamsDescriptions.Endpoints(heartbeat.MembersWith(next), topology);
+        return response;
+
+        List<StreamsGroupHeartbeatResponse.TaskIds> TasksOf(TaskRole role) => next.Assigned.BySubtopology(role, static (subtopology, partitions) =>
+            new StreamsGroupHeartbeatResponse.TaskIds { SubtopologyId = subtopology, Partitions = partitions });
+    }
+}

@@ -1,0 +1,189 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Definitions;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>The response to a heartbeat, and the internal topics that the group is waiting for.</summary>
+internal sealed record StreamsHeartbeatResult(
+    StreamsGroupHeartbeatResponse Response, IReadOnlyList<CreateTopicsRequest.CreatableTopic> TopicsToCreate)
+{
+    public static StreamsHeartbeatResult Failed(GroupError error) => new(new() { ErrorCode = error.Code, ErrorMessage = error.Message }, []);
+}
+
+/// <summary>StreamsGroupHeartbeat and StreamsGroupDescribe over the groups of one shard.</summary>
+/// <remarks>
+/// Owned by the shard's loop. A heartbeat is checked completely before it decides on any record, and <see cref="StreamsReplay"/>
+/// changes the state. This file identifies the member and removes members; the assignment has a file of its own.
+/// </remarks>
+internal sealed partial class StreamsGroups(GroupTable table)
+{
+    public StreamsHeartbeatResult Heartbeat(StreamsGroupHeartbeatRequest request, Caller caller, Decision decision)
+    {
+        if (StreamsHeartbeatRules.Check(request) is { } invalid) return StreamsHeartbeatResult.Failed(invalid);
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        var former = table.All.GetValueOrDefault(request.GroupId);
+
+        // An empty classic group becomes a streams group and keeps its offsets.
+        var isNew = isJoining && former is null or { Kind: GroupKind.Classic, IsEmpty: true };
+        if ((isNew ? new StreamsGroup(request.GroupId, table.Topics) : former) is not StreamsGroup group)
+            return StreamsHeartbeatResult.Failed(GroupError.NotFound(table, request.GroupId, GroupKind.Streams));
+        var settings = table.Settings.OfStreamsGroup(group.Id);
+        var owned = OwnedTasks(request);
+        var known = (request.InstanceId is null ? null : group.StaticMember(request.InstanceId)) ?? group.Member(request.MemberId);
+        if (CheckMember(group, known, request, owned, settings) is { } unknown) return StreamsHeartbeatResult.Failed(unknown);
+        if (request.MemberEpoch < 0) return Leave(group, known!, request, decision);
+
+        var topology = group.Topology;
+        if (request.Topology is { } sent && !(sent.Epoch < topology?.Epoch))
+        {
+            var received = Topologies.From(sent);
+            if (topology?.IsSameAs(received) == false)
+                return StreamsHeartbeatResult.Failed(GroupError.Invalid("Topology updates are not supported yet."));
+            topology ??= received;
+        }
+
+        if (topology is null) return StreamsHeartbeatResult.Failed(GroupError.UnknownMember(group.Id, request.MemberId));
+        var configured = group.Configure(topology);
+        var error = configured.Error ?? (configured.IsReady && owned is not null ? StreamsHeartbeatRules.Check(owned, configured) : null);
+        if (error is not null) return StreamsHeartbeatResult.Failed(error);
+        if (isNew) former?.AppendTombstones(decision);
+        var heartbeat = new ValidHeartbeat(group, known, Updated(known, request, caller), request, owned, configured, settings);
+        return new(Advance(heartbeat, caller.ApiVersion, decision), configured.TopicsToCreate);
+    }
+
+    public StreamsGroupDescribeResponse.DescribedGroup Describe(string groupId)
+    {
+        if (table.TryGet<StreamsGroup>(groupId, out var group)) return StreamsDescriptions.Describe(group);
+        var error = GroupError.NotFound(table, groupId, GroupKind.Streams);
+        return new() { GroupId = groupId, ErrorCode = error.Code, ErrorMessage = error.Message };
+    }
+
+    public void Loaded(StreamsGroup group, Decision decision)
+    {
+        var timeoutMs = table.Settings.OfStreamsGroup(group.Id).SessionTimeoutMs;
+        foreach (var member in group.Members.Values)
+        {
+            table.Deadlines.Set(SessionKey(group.Id, member.Id), decision.ClockMs + timeoutMs);
+            if (member.State == StreamsMemberState.UnrevokedTasks)
+                table.Deadlines.Set(RevocationKey(group.Id, member.Id), decision.ClockMs + member.RebalanceTimeoutMs);
+        }
+    }
+
+    /// <summary>Removes a member whose session has expired, or that has not revoked its tasks in time.</summary>
+    public void Expired(DeadlineKey deadline, Decision decision)
+    {
+        if (!table.TryGet<StreamsGroup>(deadline.Key, out var group) || group.Member(deadline.Member) is not { } member) return;
+        if (deadline.Kind == DeadlineKind.StreamsSession || member.State == StreamsMemberState.UnrevokedTasks) Remove(group, member, decision);
+    }
+
+    private static DeadlineKey SessionKey(string group, string member) => new(DeadlineKind.StreamsSession, group, member);
+
+    private static DeadlineKey RevocationKey(string group, string member) => new(DeadlineKind.StreamsRevocation, group, member);
+
+    private static TaskSet? OwnedTasks(StreamsGroupHeartbeatRequest request) => request.ActiveTasks is null ? null : new(
+    [
+        .. request.ActiveTasks.SelectMany(static tasks => TaskSet.Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)),
+        .. request.StandbyTasks!.SelectMany(static tasks => TaskSet.Expand(TaskRole.Standby, tasks.SubtopologyId, tasks.Partitions)),
+        .. request.WarmupTasks!.SelectMany(static tasks => TaskSet.Expand(TaskRole.Warmup, tasks.SubtopologyId, tasks.Partitions)),
+    ]);
+
+    private static GroupError? CheckMember(
+        StreamsGroup group, StreamsMember? known, StreamsGroupHeartbeatRequest request, TaskSet? owned, StreamsGroupSettings settings)
+    {
+        if (request.MemberEpoch == ConsumerMember.JoinEpoch)
+        {
+            if (known is null) return group.Members.Count < settings.MaxSize ? null : GroupError.Full(GroupKind.Streams, settings.MaxSize);
+            var isFree = known.Epoch == ConsumerMember.LeaveStaticEpoch && group.Member(request.MemberId) is null;
+            return known.Id == request.MemberId || isFree ? null : new(
+                ErrorCode.UnreleasedInstanceId,
+                $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} cannot join the group "
+                + $"because the instance id is owned by {Quote.Of(known.Id)} member.");
+        }
+
+        if (request.InstanceId is not null && known?.InstanceId != request.InstanceId)
+            return new(ErrorCode.UnknownMemberId, $"Instance id {Quote.Of(request.InstanceId)} is unknown.");
+        if (known is null) return GroupError.UnknownMember(group.Id, request.MemberId);
+        if (known.Id != request.MemberId)
+        {
+            return new(
+                ErrorCode.FencedInstanceId,
+                $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} was fenced by member {Quote.Of(known.Id)}.");
+        }
+
+        // A member with the previous epoch has missed a response, which is harmless if it runs no task that it has lost.
+        var missedResponse = request.MemberEpoch == known.PreviousEpoch && request.MemberEpoch < known.Epoch
+            && owned is not null && owned.All.All(known.Assigned.Contains);
+        return request.MemberEpoch < 0 || request.MemberEpoch == known.Epoch || missedResponse
+            ? null
+            : GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, known.Epoch);
+    }
+
+    /// <summary>Fields that the request leaves out keep their value.</summary>
+    private static StreamsMember Updated(StreamsMember? known, StreamsGroupHeartbeatRequest request, Caller caller)
+    {
+        var member = known ?? new(request.MemberId);
+        if (member.Epoch == ConsumerMember.LeaveStaticEpoch) member = member with { Id = request.MemberId, Epoch = 0, PreviousEpoch = 0 };
+        return member with
+        {
+            InstanceId = request.InstanceId ?? member.InstanceId,
+            RackId = request.RackId ?? member.RackId,
+            ClientId = caller.ClientId,
+            ClientHost = caller.ClientHost,
+            RebalanceTimeoutMs = request.RebalanceTimeoutMs == -1 ? member.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
+            TopologyEpoch = request.Topology?.Epoch ?? member.TopologyEpoch,
+            ProcessId = request.ProcessId ?? member.ProcessId,
+            Endpoint = request.UserEndpoint is { } endpoint ? new(endpoint.Host, endpoint.Port)
+                : request.MemberEpoch == ConsumerMember.JoinEpoch ? null
+                : member.Endpoint,
+            Tags = request.ClientTags is { } tags
+                ? StreamsMember.SortTags(tags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value)))
+                : member.Tags,
+        };
+    }
+
+    private StreamsHeartbeatResult Leave(StreamsGroup group, StreamsMember member, StreamsGroupHeartbeatRequest request, Decision decision)
+    {
+        if (request.ShutdownApplication) group.ShutdownRequestedBy ??= member.Id;
+        if (request.MemberEpoch == ConsumerMember.LeaveEpoch)
+        {
+            Remove(group, member, decision);
+        }
+        else
+        {
+            // A static member keeps its tasks until it returns or its session expires.
+            decision.Append(StreamsRecords.Current(group.Id, member with
+            {
+                Epoch = ConsumerMember.LeaveStaticEpoch,
+                State = StreamsMemberState.Stable,
+                PendingRevocation = TaskSet.None,
+            }));
+        }
+
+        return new(new() { MemberId = member.Id, MemberEpoch = request.MemberEpoch, Status = [] }, []);
+    }
+
+    private void Remove(StreamsGroup group, StreamsMember member, Decision decision)
+    {
+        AppendMemberTombstones(group, member.Id, decision);
+        decision.Append(StreamsRecords.NextEpoch(
+            group, group.MetadataHash, group.Metadata.ValidatedTopologyEpoch, group.Metadata.LastAssignmentConfigs));
+        if (group.Members.Count == 1) decision.Append(StreamsRecords.TargetEpoch(group.Id, group.Epoch + 1, 0));
+        table.Events.StreamsRebalanced();
+    }
+
+    private void AppendMemberTombstones(StreamsGroup group, string memberId, Decision decision)
+    {
+        StreamsRecords.AppendMemberTombstones(decision, group.Id, memberId);
+        decision.WhenAppended((error, _) =>
+        {
+            if (error != ErrorCode.None) return;
+            table.Deadlines.Cancel(SessionKey(group.Id, memberId));
+            table.Deadlines.Cancel(RevocationKey(group.Id, memberId));
+        });
+    }
+}

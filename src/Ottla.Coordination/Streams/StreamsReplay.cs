@@ -1,0 +1,123 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Protocol.Primitives;
+using StoredTasks = Ottla.Protocol.CoordinatorRecords.StreamsGroupCurrentMemberAssignmentValue.TaskIds;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>Applies the records of streams groups, while loading and after each append. Owned by the shard's loop.</summary>
+/// <remarks>In a compacted log any record can be a group's first, and a tombstone can refer to something unknown.</remarks>
+internal sealed class StreamsReplay(GroupTable table)
+{
+    /// <summary>Ignores a record that is not one of a streams group.</summary>
+    public void Replay(Offset offset, CoordinatorRecord record)
+    {
+        var (groupId, memberId) = record.Key switch
+        {
+            StreamsGroupMetadataKey key => (key.GroupId, null),
+            StreamsGroupTopologyKey key => (key.GroupId, null),
+            StreamsGroupTargetAssignmentMetadataKey key => (key.GroupId, null),
+            StreamsGroupMemberMetadataKey key => (key.GroupId, key.MemberId),
+            StreamsGroupTargetAssignmentMemberKey key => (key.GroupId, key.MemberId),
+            StreamsGroupCurrentMemberAssignmentKey key => (key.GroupId, key.MemberId),
+            _ => ((string?)null, (string?)null),
+        };
+        if (groupId is null) return;
+        if (!table.TryGet<StreamsGroup>(groupId, out var group))
+        {
+            if (record.Value is null) return;
+            table.Put(group = new StreamsGroup(groupId, table.Topics));
+        }
+
+        if (memberId is null)
+        {
+            ReplayGroup(group, record);
+            return;
+        }
+
+        var before = group.Member(memberId);
+        ReplayMember(group, before ?? new(memberId), record);
+        var after = group.Member(memberId);
+        if (before?.Endpoint != after?.Endpoint || (after?.Endpoint is not null && !after.Assigned.IsSameAs(before!.Assigned)))
+            group.EndpointEpoch = (int)(offset.Value % int.MaxValue) + 1;
+    }
+
+    private void ReplayGroup(StreamsGroup group, CoordinatorRecord record)
+    {
+        switch (record.Key, record.Value)
+        {
+            case (_, StreamsGroupMetadataValue value):
+                (group.Metadata, group.Epoch, group.MetadataHash) = (value, value.Epoch, value.MetadataHash);
+                break;
+            case (StreamsGroupMetadataKey, null):
+                table.Remove(group.Id);
+                break;
+            case (StreamsGroupTopologyKey, var value):
+                group.Topology = (StreamsGroupTopologyValue?)value;
+                break;
+            case (_, StreamsGroupTargetAssignmentMetadataValue value):
+                (group.AssignmentEpoch, group.AssignmentTimestampMs) = (value.AssignmentEpoch, value.AssignmentTimestamp);
+                break;
+        }
+    }
+
+    private static void ReplayMember(StreamsGroup group, StreamsMember member, CoordinatorRecord record)
+    {
+        switch (record.Key, record.Value)
+        {
+            case (_, StreamsGroupMemberMetadataValue value):
+                group.Put(member with
+                {
+                    InstanceId = value.InstanceId,
+                    RackId = value.RackId,
+                    ClientId = value.ClientId,
+                    ClientHost = value.ClientHost,
+                    RebalanceTimeoutMs = value.RebalanceTimeoutMs,
+                    TopologyEpoch = value.TopologyEpoch,
+                    ProcessId = value.ProcessId,
+                    Endpoint = value.UserEndpoint is { } endpoint ? new(endpoint.Host, endpoint.Port) : null,
+                    Tags = StreamsMember.SortTags(value.ClientTags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value))),
+                });
+                break;
+            case (StreamsGroupMemberMetadataKey, null):
+                group.Remove(member.Id);
+                break;
+            case (_, StreamsGroupTargetAssignmentMemberValue value):
+                group.Target[member.Id] = new TaskSet(
+                [
+                    .. value.ActiveTasks.SelectMany(static t => TaskSet.Expand(TaskRole.Active, t.SubtopologyId, t.Partitions)),
+                    .. value.StandbyTasks.SelectMany(static t => TaskSet.Expand(TaskRole.Standby, t.SubtopologyId, t.Partitions)),
+                    .. value.WarmupTasks.SelectMany(static t => TaskSet.Expand(TaskRole.Warmup, t.SubtopologyId, t.Partitions)),
+                ]);
+                break;
+            case (StreamsGroupTargetAssignmentMemberKey, null):
+                group.Target.Remove(member.Id);
+                break;
+            case (_, StreamsGroupCurrentMemberAssignmentValue value):
+                group.Put(member with
+                {
+                    Epoch = value.MemberEpoch,
+                    PreviousEpoch = value.PreviousMemberEpoch,
+                    State = (StreamsMemberState)value.State,
+                    Assigned = Tasks(value.MemberEpoch, value.ActiveTasks, value.StandbyTasks, value.WarmupTasks),
+                    PendingRevocation = Tasks(
+                        value.MemberEpoch, value.ActiveTasksPendingRevocation, value.StandbyTasksPendingRevocation, value.WarmupTasksPendingRevocation),
+                });
+                break;
+            case (StreamsGroupCurrentMemberAssignmentKey, null) when group.Members.ContainsKey(member.Id):
+                group.Put(member with { Epoch = ConsumerMember.LeaveEpoch, Assigned = TaskSet.None, PendingRevocation = TaskSet.None });
+                break;
+        }
+    }
+
+    /// <summary>Older coordinators did not store the epoch of each active task; the member epoch stands in for it.</summary>
+    private static TaskSet Tasks(int memberEpoch, List<StoredTasks> active, List<StoredTasks> standby, List<StoredTasks> warmup) => new(
+    [
+        .. active.SelectMany(tasks => TaskSet.Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)
+            .Select((task, i) => task with { Epoch = i < tasks.AssignmentEpochs?.Count ? tasks.AssignmentEpochs[i] : memberEpoch })),
+        .. standby.SelectMany(static tasks => TaskSet.Expand(TaskRole.Standby, tasks.SubtopologyId, tasks.Partitions)),
+        .. warmup.SelectMany(static tasks => TaskSet.Expand(TaskRole.Warmup, tasks.SubtopologyId, tasks.Partitions)),
+    ]);
+}

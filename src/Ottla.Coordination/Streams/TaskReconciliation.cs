@@ -1,0 +1,47 @@
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>Moves a member one step towards its target: it revokes tasks first, then gets those that are free. Pure.</summary>
+internal static class TaskReconciliation
+{
+    /// <param name="group">Knows who holds which task.</param>
+    /// <param name="member">The member with its current assignment.</param>
+    /// <param name="formerId">The ID under which the group knows it; another one only if a static member returns.</param>
+    /// <param name="targetEpoch">The epoch of the target assignment.</param>
+    /// <param name="target">The member's part of it.</param>
+    /// <param name="owned">The tasks that the member reports; null if it reports none, which means no change.</param>
+    public static StreamsMember Next(StreamsGroup group, StreamsMember member, string formerId, int targetEpoch, TaskSet target, TaskSet? owned)
+    {
+        if (member.IsReconciledTo(targetEpoch)) return member;
+        if (member.State == StreamsMemberState.UnrevokedTasks && StillOwns(member.PendingRevocation)) return member;
+        var kept = member.Assigned.All.Where(target.Contains).ToList();
+        var revoked = new TaskSet(member.Assigned.All.Where(task => !target.Contains(task)));
+        if (!revoked.IsEmpty && StillOwns(revoked))
+        {
+            return member with
+            {
+                PreviousEpoch = member.Epoch,
+                Epoch = member.Epoch > 0 ? member.Epoch : targetEpoch,
+                State = StreamsMemberState.UnrevokedTasks,
+                Assigned = new(kept),
+                PendingRevocation = revoked,
+            };
+        }
+
+        var added = target.All.Where(task => !member.Assigned.Contains(task)).ToLookup(IsHeldByAnother);
+        var next = member with
+        {
+            PreviousEpoch = member.Epoch,
+            Epoch = targetEpoch,
+            State = added[true].Any() ? StreamsMemberState.UnreleasedTasks : StreamsMemberState.Stable,
+            Assigned = new([.. kept, .. added[false].Select(task => task.Role == TaskRole.Active ? task with { Epoch = targetEpoch } : task)]),
+            PendingRevocation = TaskSet.None,
+        };
+        return next.HasSameAssignmentAs(member) ? member : next;
+
+        bool StillOwns(TaskSet tasks) => owned is null || tasks.All.Any(owned.Contains);
+
+        // Members of one process share a state directory, so a task in any role blocks it there.
+        bool IsHeldByAnother(AssignedTask task) => group.HoldersOf(task.Id).Any(holder => holder.Member.Id != formerId
+            && (holder.Member.ProcessId == member.ProcessId || (holder.Role == TaskRole.Active && task.Role == TaskRole.Active)));
+    }
+}

@@ -1,0 +1,54 @@
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>A Kafka Streams task: one partition of one subtopology.</summary>
+internal readonly record struct TaskId(string Subtopology, int Partition);
+
+internal enum TaskRole
+{
+    Active,
+    Standby,
+    Warmup,
+}
+
+/// <summary>A task in one role.</summary>
+/// <param name="Id">The task.</param>
+/// <param name="Role">How the member runs it.</param>
+/// <param name="Epoch">For an active task of a member, the member epoch in which it was assigned; otherwise 0.</param>
+internal readonly record struct AssignedTask(TaskId Id, TaskRole Role, int Epoch = 0);
+
+/// <summary>The tasks of one member, sorted by role, subtopology and partition. Immutable.</summary>
+internal sealed class TaskSet
+{
+    private static readonly Comparer<AssignedTask> _order = Comparer<AssignedTask>.Create(static (left, right) =>
+        left.Role != right.Role ? left.Role - right.Role
+        : string.CompareOrdinal(left.Id.Subtopology, right.Id.Subtopology) is not 0 and var order ? order
+        : left.Id.Partition.CompareTo(right.Id.Partition));
+
+    private readonly AssignedTask[] _tasks;
+
+    public TaskSet(IEnumerable<AssignedTask> tasks) => _tasks = [.. tasks.DistinctBy(static task => (task.Id, task.Role)).Order(_order)];
+
+    public static TaskSet None { get; } = new([]);
+
+    public IReadOnlyList<AssignedTask> All => _tasks;
+
+    public bool IsEmpty => _tasks.Length == 0;
+
+    public static IEnumerable<AssignedTask> Expand(TaskRole role, string subtopology, List<int> partitions) =>
+        partitions.Select(partition => new AssignedTask(new(subtopology, partition), role));
+
+    public AssignedTask? Find(TaskId id, TaskRole role) =>
+        Array.BinarySearch(_tasks, new AssignedTask(id, role), _order) is >= 0 and var at ? _tasks[at] : null;
+
+    /// <summary>Ignores the epoch.</summary>
+    public bool Contains(AssignedTask task) => Find(task.Id, task.Role) is not null;
+
+    public bool IsSameAs(TaskSet other) => _tasks.AsSpan().SequenceEqual(other._tasks);
+
+    /// <summary>As messages and records list them: one entry for each subtopology, with its partitions.</summary>
+    public List<T> BySubtopology<T>(TaskRole role, Func<string, List<int>, T> entry) =>
+    [
+        .. _tasks.Where(task => task.Role == role).GroupBy(static task => task.Id.Subtopology, static task => task.Id.Partition)
+            .Select(tasks => entry(tasks.Key, [.. tasks])),
+    ];
+}
