@@ -16,7 +16,8 @@ internal static class AccessRules
 {
     /// <summary>Null if no rule is declared.</summary>
     public static AccessRule? Of(ApiKey key, bool atController) => IsBetweenNodes(key, atController) ? OnCluster(Operation.ClusterAction)
-        : TopicAccess.Of(key) ?? GroupAccess.Of(key) ?? TransactionAccess.Of(key) ?? ClusterAccess.Of(key, atController) ?? TokenAccess.Of(key);
+        : TopicAccess.Of(key) ?? GroupAccess.Of(key) ?? TransactionAccess.Of(key) ?? ClusterAccess.Of(key, atController) ?? TokenAccess.Of(key)
+        ?? ShareAccess.Of(key) ?? StreamsAccess.Of(key);
 
     public static Endpoints Guard(IEnumerable<Endpoint> endpoints, bool hasAuthorizer, bool atController) => new(endpoints.Select(endpoint =>
     {

@@ -1,9 +1,9 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
 using Ottla.Broker.Shares;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -24,7 +24,8 @@ internal sealed class ShareGroupDescribe(GroupCoordinator groups, GroupProtocols
         var described = await Task.WhenAll(request.GroupIds.Select(id => groups.DescribeShareGroup(id, caller))).ConfigureAwait(false);
         foreach (var group in described)
         {
-            if (request.IncludeAuthorizedOperations && group.ErrorCode == ErrorCode.None) group.AuthorizedOperations = AuthorizedOperations.Group;
+            if (request.IncludeAuthorizedOperations && group.ErrorCode == ErrorCode.None)
+                group.AuthorizedOperations = context.OperationsOn(ResourceType.Group, group.GroupId);
         }
 
         return new() { Groups = [.. described] };

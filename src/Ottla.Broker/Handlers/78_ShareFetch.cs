@@ -38,7 +38,8 @@ internal sealed class ShareFetch(
         var settings = settingsOf(session.Group);
         var response = new ShareFetchResponse { AcquisitionLockTimeoutMs = settings.RecordLockDurationMs };
         var builder = new ShareFetchResponseBuilder(response);
-        var acknowledge = UpdateSession(request, session, settings, builder);
+        Func<Uuid, ErrorCode> denied = topic => context.CheckRead(finder, topic);
+        var acknowledge = UpdateSession(request, session, settings, denied, builder);
         await acknowledge.Run().ConfigureAwait(false);
         if (request.ShareSessionEpoch == ShareSessions.CloseEpoch)
         {
@@ -46,7 +47,7 @@ internal sealed class ShareFetch(
         }
         else
         {
-            var fetch = new FetchOperation(session, request, BytesMax(request, context), settings, static _ => ErrorCode.None);
+            var fetch = new FetchOperation(session, request, BytesMax(request, context), settings, denied);
             var isComplete = fetch.TryComplete(isOver: request.MaxWaitMs <= 0);
             acknowledge.WakeWaiters();
             if (!isComplete)
@@ -87,7 +88,7 @@ internal sealed class ShareFetch(
 
     /// <summary>Adds and forgets partitions, and collects the acknowledgements.</summary>
     private static AcknowledgeOperation UpdateSession(
-        ShareFetchRequest request, ShareSession session, ShareGroupSettings settings, ShareFetchResponseBuilder response)
+        ShareFetchRequest request, ShareSession session, ShareGroupSettings settings, Func<Uuid, ErrorCode> denied, ShareFetchResponseBuilder response)
     {
         var acknowledge = new AcknowledgeOperation(session, settings, request.IsRenewAck);
         foreach (var topic in request.Topics)
@@ -97,7 +98,7 @@ internal sealed class ShareFetch(
                 var id = new TopicIdPartition(topic.TopicId, partition.PartitionIndex);
                 if (session.Add(id) is not ErrorCode.None and var error) response.Of(id).ErrorCode = error;
                 if (partition.AcknowledgementBatches.Count == 0) continue;
-                var acknowledgements = acknowledge.Add(id).Acknowledgements;
+                var acknowledgements = acknowledge.Add(id, denied(topic.TopicId)).Acknowledgements;
                 foreach (var batch in partition.AcknowledgementBatches)
                     acknowledgements.Add(batch.FirstOffset, batch.LastOffset, CollectionsMarshal.AsSpan(batch.AcknowledgeTypes));
             }

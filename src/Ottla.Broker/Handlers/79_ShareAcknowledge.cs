@@ -35,7 +35,7 @@ internal sealed class ShareAcknowledge(
         {
             foreach (var partition in topic.Partitions)
             {
-                var added = acknowledge.Add(new(topic.TopicId, partition.PartitionIndex));
+                var added = acknowledge.Add(new(topic.TopicId, partition.PartitionIndex), context.CheckRead(finder, topic.TopicId));
                 foreach (var batch in partition.AcknowledgementBatches)
                     added.Acknowledgements.Add(batch.FirstOffset, batch.LastOffset, CollectionsMarshal.AsSpan(batch.AcknowledgeTypes));
             }

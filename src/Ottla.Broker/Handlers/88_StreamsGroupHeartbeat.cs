@@ -30,16 +30,21 @@ internal sealed class StreamsGroupHeartbeat(GroupCoordinator groups, GroupProtoc
             return Failed(ErrorCode.StreamsInvalidTopology, $"Topic names {Quote.Of(string.Join(',', invalid))} are not valid topic names.");
 
         var (response, missing) = await groups.StreamsHeartbeat(request, context.ForCoordinators()).ConfigureAwait(false);
-        if (missing.Count > 0 && creation.Request(missing, context) is { } failures)
-            response.Status!.Find(static status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics)!.StatusDetail += failures;
+        if (missing.Count == 0) return response;
+        var byRight = missing.ToLookup(topic => CreateTopics.IsAuthorized(topic.Name, context));
+        var status = response.Status!.Find(static status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics)!;
+        status.StatusDetail += creation.Request([.. byRight[true]], context);
+        if (byRight[false].Any())
+            status.StatusDetail += $"; Unauthorized to CREATE on topics {Quote.Of(string.Join(", ", byRight[false].Select(static topic => topic.Name)))}.";
         return response;
     }
 
-    private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message };
-
-    private static List<string> TopicsOf(StreamsGroupHeartbeatRequest.TopologyData? topology) => topology is null ? [] :
+    /// <summary>Every topic that a topology names.</summary>
+    public static List<string> TopicsOf(StreamsGroupHeartbeatRequest.TopologyData? topology) => topology is null ? [] :
     [
         .. topology.Subtopologies.SelectMany(static subtopology => subtopology.SourceTopics.Concat(subtopology.RepartitionSinkTopics)
             .Concat(subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics).Select(static topic => topic.Name))).Distinct(),
     ];
+
+    private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message };
 }

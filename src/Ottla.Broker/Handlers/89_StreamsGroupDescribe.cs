@@ -1,9 +1,9 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Net;
-using Ottla.Broker.Security;
 using Ottla.Broker.Shares;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -29,7 +29,7 @@ internal sealed class StreamsGroupDescribe(GroupCoordinator groups, GroupProtoco
         var described = await Task.WhenAll(request.GroupIds.Select(id => groups.DescribeStreamsGroup(id, caller))).ConfigureAwait(false);
         foreach (var group in described.Where(static group => group.ErrorCode == ErrorCode.None))
         {
-            if (request.IncludeAuthorizedOperations) group.AuthorizedOperations = AuthorizedOperations.Group;
+            if (request.IncludeAuthorizedOperations) group.AuthorizedOperations = context.OperationsOn(ResourceType.Group, group.GroupId);
             if (request.IncludeTopologyDescription) group.TopologyDescriptionStatus = DescriptionNotStored;
         }
 

@@ -27,9 +27,11 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
 {
     public List<PartitionAcknowledgement> Partitions { get; } = [];
 
-    public PartitionAcknowledgement Add(TopicIdPartition id)
+    /// <param name="id">The partition.</param>
+    /// <param name="denied">Why the client may not read its topic, or none.</param>
+    public PartitionAcknowledgement Add(TopicIdPartition id, ErrorCode denied)
     {
-        Partitions.Add(new(id, allowsRenew));
+        Partitions.Add(new(id, allowsRenew) { Error = denied });
         return Partitions[^1];
     }
 
