@@ -56,6 +56,7 @@ internal static class Examples
         ],
         GroupsTool => [("list groups of all types", $"groups {Node} --list")],
         ShareGroups => [("show a share group's offsets", $"share-groups {Node} --describe --group workers")],
+        DeadLettersTool => [("send dead letters back to the queue", $"dead-letters {Node} --group workers --redrive")],
         StreamsGroups => [("show an application's tasks", $"streams-groups {Node} --describe --group app")],
         StreamsApplicationReset => [("preview a reset", $"streams-application-reset {Node} --application-id app --input-topics orders --dry-run")],
         Transactions =>

@@ -28,6 +28,9 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     /// <summary>Share groups and where they stand.</summary>
     public ShareGroupAdmin ShareGroups => new(_calls);
 
+    /// <summary>The dead letters of share groups.</summary>
+    public DeadLetterAdmin DeadLetters => new(this, _calls);
+
     /// <summary>Groups of Kafka Streams applications.</summary>
     public StreamsGroupAdmin StreamsGroups => new(_calls);
 

@@ -159,7 +159,7 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
         var versions = (await Run("broker-api-versions")).Lines;
         Assert.Equal($"{node.Address} (id: 1 rack: null isFenced: false) -> (", versions[0]);
         Assert.Matches(@"^\tProduce\(0\): 0 to 13 \[usable: 13\],$", versions[1]);
-        Assert.Contains("\tStreamsGroupTopologyDescriptionUpdate(93): UNSUPPORTED,", versions);
+        Assert.Contains("\tStreamsGroupTopologyDescriptionUpdate(93): 0 [usable: 0],", versions);
         Assert.Equal(")", versions[^1]);
         var replication = await ToolRun.Of("metadata-quorum", "--bootstrap-server", node.Address, "describe", "--replication");
         Assert.Matches("^1 [A-Za-z0-9_-]{22} [0-9]+ 0 -?[0-9]+ -?[0-9]+ Leader$", Words(replication)[1]);

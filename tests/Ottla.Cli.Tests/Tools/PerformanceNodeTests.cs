@@ -72,16 +72,6 @@ public sealed class PerformanceNodeTests(TestNode node) : IClassFixture<TestNode
             "partitions_revoked", "shutdown_complete"], Names(read));
     }
 
-    /// <summary>This node has none: the tools say so, as those of Apache Kafka do.</summary>
-    [Fact]
-    public async Task Without_share_groups_their_tools_say_so()
-    {
-        var read = await Run("console-share-consumer", "--topic", "any", "--max-messages", "1", "--timeout-ms", "20000");
-        Assert.Equal(0, read.Status);
-        Assert.Contains("UnsupportedVersionException", read.Error);
-        Assert.Contains("UnsupportedVersionException", (await Run("share-groups", "--describe", "--group", "any")).Out);
-    }
-
     private static IEnumerable<string?> Names(ToolRun run) => run.Lines.Select(line =>
     {
         using var json = JsonDocument.Parse(line);

@@ -46,7 +46,10 @@ public sealed class TestNode : IAsyncLifetime
             ("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"), ("log.dirs", "/data"),
                 ("offsets.topic.replication.factor", "1"),
             ("offsets.topic.num.partitions", "2"), ("transaction.state.log.replication.factor", "1"), ("transaction.state.log.min.isr", "1"),
-                ("transaction.state.log.num.partitions", "2"), ("group.initial.rebalance.delay.ms", "0"));
+                ("share.coordinator.state.topic.num.partitions", "2"), ("share.coordinator.state.topic.replication.factor", "1"),
+            ("share.coordinator.state.topic.min.isr", "1"), ("group.share.assignment.interval.ms", "0"),
+            ("group.share.min.heartbeat.interval.ms", "100"), ("group.share.heartbeat.interval.ms", "100"),
+            ("transaction.state.log.num.partitions", "2"), ("group.initial.rebalance.delay.ms", "0"));
         var loaded = BrokerSettings.Load(config);
         Assert.Empty(loaded.Errors);
         var host = new BrokerHost(

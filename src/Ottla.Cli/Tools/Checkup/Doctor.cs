@@ -61,6 +61,7 @@ internal sealed class Doctor : OptionTool
             () => PartitionChecks.Partitions(admin, context),
             () => PartitionChecks.InternalTopics(admin, context),
             () => GroupChecks.Groups(admin, options.Long(_lag)!.Value, context),
+            () => ShareGroupChecks.Groups(admin, options.Long(_lag)!.Value, context),
         ];
         foreach (var check in checks)
         {

@@ -1,0 +1,68 @@
+using Ottla.Cli.Options;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Protocol.Batches;
+
+namespace Ottla.Cli.Tools.Shares;
+
+/// <summary>`ottla dead-letters`: checks a share group's dead-letter topic, and sends its letters back to the queue.</summary>
+/// <remarks>Exit status 1 if the topic cannot be used, or if a letter could not be sent back.</remarks>
+internal sealed class DeadLettersTool : OptionTool
+{
+    private readonly Option _server;
+    private readonly Option _config;
+    private readonly Option _group;
+    private readonly Option _describe;
+    private readonly Option _redrive;
+    private readonly Option _fromBeginning;
+    private readonly Option _maxMessages;
+
+    public DeadLettersTool()
+    {
+        _server = Parser.Value("bootstrap-server", "String: server to connect to", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the client.");
+        _group = Parser.Value("group", "String: share group", "The share group.", required: true);
+        _describe = Parser.Flag("describe", "Check the group's dead-letter topic, and count the letters that --redrive would send back.");
+        _redrive = Parser.Flag("redrive", "Append the records of the group's dead letters to their original partitions. Each is sent back once.");
+        _fromBeginning = Parser.Flag("from-beginning", "Include the letters that were sent back before.");
+        _maxMessages = Parser.Value("max-messages", "Long: count", "Stop after this many letters.");
+    }
+
+    protected override bool IsOurs => true;
+
+    protected override string Purpose => "Checks the dead-letter topic of a share group, and sends dead letters back to the queue.";
+
+    protected override async Task<int> Run(ParsedOptions options, CliContext context)
+    {
+        options.Require(_server);
+        options.Require(_group);
+        if (options.Has(_describe) == options.Has(_redrive)) throw new UsageException("Command must include exactly one action: --describe or --redrive.");
+        var selection = new RedriveOptions
+        {
+            IsDryRun = options.Has(_describe),
+            FromBeginning = options.Has(_fromBeginning),
+            MaxRecords = options.Long(_maxMessages) ?? long.MaxValue,
+        };
+        if (selection.MaxRecords < 1) throw new UsageException("--max-messages must be at least 1.");
+        var group = options.Text(_group)!;
+        using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context);
+        try
+        {
+            var topic = await admin.DeadLetters.Describe(group, context.Cancelled)
+                ?? throw new ToolException($"Share group {group} has no dead-letter topic. Set its {DeadLetters.TopicConfig} with ottla configs.");
+            if (topic.Problem is not null && selection.IsDryRun) throw new ToolException($"The dead-letter topic {topic.Name} cannot be used: {topic.Problem}.");
+            var result = await admin.DeadLetters.Redrive(group, selection, context.Cancelled);
+            context.Out.WriteLine(selection.IsDryRun
+                ? $"{topic.Name} has {result.Sent} dead letter(s) of group {group} that can be sent back."
+                : $"Sent {result.Sent} record(s) of group {group} from {topic.Name} back to the queue.");
+            if (result.Skipped == 0) return 0;
+            context.Error.WriteLine($"{result.Skipped} dead letter(s) cannot be sent back and stay in {topic.Name}:");
+            foreach (var reason in result.SkipReasons) context.Error.WriteLine($"  {reason}");
+            return 1;
+        }
+        catch (BrokerException failed)
+        {
+            throw new ToolException(Failures.Message(failed));
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System.Globalization;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client.Admin;
+
+/// <summary>The dead-letter topic of a share group.</summary>
+/// <param name="Name">The group's `errors.deadletterqueue.topic.name`.</param>
+/// <param name="Problem">Why the broker would skip dead letters instead of writing them, and how to fix it; null if it would not.</param>
+public sealed record DeadLetterTopic(string Name, string? Problem);
+
+/// <summary>Selects the dead letters that <see cref="DeadLetterAdmin.Redrive"/> sends back.</summary>
+public sealed record RedriveOptions
+{
+    /// <summary>Only counts the letters; nothing is written.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>Includes the letters that an earlier call has sent back.</summary>
+    public bool FromBeginning { get; init; }
+
+    /// <summary>The call ends after this many letters, and the next one continues there.</summary>
+    public long MaxRecords { get; init; } = long.MaxValue;
+}
+
+/// <summary>The result of sending dead letters back.</summary>
+/// <param name="Sent">The records that were written to their original partitions.</param>
+/// <param name="Skipped">The letters that could not be sent back.</param>
+/// <param name="SkipReasons">The location and reason of the first few of those.</param>
+public sealed record RedriveResult(long Sent, long Skipped, IReadOnlyList<string> SkipReasons);
+
+/// <summary>Checks the dead-letter topics of share groups (KIP-1191), and sends dead letters back to their queue.</summary>
+/// <remarks>Thread-safe. Errors are reported as by <see cref="AdminClient"/>.</remarks>
+public sealed class DeadLetterAdmin
+{
+    private const string ShareVersion = "share.version";
+    private const short DeadLettersLevel = 2;
+
+    private readonly AdminClient _admin;
+    private readonly AdminCalls _calls;
+
+    internal DeadLetterAdmin(AdminClient admin, AdminCalls calls) => (_admin, _calls) = (admin, calls);
+
+    /// <summary>The consumer group whose offsets record which of a share group's dead letters were sent back.</summary>
+    public static string ProgressGroupOf(string groupId) => $"{groupId}.redrive";
+
+    /// <summary>Returns the group's dead-letter topic; null if it has none. The group need not exist yet.</summary>
+    /// <exception cref="BrokerException">A config cannot be read.</exception>
+    public async Task<DeadLetterTopic?> Describe(string groupId, CancellationToken cancellationToken = default)
+    {
+        if (await NameOf(groupId, cancellationToken).ConfigureAwait(false) is not { } name) return null;
+        var (features, _) = await _admin.Features.Describe(cancellation: cancellationToken).ConfigureAwait(false);
+        if (!features.Any(static feature => feature is { Name: ShareVersion, Finalized: >= DeadLettersLevel }))
+            return new(name, $"{ShareVersion} is below {DeadLettersLevel}. Run ottla features upgrade --feature {ShareVersion}={DeadLettersLevel}");
+        var brokerId = (await _admin.DescribeCluster(cancellationToken).ConfigureAwait(false)).Brokers.Keys.Min();
+        var broker = await Configs(ConfigResourceType.Broker, brokerId.ToString(CultureInfo.InvariantCulture), cancellationToken).ConfigureAwait(false);
+        var topic = await Configs(ConfigResourceType.Topic, name, cancellationToken).ConfigureAwait(false);
+        return new(name, DeadLetters.WhyUnusable(
+            name, topic is null ? null : topic.GetValueOrDefault(DeadLetters.EnableConfig) == "true",
+            broker?.GetValueOrDefault(DeadLetters.PrefixConfig) ?? "", broker?.GetValueOrDefault(DeadLetters.AutoCreateConfig) == "true"));
+    }
+
+    /// <summary>Appends the records of a group's dead letters to the partitions they came from, as new records.</summary>
+    /// <remarks>
+    /// Every consumer of those partitions sees them again. A record is taken from its partition if it is still there, and from
+    /// the letter's copy otherwise. Progress is committed after the records are written, so an interrupted call can repeat some.
+    /// </remarks>
+    /// <exception cref="BrokerException">The group does not exist or has no dead-letter topic, or a request has failed.</exception>
+    public async Task<RedriveResult> Redrive(string groupId, RedriveOptions options, CancellationToken cancellationToken = default)
+    {
+        await _admin.ShareGroups.Describe(groupId, cancellationToken).ConfigureAwait(false);
+        var topic = await NameOf(groupId, cancellationToken).ConfigureAwait(false)
+            ?? throw new BrokerException(ErrorCode.InvalidConfig, $"Share group {groupId} has no dead-letter topic: {DeadLetters.TopicConfig} is not set.");
+        var redrive = new DeadLetterRedrive(_admin, _calls.Options, _calls.Cluster.Platform, groupId, options);
+        await using (redrive.ConfigureAwait(false)) return await redrive.Run(topic, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<string?> NameOf(string groupId, CancellationToken cancellationToken) =>
+        (await Configs(ConfigResourceType.Group, groupId, cancellationToken).ConfigureAwait(false))?.GetValueOrDefault(DeadLetters.TopicConfig)
+            is { Length: > 0 } name ? name : null;
+
+    /// <summary>Null if there is no such topic.</summary>
+    private async Task<Dictionary<string, string?>?> Configs(ConfigResourceType type, string name, CancellationToken cancellationToken)
+    {
+        string[] names = [DeadLetters.TopicConfig, DeadLetters.EnableConfig, DeadLetters.PrefixConfig, DeadLetters.AutoCreateConfig];
+        var described = (await _admin.DescribeConfigs([new ConfigResource(type, name)], names, cancellationToken).ConfigureAwait(false))[0];
+        if (described.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException) return null;
+        BrokerException.ThrowIf(described.Error, described.Message);
+        return described.Entries.ToDictionary(static entry => entry.Name, static entry => entry.Value);
+    }
+}
