@@ -245,29 +245,12 @@ public sealed class FailoverTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_is_not_served_here_is_left_as_it_is()
+    public async Task A_record_of_an_unknown_type_is_ignored()
     {
-        Log.Put(Foreign(new ShareGroupMetadataKey { GroupId = "shared" }));
-        Log.Put(Foreign(new StreamsGroupMetadataKey { GroupId = "streamed" }));
-        Log.Put(Foreign(new StreamsGroupTopologyKey { GroupId = "streamed" }));
-        Log.Put(OldCommit("streamed"));
         Log.Put(new RawRecord(new byte[] { 0x7f, 0xff, 1, 2, 3 }, new byte[] { 9 }));
+        Log.Put(OldCommit("known"));
         await First.OnElected(0, new LeaderEpoch(1));
-        var listed = await First.ListGroups(new(), V8);
-        Assert.Equal(["shared share", "streamed streams"], listed.Groups.Select(g => $"{g.GroupId} {g.GroupType}").Order());
-        Assert.Equal(5, await Committed(First, "streamed"));
-        foreach (var group in new[] { "shared", "streamed" })
-        {
-            Assert.Equal(ErrorCode.InconsistentGroupProtocol, (await First.Join(JoinOf(group), V8)).ErrorCode);
-            Assert.NotEqual(ErrorCode.None, await Commit(First, group, 7));
-            Assert.Equal(ErrorCode.NonEmptyGroup, (await First.DeleteGroups(new() { GroupsNames = [group] }, V8)).Results[0].ErrorCode);
-            var beat = await First.ConsumerHeartbeat(
-                new() { GroupId = group, MemberId = "m", RebalanceTimeoutMs = 1, TopicPartitions = [], SubscribedTopicNames = ["orders"] }, V8 with { ApiVersion = 1 });
-            Assert.Equal((ErrorCode.GroupIdNotFound, $"Group {group} is not a consumer group."), (beat.ErrorCode, beat.ErrorMessage));
-        }
-        _scene.Time.Advance(TimeSpan.FromDays(30));
-        await First.Figures(0);
-        Assert.Equal(5, Log.Count);
+        Assert.Equal(5, await Committed(First, "known"));
     }
 
     [Fact]
@@ -285,11 +268,4 @@ public sealed class FailoverTests : IAsyncDisposable
 
     private static RawRecord OldCommit(string group) => GroupRecordCodec.Write(
         new(new OffsetCommitKey { Group = group, Topic = "orders", Partition = 0 }, new OffsetCommitValue { Offset = 5, ExpireTimestamp = -1 }));
-
-    private static RawRecord Foreign<TKey>(TKey key) where TKey : IStoredRecord<TKey>
-    {
-        using var writer = new MessageWriter();
-        StoredRecords.WriteKey(writer, key);
-        return new RawRecord(writer.WrittenSpan.ToArray(), new byte[] { 0x7f, 0x7f, 1, 2 });
-    }
 }

@@ -9,7 +9,7 @@ namespace Ottla.Broker.Tests.Hostile;
 internal sealed class BesiegedNode : IAsyncDisposable
 {
     /// <summary>They may wait for what never comes, and are left then; any other request is answered or its connection closed.</summary>
-    private static readonly HashSet<ApiKey> MayWait = [ApiKey.Fetch, ApiKey.JoinGroup, ApiKey.SyncGroup];
+    private static readonly HashSet<ApiKey> MayWait = [ApiKey.Fetch, ApiKey.ShareFetch, ApiKey.JoinGroup, ApiKey.SyncGroup];
 
     private static readonly TimeSpan LeftAfter = TimeSpan.FromMilliseconds(20);
 

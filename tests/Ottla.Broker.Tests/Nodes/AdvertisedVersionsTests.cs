@@ -16,8 +16,6 @@ public sealed class AdvertisedVersionsTests
         77:1-1 78:1-2 79:1-2 80:0-1 81:0-0 83:0-0 84:0-0 85:0-1 86:0-0 87:0-1 88:0-1 89:0-1 90:0-1 91:0-0 92:0-0 93:0-0 94:0-0
         """;
 
-    private const string ShareGroups = "share groups are not supported";
-    private const string StreamsGroups = "streams groups are not supported";
 
     private const string Telemetry = "only while a client-metrics subscription exists and the node exports metrics; Kafka needs a plug-in";
 
@@ -25,21 +23,6 @@ public sealed class AdvertisedVersionsTests
     {
         [ApiKey.GetTelemetrySubscriptions] = Telemetry,
         [ApiKey.PushTelemetry] = Telemetry,
-        [ApiKey.ShareGroupHeartbeat] = ShareGroups,
-        [ApiKey.ShareGroupDescribe] = ShareGroups,
-        [ApiKey.ShareFetch] = ShareGroups,
-        [ApiKey.ShareAcknowledge] = ShareGroups,
-        [ApiKey.InitializeShareGroupState] = ShareGroups,
-        [ApiKey.ReadShareGroupState] = ShareGroups,
-        [ApiKey.WriteShareGroupState] = ShareGroups,
-        [ApiKey.DeleteShareGroupState] = ShareGroups,
-        [ApiKey.ReadShareGroupStateSummary] = ShareGroups,
-        [ApiKey.DescribeShareGroupOffsets] = ShareGroups,
-        [ApiKey.AlterShareGroupOffsets] = ShareGroups,
-        [ApiKey.DeleteShareGroupOffsets] = ShareGroups,
-        [ApiKey.StreamsGroupHeartbeat] = StreamsGroups,
-        [ApiKey.StreamsGroupDescribe] = StreamsGroups,
-        [ApiKey.StreamsGroupTopologyDescriptionUpdate] = StreamsGroups,
     };
 
     [Fact]

@@ -24,20 +24,16 @@ public sealed class AnswerDetailsTests
         Assert.Equal("", (await client.Ask<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4)).Coordinators[0].ErrorMessage);
     }
 
-    /// <summary>Brokers of Apache Kafka, which serve share groups, ask whichever broker they are connected to.</summary>
     [Fact]
-    public async Task Where_the_state_of_a_share_group_lies_is_told_though_this_broker_coordinates_none()
+    public async Task Finding_a_share_coordinator_creates_its_topic_and_checks_the_key()
     {
         const string Key = "g:AAAAAAAAAAAAAAAAAAAAAQ:7";
         await using var node = await TestNode.Start();
         using var client = await node.Connect();
         var request = new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [Key, "g", "g:t:7", "g:AAAAAAAAAAAAAAAAAAAAAQ:-1"] };
-        var absent = (await client.Ask<FindCoordinatorResponse>(request, 6)).Coordinators;
-        Assert.Equal(
-            [ErrorCode.CoordinatorNotAvailable, ErrorCode.InvalidRequest, ErrorCode.InvalidRequest, ErrorCode.InvalidRequest], absent.Select(found => found.ErrorCode));
-        await client.CreateTopic("__share_group_state", partitions: 5);
-        var found = (await client.Ask<FindCoordinatorResponse>(request, 6)).Coordinators[0];
-        Assert.Equal((ErrorCode.None, 1), (found.ErrorCode, found.NodeId));
+        var found = (await client.Ask<FindCoordinatorResponse>(request, 6)).Coordinators;
+        Assert.Equal([ErrorCode.None, ErrorCode.InvalidRequest, ErrorCode.InvalidRequest, ErrorCode.InvalidRequest], found.Select(one => one.ErrorCode));
+        Assert.Equal(1, found[0].NodeId);
     }
 
     [Fact]

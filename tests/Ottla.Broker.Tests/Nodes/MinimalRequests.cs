@@ -10,7 +10,7 @@ namespace Ottla.Broker.Tests.Nodes;
 /// <summary>For each API a small honest request at a version, and what its answer must say.</summary>
 /// <remarks>The topic `events` with two partitions and a record is there; `doomed-*` are made by the requests before they are
 /// deleted.</remarks>
-internal sealed class MinimalRequests(Topic events)
+internal sealed partial class MinimalRequests(Topic events)
 {
     /// <summary>Asks over a connection at a version; fails where the answer does not come, does not read back, or is not what it should
     /// be.</summary>
@@ -22,6 +22,7 @@ internal sealed class MinimalRequests(Topic events)
         Records(all);
         Topics(all);
         Groups(all);
+        SharesAndStreams(all);
         Transactions(all);
         Configs(all);
         Cluster(all);

@@ -100,6 +100,9 @@ internal sealed class TestNode : IAsyncDisposable
             ["log.dirs"] = "/data",
             ["offsets.topic.num.partitions"] = "2",
             ["offsets.topic.replication.factor"] = "1",
+            ["share.coordinator.state.topic.num.partitions"] = "2",
+            ["share.coordinator.state.topic.replication.factor"] = "1",
+            ["share.coordinator.state.topic.min.isr"] = "1",
             ["group.initial.rebalance.delay.ms"] = "0",
         };
         foreach (var (name, value) in configs) all[name] = value;

@@ -1,0 +1,201 @@
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>Share groups on a whole node, where Ottla does more than Kafka.</summary>
+public sealed class ShareFlowTests
+{
+    private const string Labels = """{group="g",topic="jobs",partition="0"}""";
+
+    private static readonly (string, string) Earliest = ("share.auto.offset.reset", "earliest");
+
+    [Fact]
+    public async Task Records_delivered_from_latest_are_delivered_again_after_a_restart_without_any_acknowledgement()
+    {
+        var files = new MemoryFileSystem();
+        Topic topic;
+        await using (var node = await TestNode.Start(files))
+        {
+            using var client = await node.Connect();
+            topic = await client.CreateTopic("jobs");
+            await client.Produce(topic, Batch.Of("old"));
+            await ShareClient.CreateGroup(client, "g", topic);
+            using var worker = await ShareClient.Connect(node, "g", "a", topic);
+            Assert.Equal("", await worker.Fetch());
+            await Patience.Until(() => ShareClient.Offsets(client, "g"), offsets => offsets is [(1, 0)]);
+            await client.Produce(topic, Batch.Of("b", "c"));
+            Assert.Equal("1-2x1", await worker.Take());
+        }
+
+        await using var restarted = await TestNode.Start(files);
+        using var successor = await ShareClient.Connect(restarted, "g", "b", topic);
+        Assert.StartsWith("1-2x", await successor.Take(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_release_and_a_closed_connection_each_wake_a_waiting_fetch()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 2, Earliest);
+        using var holder = await ShareClient.Connect(node, "g", "a", topic);
+        using var other = await ShareClient.Connect(node, "g", "b", topic);
+        Assert.Equal("0-1x1", await holder.Take());
+        var waiting = await other.BeginWaiting();
+        Assert.Equal(ErrorCode.None, await holder.Acknowledge(0, 0, AcknowledgeType.Release));
+        Assert.Equal("0-0x2", await waiting());
+        waiting = await other.BeginWaiting();
+        holder.Dispose();
+        Assert.Equal("1-1x2", await waiting());
+    }
+
+    [Fact]
+    public async Task One_batch_wakes_as_many_waiting_fetches_as_it_has_records_for_but_not_one_that_wants_more_bytes()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 0, Earliest);
+        using var selective = await ShareClient.Connect(node, "g", "selective", topic);
+        var large = await selective.BeginWaiting(minBytes: 10_000);
+        var workers = await Task.WhenAll("abc".Select(name => ShareClient.Connect(node, "g", $"{name}", topic)));
+        var waiting = await Task.WhenAll(workers.Select(worker => worker.BeginWaiting(maxRecords: 1)));
+        using var client = await node.Connect();
+        await client.Produce(topic, Batch.Of("a", "b", "c"));
+        Assert.Equal(["0-0x1", "1-1x1", "2-2x1"], (await Task.WhenAll(waiting.Select(receive => receive()))).Order());
+        await client.Produce(topic, Batch.OfBytes(10_000));
+        Assert.Equal("3-3x1", await large());
+        Array.ForEach(workers, worker => worker.Dispose());
+    }
+
+    [Fact]
+    public async Task A_delayed_record_is_counted_and_does_not_return_when_its_worker_reconnects()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 2, Earliest, ("ottla.share.retry.backoff.ms", "300000"));
+        using (var first = await ShareClient.Connect(node, "g", "a", topic))
+        {
+            Assert.Equal("0-0x1", await first.Take(maxRecords: 1));
+            Assert.Equal(ErrorCode.None, await first.Acknowledge(0, 0, AcknowledgeType.Release));
+        }
+
+        var metrics = await Patience.Until(node.Metrics, read => read["kafka_server_sharesessioncache_sharesessionscount"] == 0);
+        Assert.Equal(1, metrics["ottla_sharegroup_records_delayed" + Labels]);
+        using var second = await ShareClient.Connect(node, "g", "b", topic);
+        Assert.Equal("1-1x1", await second.Take());
+    }
+
+    [Fact]
+    public async Task A_reset_takes_effect_although_an_idle_session_keeps_the_old_state_loaded()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 3, Earliest);
+        using var idle = await ShareClient.Connect(node, "g", "a", topic);
+        Assert.Equal("0-2x1", await idle.Take());
+        Assert.Equal(ErrorCode.None, await idle.Acknowledge(0, 2, AcknowledgeType.Accept));
+        using var client = await node.Connect();
+        var reset = new AlterShareGroupOffsetsRequest { GroupId = "g", Topics = [new() { TopicName = "jobs", Partitions = [new() { StartOffset = 1 }] }] };
+        Assert.Equal(ErrorCode.None, (await client.Ask<AlterShareGroupOffsetsResponse>(reset, 0)).ErrorCode);
+        using var next = await ShareClient.Connect(node, "g", "b", topic);
+        Assert.Equal("1-2x1", await next.Take());
+    }
+
+    [Fact]
+    public async Task The_backlog_is_in_the_metrics_before_any_fetch_and_follows_the_acknowledgements()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 3, Earliest);
+        var metrics = await Patience.Until(node.Metrics, read => read.GetValueOrDefault("ottla_sharegroup_lag" + Labels) == 3);
+        Assert.Equal(0, metrics["ottla_sharegroup_records_in_flight" + Labels]);
+        Assert.True(metrics["ottla_sharegroup_oldest_open_record_age_seconds" + Labels] > 0);
+        using var worker = await ShareClient.Connect(node, "g", "a", topic);
+        Assert.Equal("0-2x1", await worker.Take());
+        await worker.Acknowledge(1, 1, AcknowledgeType.Accept);
+        metrics = await Patience.Until(node.Metrics, read => read["ottla_sharegroup_lag" + Labels] == 2);
+        Assert.Equal((2, 0), (metrics["ottla_sharegroup_records_in_flight" + Labels], metrics["ottla_sharegroup_start_offset" + Labels]));
+    }
+
+    [Fact]
+    public async Task Records_that_a_misconfigured_dead_letter_topic_loses_are_logged_and_counted()
+    {
+        await using var node = await TestNode.Start();
+        var topic = await Queue(node, 4, Earliest, (DeadLetters.TopicConfig, "dlq.absent"));
+        using var worker = await ShareClient.Connect(node, "g", "a", topic);
+        await worker.Take();
+        Assert.Equal(ErrorCode.None, await worker.Acknowledge(0, 2, AcknowledgeType.Reject));
+        using var client = await node.Connect();
+        await Patience.Until(() => ShareClient.Offsets(client, "g"), offsets => offsets is [(3, 1)]);
+        Assert.Equal(3, (await node.Metrics())["ottla_sharegroup_dead_letters_skipped_total"]);
+        Assert.Matches(@"skipped offsets 0-2 of jobs-0 .* dlq\.absent cannot be used: it does not exist", node.Logged());
+    }
+
+    [Fact]
+    public async Task A_record_that_is_too_large_for_the_dead_letter_topic_gets_a_letter_without_its_contents()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        var letters = await client.CreateTopic("dlq.small", 1, (DeadLetters.EnableConfig, "true"), ("max.message.bytes", "2000"));
+        var topic = await Queue(node, 1, Earliest, (DeadLetters.TopicConfig, "dlq.small"), ("errors.deadletterqueue.copy.record.enable", "true"));
+        await client.Produce(topic, Batch.OfBytes(5_000));
+        using var worker = await ShareClient.Connect(node, "g", "a", topic);
+        Assert.Equal("0-1x1", await worker.Take());
+        await worker.Acknowledge(0, 1, AcknowledgeType.Reject);
+        await Patience.Until(() => ShareClient.Offsets(client, "g"), offsets => offsets is [(2, 0)]);
+        Assert.Equal(["v0", ""], await client.Values(letters));
+    }
+
+    [Fact]
+    public async Task The_state_topic_is_pruned_and_the_state_survives_a_restart()
+    {
+        (string, string)[] configs =
+        [
+            ("share.coordinator.snapshot.update.records.per.snapshot", "2"), ("share.coordinator.state.topic.prune.interval.ms", "20"),
+            ("share.coordinator.state.topic.num.partitions", "1"),
+        ];
+        var files = new MemoryFileSystem();
+        Topic topic;
+        await using (var node = await TestNode.Start(files, configs))
+        {
+            topic = await Queue(node, 10, Earliest);
+            using var worker = await ShareClient.Connect(node, "g", "a", topic);
+            await worker.Take();
+            for (var offset = 1; offset < 10; offset++) Assert.Equal(ErrorCode.None, await worker.Acknowledge(offset, offset, AcknowledgeType.Accept));
+            using var client = await node.Connect();
+            var earliest = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = "__share_group_state", Partitions = [new() { Timestamp = -2 }] }] };
+            await Patience.Until(() => client.Ask<ListOffsetsResponse>(earliest, 9), found => found.Topics[0].Partitions[0].Offset >= 9);
+        }
+
+        await using var restarted = await TestNode.Start(files, configs);
+        using var successor = await ShareClient.Connect(restarted, "g", "b", topic);
+        Assert.Matches(@"^0-0x\d$", await successor.Take());
+    }
+
+    [Fact]
+    public async Task With_its_feature_off_a_share_group_is_refused_with_the_command_that_enables_it()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        var heartbeat = new ShareGroupHeartbeatRequest { GroupId = "g", MemberId = "a", SubscribedTopicNames = ["jobs"] };
+        await SetLevel(0, upgradeType: 2);
+        var refused = await Patience.Until(() => client.Ask<ShareGroupHeartbeatResponse>(heartbeat, 1), read => read.ErrorCode == ErrorCode.UnsupportedVersion);
+        Assert.Contains("ottla features upgrade", refused.ErrorMessage, StringComparison.Ordinal);
+        await SetLevel(2, upgradeType: 1);
+        await ShareClient.CreateGroup(client, "g", await client.CreateTopic("jobs"));
+
+        async Task SetLevel(short level, sbyte upgradeType)
+        {
+            var update = new UpdateFeaturesRequest { FeatureUpdates = [new() { Feature = "share.version", MaxVersionLevel = level, UpgradeType = upgradeType }] };
+            Assert.Equal(ErrorCode.None, (await client.Ask<UpdateFeaturesResponse>(update, 2)).ErrorCode);
+        }
+    }
+
+    private static async Task<Topic> Queue(TestNode node, int records, params (string Name, string Value)[] configs)
+    {
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("jobs");
+        if (records > 0) await client.Produce(topic, Batch.Of([.. Enumerable.Range(0, records).Select(offset => $"v{offset}")]));
+        await ShareClient.CreateGroup(client, "g", topic, configs);
+        return topic;
+    }
+}
