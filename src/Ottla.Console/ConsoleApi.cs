@@ -28,7 +28,9 @@ internal static class ConsoleApi
         var topics = new TopicsApi(cluster, growth);
         var moves = new TopicMoves(cluster);
         var configs = new ConfigsApi(cluster);
-        var groups = new GroupsApi(cluster);
+        var backlogs = new ShareBacklogs(cluster, nodes);
+        var groups = new GroupsApi(cluster, backlogs);
+        var queues = new QueuesApi(cluster, backlogs);
         var transactions = new TransactionsApi(cluster);
         var records = new RecordsApi(cluster, limits);
         var lab = new LabApi(options.Lab);
@@ -61,6 +63,8 @@ internal static class ConsoleApi
             .Post("/api/configs", api.Change(AnswerJson.Default.ConfigRequest, configs.Alter))
             .Get("/api/groups", Api.Answer(AnswerJson.Default.GroupRowArray, groups.List))
             .Get("/api/group", Api.Answer(AnswerJson.Default.GroupAnswer, groups.Describe))
+            .Get("/api/group/queue", Api.Answer(AnswerJson.Default.QueueAnswer, queues.Describe))
+            .Post("/api/group/redrive", api.Change(AnswerJson.Default.NameRequest, queues.Redrive))
             .Post("/api/group/preview", Api.Ask(AnswerJson.Default.ResetRequest, AnswerJson.Default.ResetRowArray, groups.Preview))
             .Post("/api/group/reset", api.Change(AnswerJson.Default.ResetRequest, groups.Reset))
             .Post("/api/group/forget", api.Change(AnswerJson.Default.ForgetRequest, groups.Forget))

@@ -21,7 +21,7 @@ internal sealed record KnownGroup(
     IReadOnlyDictionary<TopicPartition, string> Owners);
 
 /// <summary>Groups of all kinds in one form. Nobody but a list tells of which kind a group is, so each is asked for until one is there.</summary>
-internal sealed class AnyGroup(ConsoleCluster cluster)
+internal sealed class AnyGroup(ConsoleCluster cluster, ShareBacklogs? backlogs = null)
 {
     /// <exception cref="BrokerException">There is no such group.</exception>
     public async Task<KnownGroup> Find(string id, CancellationToken cancellation)
@@ -111,9 +111,19 @@ internal sealed class AnyGroup(ConsoleCluster cluster)
     private async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>> Committed(string id, CancellationToken cancellation) =>
         (await cluster.Admin.Groups.Offsets(id, cancellation).ConfigureAwait(false)).ToDictionary(offset => offset.Key, offset => new GroupPosition(offset.Value.Offset.Value));
 
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>> ToldOfShare(string id, CancellationToken cancellation) =>
-        (await cluster.Admin.ShareGroups.Offsets(id, cancellation).ConfigureAwait(false))
+    private async Task<IReadOnlyDictionary<TopicPartition, GroupPosition>> ToldOfShare(string id, CancellationToken cancellation)
+    {
+        var positions = (await cluster.Admin.ShareGroups.Offsets(id, cancellation).ConfigureAwait(false))
             .ToDictionary(offset => offset.Key, offset => new GroupPosition(offset.Value.StartOffset, offset.Value.Lag >= 0 ? offset.Value.Lag : null));
+
+        // The protocol reports no lag for a partition before its first fetch, but the metrics do.
+        foreach (var row in backlogs is null ? [] : await backlogs.Of(id, cancellation).ConfigureAwait(false))
+        {
+            if (row.StartOffset is { } start) positions.TryAdd(new(row.Topic, row.Partition), new(start, row.Lag));
+        }
+
+        return positions;
+    }
 
     private static string[] Names(IReadOnlyList<TopicPartition> partitions) => [.. partitions.Select(partition => partition.ToString())];
 

@@ -23,7 +23,7 @@ internal sealed record ForgetRequest(string Id, string Topic, int Partition);
 
 /// <summary>Groups of all kinds and how far they are behind: ListGroups, ConsumerGroupDescribe or DescribeGroups, ShareGroupDescribe, StreamsGroupDescribe, their offsets, and
 /// ListOffsets.</summary>
-internal sealed class GroupsApi(ConsoleCluster cluster)
+internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
 {
     /// <summary>More groups than this are listed without their lag unless one topic is asked for: each costs its coordinator a request.</summary>
     private const int WithLagMax = 500;
@@ -32,7 +32,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster)
 
     private readonly LagHistory _history = new(cluster.Time);
     private readonly OffsetReset _reset = new(cluster);
-    private readonly AnyGroup _any = new(cluster);
+    private readonly AnyGroup _any = new(cluster, backlogs);
 
     /// <summary>All groups, or with `topic=` those that read it.</summary>
     public async Task<GroupRow[]> List(HttpRequest request, CancellationToken cancellation)

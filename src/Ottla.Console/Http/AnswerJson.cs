@@ -54,6 +54,7 @@ internal sealed record NameRequest(string Name);
 [JsonSerializable(typeof(ConfigRequest))]
 [JsonSerializable(typeof(GroupRow[]))]
 [JsonSerializable(typeof(GroupAnswer))]
+[JsonSerializable(typeof(QueueAnswer))]
 [JsonSerializable(typeof(ResetRequest))]
 [JsonSerializable(typeof(ForgetRequest))]
 [JsonSerializable(typeof(ResetRow[]))]

@@ -7,6 +7,7 @@ import { Dialog, Field, Figure, Shown } from '../parts';
 import { go, Link, topicPath } from '../router';
 import { Table } from '../table';
 import { State } from './groups';
+import { QueueSection } from './queue';
 
 export function GroupPage({ id }: { id: string }) {
   const group = useData<Group>(url('group', { id }), 2000);
@@ -44,13 +45,14 @@ export function GroupPage({ id }: { id: string }) {
           { title: 'Topic', by: row => row.topic, cell: row => <Link to={topicPath(row.topic)}>{row.topic}</Link> },
           { title: 'Partition', right: true, by: row => row.partition, cell: row => row.partition },
           { title: 'Lag', right: true, by: row => row.lag, cell: row => number(row.lag) },
-          { title: 'Committed offset', right: true, by: row => row.committed, cell: row => number(row.committed) },
+          { title: data.kind === 'share' ? 'Start offset' : 'Committed offset', right: true, by: row => row.committed, cell: row => number(row.committed) },
           { title: 'End offset', right: true, by: row => row.end, cell: row => number(row.end) },
           { title: 'Member', wide: true, by: row => row.member, cell: row => data.members.find(member => member.id === row.member)?.client ?? '–' },
           ...readOnly || data.members.length > 0 || data.kind === 'share' ? [] : [{ title: 'Actions', right: true, cell: (row: Lag) => row.committed !== undefined && <>
             <button class="small" aria-label={`Reset the offset of ${row.topic}-${row.partition}`} onClick={() => setMoved(row)}>Reset</button>{' '}
             <button class="small danger" aria-label={`Delete the offset of ${row.topic}-${row.partition}`} onClick={() => setDeleted(row)}>Delete</button></> }],
         ]} />
+        {data.kind === 'share' && <QueueSection id={id} />}
         <h2>Members</h2>
         <Table<Member> label="Members" rows={data.members} keyOf={member => member.id} empty="The group has no active members." columns={[
           { title: 'Client ID', by: member => member.client, cell: member => member.client },

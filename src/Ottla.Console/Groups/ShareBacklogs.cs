@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Console.Clusters;
+using Ottla.Console.Http;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Console.Groups;
+
+/// <summary>The backlog of a share group in one partition. A value that no broker reports is null.</summary>
+internal sealed record QueueRow(string Topic, int Partition, long? StartOffset, long? Lag, long? InFlight, long? Delayed, long? OldestAgeMs);
+
+/// <summary>Reads the backlogs of share groups from the brokers' `/metrics`, for the protocol has no request that returns them.</summary>
+/// <remarks>Any thread. All visitors share one reading per second. Apache Kafka brokers have none of these metrics.</remarks>
+internal sealed class ShareBacklogs(ConsoleCluster cluster, NodeHttp nodes)
+{
+    private const string Prefix = "ottla_sharegroup_";
+    private const string StartOffset = Prefix + "start_offset";
+    private const string Lag = Prefix + "lag";
+    private const string InFlight = Prefix + "records_in_flight";
+    private const string Delayed = Prefix + "records_delayed";
+    private const string OldestAge = Prefix + "oldest_open_record_age_seconds";
+    private const string Path = $"/metrics?name[]={StartOffset}&name[]={Lag}&name[]={InFlight}&name[]={Delayed}&name[]={OldestAge}";
+
+    private readonly Recent<ILookup<string, Sample>> _samples = new(cluster.Time);
+
+    /// <summary>Returns no rows if the brokers do not respond soon.</summary>
+    public async Task<QueueRow[]> Of(string group, CancellationToken cancellation) =>
+        await cluster.Soon(_samples.Get(ReadAll, cancellation)).ConfigureAwait(false) is { } samples ? Rows(samples[group]) : [];
+
+    /// <summary>Parses lines of the form <c>NAME{group="G",topic="T",partition="0"} VALUE</c>, and ignores all others.</summary>
+    internal static IEnumerable<Sample> Parse(string page)
+    {
+        const string groupLabel = "{group=\"", topicLabel = "\",topic=\"";
+        foreach (var line in page.Split('\n'))
+        {
+            // A group ID can contain anything, but a topic name has no quotes.
+            var (group, topic) = (line.IndexOf(groupLabel, StringComparison.Ordinal), line.LastIndexOf(topicLabel, StringComparison.Ordinal));
+            if (!line.StartsWith(Prefix, StringComparison.Ordinal) || group < 0 || topic < group + groupLabel.Length) continue;
+            if (line[(topic + topicLabel.Length)..].Split('"') is [var name, _, var partition, var rest]
+                && int.TryParse(partition, CultureInfo.InvariantCulture, out var index)
+                && double.TryParse(rest.TrimStart('}'), CultureInfo.InvariantCulture, out var value))
+                yield return new(line[..group], Unescape(line[(group + groupLabel.Length)..topic]), new(name, index), value);
+        }
+    }
+
+    /// <summary>Counts are added up over the brokers. The other values come from the group's coordinator alone.</summary>
+    internal static QueueRow[] Rows(IEnumerable<Sample> samples) =>
+    [
+        .. samples.GroupBy(static sample => sample.Partition)
+            .OrderBy(static partition => partition.Key.Topic, StringComparer.Ordinal).ThenBy(static partition => partition.Key.Partition)
+            .Select(static partition =>
+            {
+                var values = partition.ToLookup(static sample => sample.Name, static sample => (double?)sample.Value);
+                return new QueueRow(
+                    partition.Key.Topic, partition.Key.Partition, (long?)values[StartOffset].Max(), (long?)values[Lag].Max(),
+                    (long?)values[InFlight].Sum(), (long?)values[Delayed].Sum(), (long?)(values[OldestAge].Max() * 1000));
+            }),
+    ];
+
+    private static string Unescape(string label) =>
+        string.Join('\\', label.Split(@"\\").Select(static part => part.Replace("\\\"", "\"", StringComparison.Ordinal).Replace(@"\n", "\n", StringComparison.Ordinal)));
+
+    private async Task<ILookup<string, Sample>> ReadAll()
+    {
+        var metadata = await cluster.Metadata(CancellationToken.None).ConfigureAwait(false);
+        var pages = await Task.WhenAll(metadata.Brokers.Values.Select(broker => Read((broker.Id, broker.Host), metadata.ClusterId))).ConfigureAwait(false);
+        return pages.SelectMany(Parse).ToLookup(static sample => sample.Group);
+    }
+
+    private async Task<string> Read((int Id, string Host) broker, string? clusterId)
+    {
+        try
+        {
+            return Encoding.UTF8.GetString((await nodes.Get(broker, Path, clusterId, CancellationToken.None).ConfigureAwait(false)).Span);
+        }
+        catch (RefusedException)
+        {
+            // The overview reports a broker whose metrics cannot be read.
+            return "";
+        }
+    }
+
+    internal sealed record Sample(string Name, string Group, TopicPartition Partition, double Value);
+}

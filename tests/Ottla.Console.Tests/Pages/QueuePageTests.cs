@@ -1,0 +1,46 @@
+using Microsoft.Playwright;
+using Ottla.Client.Admin;
+using Ottla.Client.Consuming.Shares;
+using Ottla.Client.Producing;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using static Microsoft.Playwright.Assertions;
+
+namespace Ottla.Console.Tests.Pages;
+
+[Long]
+public sealed class QueuePageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
+{
+    [Fact]
+    public async Task The_page_warns_of_a_missing_dead_letter_topic_and_sends_letters_back_once_it_exists()
+    {
+        Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
+        var node = console.Node;
+        using var admin = new AdminClient(node.Options(), node.Platform);
+        (await admin.CreateTopics([new NewTopic("chores")]))[0].ThrowIfFailed();
+        await admin.AlterConfigs(new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+        {
+            [new(ConfigResourceType.Group, "helpers")] = [new(DeadLetters.TopicConfig, ConfigOperation.Set, "dlq.chores")],
+        });
+        await admin.ShareGroups.AlterOffsets("helpers", new Dictionary<TopicPartition, Offset> { [new("chores", 0)] = Offset.Zero });
+        await using var producer = new Producer(node.Options(), new ProducerOptions(), node.Platform);
+        await producer.Send(new ProducerRecord("chores") { Value = "x"u8.ToArray() });
+        var (page, complaints) = await console.Visit("/group/helpers");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("dlq.chores cannot be used: it does not exist");
+
+        (await admin.CreateTopics([new NewTopic("dlq.chores") { Configs = new Dictionary<string, string?> { [DeadLetters.EnableConfig] = "true" } }]))[0].ThrowIfFailed();
+        await using (var worker = new ShareConsumer(node.Options(), new ShareConsumerOptions("helpers"), node.Platform))
+        {
+            worker.Subscribe(["chores"]);
+            var records = await Patience.Until(() => worker.Poll(500).AsTask(), polled => polled.Count > 0);
+            worker.Acknowledge(records[0], AcknowledgeType.Reject);
+        }
+
+        await Patience.Until(() => admin.ShareGroups.Offsets("helpers"), offsets => offsets.Values.Single().StartOffset == 1);
+        await page.GetByRole(AriaRole.Button, new() { Name = "Send back to the queue" }).ClickAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Send back" }).ClickAsync();
+        await Expect(page.GetByText("Sent 1 dead letter of group helpers back to the queue.")).ToBeVisibleAsync();
+        await Expect(page.Locator(".figure", new() { HasText = "Lag" }).Locator("dd")).ToHaveTextAsync("1");
+        Assert.Empty(complaints);
+    }
+}
