@@ -31,6 +31,8 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
     /// <summary>As `storage format --initial-controllers` takes them.</summary>
     public string? NamedVoters => IsDynamic ? All(id => $"{id}@{HostOf(id)}:{ControllerPort}:{Directories[id - 1]}") : null;
 
+    public Layout With(IEnumerable<(string Name, string Value)> configs) => this with { Configs = [.. Configs, .. configs] };
+
     public static string HostOf(int id) => $"n{id}";
 
     /// <summary>One of the kinds that there are.</summary>

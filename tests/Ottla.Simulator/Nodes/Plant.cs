@@ -127,4 +127,16 @@ internal enum Plant
 
     /// <summary>The cleaner lets records that were aborted replace older ones.</summary>
     CleanerKeepsAborted,
+
+    /// <summary>A record lock ends before the time that the member was promised. This and the following need `--share-group`.</summary>
+    ShareLockEndsEarly,
+
+    /// <summary>A share partition stores its start offset, but not the states of the records after it.</summary>
+    ShareRangesNotStored,
+
+    /// <summary>An acknowledgement is confirmed before the share coordinator has committed it.</summary>
+    ShareConfirmsEarly,
+
+    /// <summary>A record is archived whether or not its dead letter was written.</summary>
+    DeadLetterErrorsIgnored,
 }

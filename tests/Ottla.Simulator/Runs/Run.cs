@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Histories.Clients;
 using Ottla.Histories.Judges;
+using Ottla.Protocol.Batches;
 using Ottla.Simulator.Network;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs.Changes;
@@ -37,6 +38,9 @@ internal sealed record RunOptions(int Seed)
 
     /// <summary>Whether the run has SASL and ACLs. Planted faults are searched without them.</summary>
     public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None;
+
+    /// <summary>Adds a share group to the workload. Without it, a seed draws the same numbers as if share groups did not exist.</summary>
+    public bool HasShareGroup { get; init; }
 
     public bool IsLoud { get; init; }
 }
@@ -75,6 +79,7 @@ internal sealed class Run : IDisposable
     private readonly Workload _workload;
     private readonly Table _table;
     private readonly WorkQueue _queue;
+    private readonly QueueWorkload? _shareGroup;
     private readonly Timetable _timetable;
     private readonly Nemesis _nemesis;
     private readonly Operator _operator;
@@ -86,14 +91,16 @@ internal sealed class Run : IDisposable
         _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 900));
         _universe.Trace.IsLoud = options.IsLoud;
         var network = new WorldNetwork(_universe);
-        var layout = Layout.Draw(_universe.Random, options.Nodes) with { IsSecured = options.IsSecured };
+        var layout = Layout.Draw(_universe.Random, options.Nodes).With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : []) with { IsSecured = options.IsSecured };
         _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
+        _shareGroup = options.HasShareGroup ? new QueueWorkload(_cluster, _history) : null;
         _lastLook = new LastLook(_universe, _cluster, _history, _workload, Topic);
         _timetable = new Timetable(_universe, options.Without, _lastLook.HasAllCopies, () => _operator!.Spread());
         _nemesis = new Nemesis(_universe, _cluster, _timetable, options.Seed, options.Faults, _workload);
-        _operator = new Operator(_universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0)]);
+        _operator = new Operator(
+            _universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0), .. _shareGroup is null ? [] : QueueWorkload.All]);
     }
 
     /// <summary>Plays a seed; blocks the calling thread, which is not the pool's.</summary>
@@ -126,8 +133,10 @@ internal sealed class Run : IDisposable
         await CreateTopic(Copies, Workload.Copied).ConfigureAwait(false);
         await CreateTopic(Balances, 1, ("cleanup.policy", "compact")).ConfigureAwait(false);
         await CreateTopic(Jobs, 1, ("internal.segment.bytes", $"{WorkQueue.SegmentBytes}"), ("retention.bytes", $"{WorkQueue.RetentionBytes}")).ConfigureAwait(false);
+        if (_shareGroup is not null) await PrepareShareGroup().ConfigureAwait(false);
         if (_universe.Random.Next(4) == 0 && !await OutlivesBlackout().ConfigureAwait(false)) return;
         _workload.Begin();
+        _shareGroup?.Begin();
         var (keepsTable, keepsQueue) = (_table.Run(), _queue.Run());
         var untilTicks = _universe.Now + (_options.FaultSeconds * TimeSpan.TicksPerSecond);
         await Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks)).ConfigureAwait(false);
@@ -137,6 +146,7 @@ internal sealed class Run : IDisposable
         var acknowledged = _history.Acknowledged;
         if (!await Within(HealMsMax, () => _history.Acknowledged > acknowledged, "nothing more was acknowledged").ConfigureAwait(false)) return;
         _workload.StopWriting();
+        _shareGroup?.StopWriting();
         if (!await Within(DrainMsMax, () => _workload.HasWritten, "producers do not come to an end").ConfigureAwait(false)) return;
         string? behind = null;
         if (!await Within(DrainMsMax, async () =>
@@ -145,14 +155,32 @@ internal sealed class Run : IDisposable
                 behind += $" ({await _lastLook.Members().ConfigureAwait(false)})";
                 return false;
             }, () => behind!).ConfigureAwait(false)) return;
+        if (!await IsShareGroupFinished().ConfigureAwait(false)) return;
+        _shareGroup?.StopWorking();
         _workload.StopReading();
         _table.IsToStop = _queue.IsToStop = true;
-        if (!await Within(DrainMsMax, () => _workload.HasRead && keepsTable.IsCompleted && keepsQueue.IsCompleted, "consumers do not come to an end").ConfigureAwait(false)) return;
+        if (!await Within(DrainMsMax, () => _workload.HasRead && keepsTable.IsCompleted && keepsQueue.IsCompleted && _shareGroup?.HasEnded != false,
+            "consumers do not come to an end").ConfigureAwait(false)) return;
         if (!await AreAsOne().ConfigureAwait(false)) return;
         await _universe.Pass(NotedMs).ConfigureAwait(false);
         await _nemesis.RestartAll().ConfigureAwait(false);
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync after a restart of all ({_lastLook.Ailment})").ConfigureAwait(false)) return;
+        if (!await IsShareGroupFinished().ConfigureAwait(false)) return;
         if (await AreAsOne().ConfigureAwait(false) && (await _lastLook.OfGroup().ConfigureAwait(false) ?? _cluster.Memory.LookAtRest()) is { } wrong) _universe.Find(wrong);
+    }
+
+    private async Task PrepareShareGroup()
+    {
+        await CreateTopic(QueueWorkload.Topic, QueueWorkload.Partitions).ConfigureAwait(false);
+        await CreateTopic(QueueWorkload.DeadLetterTopic, 1, (DeadLetters.EnableConfig, "true")).ConfigureAwait(false);
+        await _shareGroup!.Prepare().ConfigureAwait(false);
+    }
+
+    private async Task<bool> IsShareGroupFinished()
+    {
+        string? unfinished = null;
+        return _shareGroup is null || await Within(
+            DrainMsMax, async () => (unfinished = await _shareGroup.Unfinished().ConfigureAwait(false)) is null, () => unfinished!).ConfigureAwait(false);
     }
 
     /// <summary>All replicas and images come to say the same, and what they say is right.</summary>

@@ -5,6 +5,9 @@ using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Shares.DeadLettering;
+using Ottla.Broker.Shares.InFlight;
+using Ottla.Broker.Shares.Leading;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
 using Ottla.Log;
@@ -66,6 +69,10 @@ internal static class CodeFaults
         [Plant.OpenTransactionsForgotten] = Patch.Before<ProducerState>("Load", typeof(TransactionFaults), nameof(TransactionFaults.NoneOpen)),
         [Plant.CleanerPassesOpenTransaction] = Patch.Before(typeof(CompactionRules), "Examine", typeof(TransactionFaults), nameof(TransactionFaults.AllStable)),
         [Plant.CleanerKeepsAborted] = Patch.Behind<CleanedTransactions>("TakeBatch", typeof(ReplicationFaults), nameof(ReplicationFaults.No)),
+        [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>("Lock", typeof(ShareFaults), nameof(ShareFaults.HalfLock)),
+        [Plant.ShareRangesNotStored] = Patch.Behind<InFlightRecords>("TakeChanges", typeof(ShareFaults), nameof(ShareFaults.WithoutRanges)),
+        [Plant.ShareConfirmsEarly] = Patch.Behind<SharePartition>("Flush", typeof(ShareFaults), nameof(ShareFaults.ConfirmAtOnce)),
+        [Plant.DeadLetterErrorsIgnored] = Patch.Behind<DeadLetterWriter>("Produce", typeof(ShareFaults), nameof(ShareFaults.IgnoreError)),
     };
 
     public static void Add(Plant plant)

@@ -1,0 +1,18 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Coordination.ShareState;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Simulator.Nodes.Planting;
+
+/// <summary>What planted faults in share partitions do. The names of the parameters are Harmony's rules.</summary>
+[SuppressMessage("Naming", "SA1313", Justification = "Harmony finds the result by this name.")]
+internal static class ShareFaults
+{
+    public static void HalfLock(ref long dueMs) => dueMs -= 1_500;
+
+    public static void WithoutRanges(ref (long StartOffset, int CompleteCount, StateRange[] Ranges) __result) => __result.Ranges = [];
+
+    public static void ConfirmAtOnce(ref ValueTask<ErrorCode> __result) => __result = new(ErrorCode.None);
+
+    public static void IgnoreError(ref Task<ErrorCode> __result) => __result = Task.FromResult(ErrorCode.None);
+}
