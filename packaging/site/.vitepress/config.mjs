@@ -1,8 +1,8 @@
 // The documentation as a static site: `npm ci && npm run build` in packaging/site fills artifacts/site. It asks nobody else for anything, and a link that leads nowhere stops the build.
 import { defineConfig } from 'vitepress'
 
-const course = ['1-messages', '2-groups', '3-replicas', '4-retention', '5-guarantees']
-const internals = ['runtime', 'network', 'storage', 'replication', 'quorum', 'failure-detection', 'coordinators', 'console', 'testing']
+const course = ['1-messages', '2-groups', '3-replicas', '4-retention', '5-guarantees', '6-queues']
+const internals = ['runtime', 'network', 'storage', 'replication', 'quorum', 'failure-detection', 'coordinators', 'share-groups', 'console', 'testing']
 
 export default defineConfig({
   title: 'Ottla',
@@ -45,6 +45,7 @@ export default defineConfig({
         items: [
           { text: 'The console', link: '/docs/console' },
           { text: 'Messages in the console', link: '/docs/console-messages' },
+          { text: 'Share groups and streams groups', link: '/docs/queues' },
           { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'The client library', link: '/docs/client' },
