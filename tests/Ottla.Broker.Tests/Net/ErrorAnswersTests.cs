@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Reflection;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
 using Ottla.Broker.Tests.Nodes;
@@ -38,7 +39,9 @@ public sealed class ErrorAnswersTests
     {
         var request = (IMessage)Filled(typeof(ProduceRequest).Assembly.GetType($"Ottla.Protocol.Messages.{key}Request", throwOnError: true)!);
         var responseType = typeof(ProduceRequest).Assembly.GetType($"Ottla.Protocol.Messages.{key}Response", throwOnError: true)!;
-        var answer = OfController(request, responseType, version) ?? ErrorAnswers.Of(request, version, ErrorCode.UnknownServerError);
+        var answer = OwnRefusal(typeof(IControllerApi<,>), request, responseType, [request, version, ErrorCode.UnknownServerError, null])
+            ?? OwnRefusal(typeof(IHandler<,>), request, responseType, [request, version, ErrorCode.UnknownServerError])
+            ?? ErrorAnswers.Of(request, version, ErrorCode.UnknownServerError);
         if (answer is null)
         {
             var whole = Assert.IsAssignableFrom<IErrorResponse>(Activator.CreateInstance(responseType));
@@ -55,14 +58,13 @@ public sealed class ErrorAnswersTests
         Assert.True(Says(read), $"{key} v{version} does not say that it failed");
     }
 
-    /// <summary>What the controller answers says so in the form that stands beside its decision.</summary>
-    private static IMessage? OfController(IMessage request, Type responseType, short version)
+    /// <summary>The error response that a controller API or a handler defines itself, if any.</summary>
+    private static IMessage? OwnRefusal(Type contract, IMessage request, Type responseType, object?[] arguments)
     {
-        var contract = typeof(IControllerApi<,>).GetGenericTypeDefinition();
-        var api = typeof(IControllerApi<,>).Assembly.GetTypes().SingleOrDefault(type => type.GetInterfaces().Any(i =>
+        var api = contract.Assembly.GetTypes().FirstOrDefault(type => type.GetInterfaces().Any(i =>
             i.IsGenericType && i.GetGenericTypeDefinition() == contract && i.GetGenericArguments() is [var asked, var answered]
             && asked == request.GetType() && answered == responseType));
-        return (IMessage?)api?.GetMethod("Refuse")!.Invoke(null, [request, version, ErrorCode.UnknownServerError, null]);
+        return (IMessage?)api?.GetMethod("Refuse", BindingFlags.Public | BindingFlags.Static)?.Invoke(null, arguments);
     }
 
     /// <summary>An object with one element in each list.</summary>

@@ -23,13 +23,14 @@ public sealed class UnsupportedFeaturesTests
         await client.SetConfig(BrokerResource, "1", "num.io.threads", "9");
         await client.SetConfig(BrokerResource, "", "log.retension.ms", "9");
         await client.SetConfig(GroupResource, "workers", "share.delivery.count.limit", "3");
+        await client.SetConfig(GroupResource, "workers", "streams.assignor.name", "sticky");
         Assert.Collection(
             node.Logged().Split('\n').Where(line => line.Contains("has no effect", StringComparison.Ordinal)),
             line => Assert.Matches("WARN.*preallocate on topic events has no effect", line),
             line => Assert.Matches("WARN.*local.retention.ms on topic events has no effect: .*tiered storage", line),
             line => Assert.Matches("WARN.*num.io.threads on broker 1 has no effect", line),
             line => Assert.Matches("WARN.*log.retension.ms on all brokers has no effect: .*Did you mean log.retention.ms", line),
-            line => Assert.Matches("WARN.*share.delivery.count.limit on group workers has no effect", line));
+            line => Assert.Matches("WARN.*streams.assignor.name on group workers has no effect", line));
     }
 
     [Fact]

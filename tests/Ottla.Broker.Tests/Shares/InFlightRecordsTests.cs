@@ -97,6 +97,9 @@ public sealed class InFlightRecordsTests
         Assert.Equal("0-1x1 5-5x1", scene.Acquire());
         scene.Acknowledge(0, 1, Accept);
         scene.Acknowledge(5, 5, Gap);
+
+        // The first read only moves the window past the hole.
+        Assert.Equal("", scene.Acquire());
         Assert.Equal("5000000000-5000000001x1", scene.Acquire());
         Assert.Equal(5_000_000_000, scene.Records.StartOffset);
     }

@@ -26,7 +26,7 @@ internal sealed class ShareMetrics : IMetricSource
             Metric.Counter(OfGroups + "recordacknowledgements_total", "Records acknowledged by share consumers, by type.", samples =>
             {
                 foreach (var type in (ReadOnlySpan<AcknowledgeType>)[AcknowledgeType.Accept, AcknowledgeType.Release, AcknowledgeType.Reject, AcknowledgeType.Renew])
-                    samples.Add(counters.Acknowledged(type), new Label("acktype", type.ToString()));
+                    samples.Add(counters.Acknowledged(type), new Label("ackType", type.ToString()));
             }),
             Metric.Summary(OfGroups + "partitionloadtimems", "Time to load the state of a share partition at its leader, in ms.", samples =>
             {

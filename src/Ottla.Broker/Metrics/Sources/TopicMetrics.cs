@@ -29,10 +29,10 @@ internal sealed class TopicMetrics : IMetricSource
             ByTopic("failedproducerequests", "Produce requests that failed with a broker-side error, counted once per partition.",
                 static counts => counts.FailedProduceRequests),
             ByTopic("failedfetchrequests", "Fetch requests that failed to read the log, counted once per partition.", static counts => counts.FailedFetchRequests),
-            ByTopic("totalsharefetchrequests", "ShareFetch requests, counted once per partition in the response.", static counts => counts.ShareFetchRequests),
-            ByTopic("failedsharefetchrequests", "ShareFetch requests that failed, counted once per partition.", static counts => counts.FailedShareFetchRequests),
-            ByTopic("totalshareacknowledgementrequests", "Requests that acknowledge records, counted once per partition.", static counts => counts.ShareAcknowledgements),
-            ByTopic("failedshareacknowledgementrequests", "Acknowledgements that failed, counted once per partition.", static counts => counts.FailedShareAcknowledgements),
+            OfShares("totalsharefetchrequests", "ShareFetch requests, counted once per partition in the response.", static counts => counts.ShareFetchRequests),
+            OfShares("failedsharefetchrequests", "ShareFetch requests that failed, counted once per partition.", static counts => counts.FailedShareFetchRequests),
+            OfShares("totalshareacknowledgementrequests", "Requests that acknowledge records, counted once per partition.", static counts => counts.ShareAcknowledgements),
+            OfShares("failedshareacknowledgementrequests", "Acknowledgements that failed, counted once per partition.", static counts => counts.FailedShareAcknowledgements),
             ByTopic("bytesrejected", "Bytes of batches rejected for exceeding the topic's size limit.", static counts => counts.BytesRejected),
             OfAll("invalidmessagecrcrecords", "Batches rejected as corrupt.", static counts => counts.CorruptBatches),
             OfAll("invalidoffsetorsequencerecords", "Batches rejected for invalid offsets or sequence numbers.", static counts => counts.MisnumberedBatches),
@@ -68,5 +68,12 @@ internal sealed class TopicMetrics : IMetricSource
     {
         samples.Add(value(_all));
         foreach (var (topic, counts) in _topics) samples.Add(value(counts), new Label("topic", topic));
+    });
+
+    /// <summary>Most topics have no share consumers, so only those with a count get a series.</summary>
+    private Metric OfShares(string name, string help, Func<TrafficCounts, long> value) => Metric.Counter($"{Prefix}{name}_total", help, samples =>
+    {
+        samples.Add(value(_all));
+        foreach (var (topic, counts) in _topics.Where(topic => value(topic.Counts) > 0)) samples.Add(value(counts), new Label("topic", topic));
     });
 }
