@@ -50,10 +50,19 @@ public sealed class PlantTests
     [InlineData("OpenTransactionsForgotten")]
     [InlineData("CleanerPassesOpenTransaction", 99)]
     [InlineData("CleanerKeepsAborted", 8)]
-    public async Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null)
+    public Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null) =>
+        AssertFound(plant, first, faults is null ? [] : ["--faults", faults]);
+
+    [Theory]
+    [InlineData("ShareLockEndsEarly")]
+    [InlineData("ShareRangesNotStored")]
+    [InlineData("ShareConfirmsEarly")]
+    [InlineData("DeadLetterErrorsIgnored")]
+    public Task A_planted_fault_of_share_groups_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--share-group"]);
+
+    private static async Task AssertFound(string plant, int first, string[] options)
     {
-        string[] only = faults is null ? [] : ["--faults", faults];
-        var run = await SimulatorProgram.Run(["--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found", .. only]);
+        var run = await SimulatorProgram.Run(["--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found", .. options]);
         Assert.True(run.ExitCode == 1, run.Output);
         Assert.Contains($"--plant {plant}", run.Output, StringComparison.Ordinal);
     }

@@ -71,6 +71,14 @@ public sealed class SeedTests
         Assert.True(run.ExitCode == 0, run.Output);
     }
 
+    [Fact, Long]
+    public async Task A_share_group_loses_no_record_and_repeats_no_accepted_one()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "1..6", "--seconds", "20", "--share-group");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(6, run.Runs.Count());
+    }
+
     [Fact]
     public async Task Clusters_keep_what_they_promised_under_every_seed_tried()
     {

@@ -6,8 +6,8 @@ namespace Ottla.Broker.Configs;
 
 /// <summary>The current typed settings of groups, so that no request parses configs.</summary>
 /// <remarks>
-/// Any thread. An entry is keyed by the group's configs in the metadata image and is collected with them; all groups without
-/// configs share one entry.
+/// Any thread. An entry is keyed by the group's configs in the metadata image and is collected with them; all groups without configs share
+/// one entry.
 /// </remarks>
 internal sealed class GroupSettingsCache<T>(
     DynamicSettings dynamic, PublishedMetadata cluster, Func<EffectiveConfig, IReadOnlyDictionary<string, string>, T> read)

@@ -14,8 +14,8 @@ namespace Ottla.Broker.Handlers;
 /// <remarks>
 /// v1: the kind of key: 0 group, 1 transaction, 2 share group (KIP-932). v4: several keys (KIP-699). v5: a new retriable error (KIP-890).
 /// v6: share groups. The first question about a group creates `__consumer_offsets`, the first about a transactional id
-/// `__transaction_state`, the first about a share partition `__share_group_state`. The response waits for the topic, which is sooner
-/// than the client's next try.
+/// `__transaction_state`, the first about a share partition `__share_group_state`. The response waits for the topic, which is sooner than
+/// the client's next try.
 /// </remarks>
 internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinator groups, TransactionCoordinator transactions, ITopicCreation creation)
     : IHandler<FindCoordinatorRequest, FindCoordinatorResponse>
@@ -51,7 +51,8 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
     {
         if (TopicOf(kind) is not { } topic) return Nobody(key, ErrorCode.InvalidRequest, $"Unknown coordinator type {kind}");
         var image = cluster.Image;
-        if (kind == Share && !SharePartitionKey.IsValidText(key)) return Nobody(key, ErrorCode.InvalidRequest, "A share coordinator key must have the form GROUP:TOPIC-ID:PARTITION");
+        if (kind == Share && !SharePartitionKey.IsValidText(key))
+            return Nobody(key, ErrorCode.InvalidRequest, "A share coordinator key must have the form GROUP:TOPIC-ID:PARTITION");
         if (image.Topics.Find(topic) is not { } state) return Nobody(key, ErrorCode.CoordinatorNotAvailable, null);
         var partition = state.Partition(kind switch
         {

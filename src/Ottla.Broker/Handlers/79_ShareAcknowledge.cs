@@ -11,8 +11,8 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>ShareAcknowledge, key 79, versions 1 to 2: accepts, releases or rejects acquired records, or renews their locks.</summary>
 /// <remarks>
-/// KIP-932. v2: lock renewal (KIP-1222). Epoch -1 also closes the session. Runs on the connection's thread; the response waits
-/// until the share coordinator has committed the changes.
+/// KIP-932. v2: lock renewal (KIP-1222). Epoch -1 also closes the session. Runs on the connection's thread; the response waits until the
+/// share coordinator has committed the changes.
 /// </remarks>
 internal sealed class ShareAcknowledge(
     ShareSessions sessions, PartitionFinder finder, GroupProtocols protocols, Func<string, ShareGroupSettings> settingsOf)

@@ -6,8 +6,8 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>StreamsGroupTopologyDescriptionUpdate, key 93, version 0: stores the full description of a Streams topology.</summary>
 /// <remarks>
-/// Kafka hands descriptions to a Java plugin and has none by default. Ottla responds as Kafka does without one, and never
-/// requests a description in a heartbeat response, so clients do not send this.
+/// Kafka hands descriptions to a Java plugin and has none by default. Ottla responds as Kafka does without one, and never requests a
+/// description in a heartbeat response, so clients do not send this.
 /// </remarks>
 internal sealed class StreamsGroupTopologyDescriptionUpdate
     : IHandler<StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse>

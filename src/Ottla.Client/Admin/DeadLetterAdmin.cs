@@ -61,8 +61,8 @@ public sealed class DeadLetterAdmin
 
     /// <summary>Appends the records of a group's dead letters to the partitions they came from, as new records.</summary>
     /// <remarks>
-    /// Every consumer of those partitions sees them again. A record is taken from its partition if it is still there, and from
-    /// the letter's copy otherwise. Progress is committed after the records are written, so an interrupted call can repeat some.
+    /// Every consumer of those partitions sees them again. A record is taken from its partition if it is still there, and from the letter's
+    /// copy otherwise. Progress is committed after the records are written, so an interrupted call can repeat some.
     /// </remarks>
     /// <exception cref="BrokerException">The group does not exist or has no dead-letter topic, or a request has failed.</exception>
     public async Task<RedriveResult> Redrive(string groupId, RedriveOptions options, CancellationToken cancellationToken = default)

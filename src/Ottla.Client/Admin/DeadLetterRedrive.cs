@@ -11,8 +11,8 @@ namespace Ottla.Client.Admin;
 
 /// <summary>One run of <see cref="DeadLetterAdmin.Redrive"/>, with its two consumers and its producer.</summary>
 /// <remarks>
-/// It reads up to the end offsets from its start, so a record that fails again meanwhile is not sent back twice. Anyone who can
-/// write to the dead-letter topic can forge a letter, so only partitions that the group consumes are read and written.
+/// It reads up to the end offsets from its start, so a record that fails again meanwhile is not sent back twice. Anyone who can write to
+/// the dead-letter topic can forge a letter, so only partitions that the group consumes are read and written.
 /// </remarks>
 internal sealed class DeadLetterRedrive(AdminClient admin, ClientOptions client, NetworkPlatform platform, string group, RedriveOptions options)
     : IAsyncDisposable

@@ -24,12 +24,17 @@ internal sealed class KeyedSequencer
         }
         finally
         {
-            lock (_gate)
-            {
-                if (_last[key] == done.Task) _last.Remove(key);
-            }
-
-            done.SetResult();
+            Complete(key, done);
         }
+    }
+
+    private void Complete(string key, TaskCompletionSource done)
+    {
+        lock (_gate)
+        {
+            if (_last[key] == done.Task) _last.Remove(key);
+        }
+
+        done.SetResult();
     }
 }

@@ -8,8 +8,8 @@ namespace Ottla.Broker.Coordination.Share;
 
 /// <summary>One share group (KIP-932): its members, their target assignment, and the partitions that have state.</summary>
 /// <remarks>
-/// Owned by its shard's loop. Several members can have the same partition, so a member takes its target at once. Which
-/// records it gets is decided by the partition's leader.
+/// Owned by its shard's loop. Several members can have the same partition, so a member takes its target at once. Which records it gets is
+/// decided by the partition's leader.
 /// </remarks>
 internal sealed class ShareGroup(string id) : EpochGroup(id)
 {

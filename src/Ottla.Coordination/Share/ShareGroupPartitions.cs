@@ -14,8 +14,8 @@ internal sealed record ShareStateWork(IReadOnlyList<ShareStateOperation> Operati
 
 /// <summary>The group coordinator's half of creating, resetting and deleting the state of share partitions.</summary>
 /// <remarks>
-/// Owned by the shard's loop. Each change has three steps: a record of the intention, operations at the share coordinators,
-/// and a record of the result. While an intention is open, a deadline repeats the last two steps.
+/// Owned by the shard's loop. Each change has three steps: a record of the intention, operations at the share coordinators, and a record of
+/// the result. While an intention is open, a deadline repeats the last two steps.
 /// </remarks>
 /// <param name="table">The groups of the shard.</param>
 /// <param name="startWork">Has <see cref="PendingWork"/> of a group executed outside the loop, then calls <see cref="Complete"/>.</param>

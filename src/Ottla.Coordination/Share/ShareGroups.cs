@@ -9,8 +9,8 @@ namespace Ottla.Broker.Coordination.Share;
 
 /// <summary>ShareGroupHeartbeat and ShareGroupDescribe over the groups of one shard.</summary>
 /// <remarks>
-/// Owned by the shard's loop. A heartbeat decides on records and a response; <see cref="ShareReplay"/> changes the state. A
-/// partition is assigned only after its state is initialized (<see cref="ShareGroupPartitions"/>).
+/// Owned by the shard's loop. A heartbeat decides on records and a response; <see cref="ShareReplay"/> changes the state. A partition is
+/// assigned only after its state is initialized (<see cref="ShareGroupPartitions"/>).
 /// </remarks>
 internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partitions)
 {

@@ -4,8 +4,8 @@ namespace Ottla.Broker.Coordination.Share;
 
 /// <summary>The `simple` assignor of share groups. Pure.</summary>
 /// <remarks>
-/// Topics with the same subscribers are assigned together. Each of their partitions goes to the same number of members,
-/// the smallest that leaves no member without work, and members keep the partitions they have where the balance allows it.
+/// Topics with the same subscribers are assigned together. Each of their partitions goes to the same number of members, the smallest that
+/// leaves no member without work, and members keep the partitions they have where the balance allows it.
 /// </remarks>
 internal static class SimpleAssignor
 {

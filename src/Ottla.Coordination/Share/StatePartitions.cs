@@ -5,8 +5,8 @@ namespace Ottla.Broker.Coordination.Share;
 
 /// <summary>The partitions for which a share group has state at the share coordinators. Immutable.</summary>
 /// <remarks>
-/// The group coordinator records its intention here before it calls a share coordinator, and the result afterwards, so a
-/// new coordinator can finish what the previous one began.
+/// The group coordinator records its intention here before it calls a share coordinator, and the result afterwards, so a new coordinator
+/// can finish what the previous one began.
 /// </remarks>
 /// <param name="Initializing">Their state is being created.</param>
 /// <param name="Initialized">They have state, and can be assigned to members.</param>

@@ -9,8 +9,8 @@ namespace Ottla.Broker.Coordination.ShareState;
 
 /// <summary>The share coordinator of this node: one shard for each partition of `__share_group_state` that it leads.</summary>
 /// <remarks>
-/// Thread-safe: an operation runs on the loop of its shard. Leadership changes come from the metadata loop alone. A share
-/// partition that is coordinated elsewhere gets NOT_COORDINATOR; one whose shard is loading, COORDINATOR_LOAD_IN_PROGRESS.
+/// Thread-safe: an operation runs on the loop of its shard. Leadership changes come from the metadata loop alone. A share partition that is
+/// coordinated elsewhere gets NOT_COORDINATOR; one whose shard is loading, COORDINATOR_LOAD_IN_PROGRESS.
 /// </remarks>
 /// <param name="settings">Called when a shard starts, so that a node without share groups never reads these configs.</param>
 /// <param name="log">The partitions of `__share_group_state`.</param>

@@ -6,9 +6,9 @@ namespace Ottla.Broker.Coordination.ShareState;
 
 /// <summary>The state machine of one partition of `__share_group_state`.</summary>
 /// <remarks>
-/// Owned by its shard's loop. The topic is not compacted: each share partition gets a snapshot after a number of updates,
-/// and the log is deleted up to the oldest snapshot that is still needed. An idle share partition would hold that offset
-/// back forever, so it gets a new ("cold") snapshot from time to time.
+/// Owned by its shard's loop. The topic is not compacted: each share partition gets a snapshot after a number of updates, and the log is
+/// deleted up to the oldest snapshot that is still needed. An idle share partition would hold that offset back forever, so it gets a new
+/// ("cold") snapshot from time to time.
 /// </remarks>
 /// <param name="settings">Snapshot and prune intervals.</param>
 /// <param name="topics">Which partitions exist.</param>

@@ -23,8 +23,8 @@ internal readonly record struct StateRange(long First, long Last, DeliveryState 
     public bool IsValid => First >= 0 && Last >= First && Last < long.MaxValue;
 
     /// <summary>
-    /// Lays written ranges over stored ones and cuts the result at the start offset. Where they overlap, the higher
-    /// delivery count wins, then the higher state, as in Kafka. A write that arrives twice or late therefore undoes nothing.
+    /// Lays written ranges over stored ones and cuts the result at the start offset. Where they overlap, the higher delivery count wins,
+    /// then the higher state, as in Kafka. A write that arrives twice or late therefore undoes nothing.
     /// </summary>
     /// <param name="stored">Sorted and disjoint.</param>
     /// <param name="written">In any order.</param>

@@ -8,8 +8,8 @@ namespace Ottla.Broker.Coordination.Streams;
 
 /// <summary>A topology checked against the topics that exist: its tasks, or the reason why it has none yet. Immutable.</summary>
 /// <remarks>
-/// A subtopology has as many tasks, and its changelogs as many partitions, as its largest input topic. A repartition topic
-/// without a partition count of its own takes that of the topics it is copartitioned with, or else that of its largest writer.
+/// A subtopology has as many tasks, and its changelogs as many partitions, as its largest input topic. A repartition topic without a
+/// partition count of its own takes that of the topics it is copartitioned with, or else that of its largest writer.
 /// </remarks>
 internal sealed class ConfiguredTopology
 {

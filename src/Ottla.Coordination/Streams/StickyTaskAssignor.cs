@@ -12,9 +12,9 @@ internal sealed record AssignorInput(StreamsMember Member, TaskSet Previous, IEn
 
 /// <summary>The `sticky` assignor of streams groups. One instance computes one assignment.</summary>
 /// <remarks>
-/// Active tasks are balanced to within one per member: first the stateful ones among themselves, then all. Within that
-/// balance a task stays where it is, or else moves to a process that already has its state. Each standby goes to a process
-/// that does not have the task yet, preferring other values of the rack-aware tags.
+/// Active tasks are balanced to within one per member: first the stateful ones among themselves, then all. Within that balance a task stays
+/// where it is, or else moves to a process that already has its state. Each standby goes to a process that does not have the task yet,
+/// preferring other values of the rack-aware tags.
 /// </remarks>
 internal sealed class StickyTaskAssignor
 {

@@ -16,8 +16,8 @@ internal sealed record TaskOffsets(
 
 /// <summary>One streams group (KIP-1071): its topology, members and target assignment.</summary>
 /// <remarks>
-/// Owned by its shard's loop. A task is active in at most one member, and no process has the same task twice. Everything
-/// comes from records (<see cref="StreamsReplay"/>), except where a comment says that it is not stored.
+/// Owned by its shard's loop. A task is active in at most one member, and no process has the same task twice. Everything comes from records
+/// (<see cref="StreamsReplay"/>), except where a comment says that it is not stored.
 /// </remarks>
 internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup(id)
 {

@@ -17,8 +17,8 @@ internal sealed record StreamsHeartbeatResult(
 
 /// <summary>StreamsGroupHeartbeat and StreamsGroupDescribe over the groups of one shard.</summary>
 /// <remarks>
-/// Owned by the shard's loop. A heartbeat is checked completely before it decides on any record, and <see cref="StreamsReplay"/>
-/// changes the state. This file identifies the member and removes members; the assignment has a file of its own.
+/// Owned by the shard's loop. A heartbeat is checked completely before it decides on any record, and <see cref="StreamsReplay"/> changes
+/// the state. This file identifies the member and removes members; the assignment has a file of its own.
 /// </remarks>
 internal sealed partial class StreamsGroups(GroupTable table)
 {

@@ -147,8 +147,8 @@ internal static class LogReader
         }
     }
 
-    /// <summary>Walks over the batches that a listing asks for, and returns where they end. If there are none, the offset is that of
-    /// the batch at <paramref name="start"/>.</summary>
+    /// <summary>Walks over the batches that a listing asks for, and returns where they end. If there are none, the offset is that of the
+    /// batch at <paramref name="start"/>.</summary>
     private static (int Position, long NextOffset) List(Segment segment, IStorageFile file, int start, SegmentEnd end, in Request request)
     {
         var headers = request.Listing!.Headers;

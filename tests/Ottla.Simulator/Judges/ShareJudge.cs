@@ -14,8 +14,8 @@ namespace Ottla.Simulator.Judges;
 
 /// <summary>Watches every delivery of a share partition: no record has two holders, and no accepted record returns.</summary>
 /// <remarks>
-/// It observes the brokers, because a client cannot tell when its lock was lost. A leader that was deposed without noticing can
-/// still deliver what its successor has completed, as in Kafka, so deliveries in older leader epochs are not violations.
+/// It observes the brokers, because a client cannot tell when its lock was lost. A leader that was deposed without noticing can still
+/// deliver what its successor has completed, as in Kafka, so deliveries in older leader epochs are not violations.
 /// </remarks>
 [SuppressMessage("Naming", "SA1313", Justification = "Harmony finds the instance and the result by these names.")]
 internal sealed class ShareJudge

@@ -9,9 +9,9 @@ namespace Ottla.Broker.Metrics.Sources;
 
 /// <summary>The backlog of each share group, for dashboards and autoscalers. Kafka has none of these metrics.</summary>
 /// <remarks>
-/// A group's coordinator reports lag and age, also for a group without members. The records in flight are reported by each
-/// partition's leader, and as 0 by the coordinator, so their sum over all brokers always exists. Nothing is collected until
-/// the metrics are read; a reading that takes too long shows the previous one.
+/// A group's coordinator reports lag and age, also for a group without members. The records in flight are reported by each partition's
+/// leader, and as 0 by the coordinator, so their sum over all brokers always exists. Nothing is collected until the metrics are read;
+/// a reading that takes too long shows the previous one.
 /// </remarks>
 internal sealed class ShareGroupMetrics : IMetricSource
 {

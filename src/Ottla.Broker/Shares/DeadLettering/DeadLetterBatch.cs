@@ -12,8 +12,8 @@ namespace Ottla.Broker.Shares.DeadLettering;
 
 /// <summary>Builds one batch of dead letters from the records of a source partition.</summary>
 /// <remarks>
-/// Reads the log, and decompresses. Transaction markers and holes get no letter. A record that was deleted, cannot be decoded
-/// or is too large for the dead-letter topic gets a letter without its contents.
+/// Reads the log, and decompresses. Transaction markers and holes get no letter. A record that was deleted, cannot be decoded or is too
+/// large for the dead-letter topic gets a letter without its contents.
 /// </remarks>
 /// <param name="key">The share partition.</param>
 /// <param name="source">Its log.</param>

@@ -21,8 +21,8 @@ internal readonly record struct BatchOffsets(long First, long Last, bool IsAbort
 internal sealed partial class InFlightRecords
 {
     /// <summary>
-    /// No new records are acquired while there are this many ranges. Acknowledgements can then still split a window and one
-    /// oversized batch, and the total stays below <see cref="ShareStateShard.RangesMax"/>.
+    /// No new records are acquired while there are this many ranges. Acknowledgements can then still split a window and one oversized
+    /// batch, and the total stays below <see cref="ShareStateShard.RangesMax"/>.
     /// </summary>
     public const int RangesMax = 10_000;
 
@@ -96,8 +96,8 @@ internal sealed partial class InFlightRecords
 
     /// <summary>The first offset that the in-flight window does not admit.</summary>
     /// <remarks>
-    /// As in Kafka, the window begins at the start offset. With a retry backoff, a delayed record would hold it there and
-    /// stop the queue, so the window then counts only the records that are neither complete nor delayed.
+    /// As in Kafka, the window begins at the start offset. With a retry backoff, a delayed record would hold it there and stop the queue,
+    /// so the window then counts only the records that are neither complete nor delayed.
     /// </remarks>
     private long WindowEnd(ShareGroupSettings settings)
     {
@@ -178,8 +178,8 @@ internal sealed partial class InFlightRecords
         }
 
         /// <summary>
-        /// From half of the delivery limit on, each delivery takes half as many records as the one before, and the last takes
-        /// one. A record that always fails then does not use up the deliveries of its neighbors.
+        /// From half of the delivery limit on, each delivery takes half as many records as the one before, and the last takes one.
+        /// A record that always fails then does not use up the deliveries of its neighbors.
         /// </summary>
         private readonly int? NarrowedSize(in InFlightRange range)
         {

@@ -6,9 +6,9 @@ namespace Ottla.Broker.Shares.InFlight;
 
 /// <summary>The state machine of a share partition: which records are available, locked or complete.</summary>
 /// <remarks>
-/// It does no I/O and reads no clock; its owner serializes the calls. A change takes effect at once and is marked for the
-/// next write to the share coordinator (<see cref="TakeChanges"/>). The owner confirms an acknowledgement only after that
-/// write, so a failed write needs no rollback: the changes are written again. Acquiring is in a file of its own.
+/// It does no I/O and reads no clock; its owner serializes the calls. A change takes effect at once and is marked for the next write to the
+/// share coordinator (<see cref="TakeChanges"/>). The owner confirms an acknowledgement only after that write, so a failed write needs no
+/// rollback: the changes are written again. Acquiring is in a file of its own.
 /// </remarks>
 internal sealed partial class InFlightRecords
 {

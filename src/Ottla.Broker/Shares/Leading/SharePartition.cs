@@ -10,9 +10,9 @@ namespace Ottla.Broker.Shares.Leading;
 
 /// <summary>One share partition at its leader: drives <see cref="InFlightRecords"/> with the log, timers and the share coordinator.</summary>
 /// <remarks>
-/// Any thread, under one lock. It is loaded at the first fetch, and closed when this broker stops leading, when the
-/// coordinator fences it, or when no session uses it and nothing is pending. A closed instance is never reused: the next fetch
-/// loads a new one. This file has its life cycle and waiters; reading and storing have files of their own.
+/// Any thread, under one lock. It is loaded at the first fetch, and closed when this broker stops leading, when the coordinator fences it,
+/// or when no session uses it and nothing is pending. A closed instance is never reused: the next fetch loads a new one.
+/// This file has its life cycle and waiters; reading and storing have files of their own.
 /// </remarks>
 /// <param name="key">Which one it is.</param>
 /// <param name="partition">The partition, which this broker leads.</param>

@@ -23,8 +23,8 @@ internal sealed class SessionPartition(TopicIdPartition id)
 
 /// <summary>A member's session at this broker: the partitions that it fetches, and the owner of its record locks.</summary>
 /// <remarks>
-/// Any thread. The epoch orders a member's requests, but two connections can use one session, so it has a lock. That lock is
-/// taken before those of share partitions.
+/// Any thread. The epoch orders a member's requests, but two connections can use one session, so it has a lock. That lock is taken before
+/// those of share partitions.
 /// </remarks>
 internal sealed class ShareSession
 {

@@ -10,8 +10,8 @@ namespace Ottla.Broker.Shares.State;
 
 /// <summary>Carries operations to share coordinators on other brokers, many in one request.</summary>
 /// <remarks>
-/// Any thread. A broker serves one request of a connection at a time, so each connection has one request in flight, and the
-/// operations that arrive meanwhile share the next one. Bounded by the callers: a share partition has one write in flight.
+/// Any thread. A broker serves one request of a connection at a time, so each connection has one request in flight, and the operations that
+/// arrive meanwhile share the next one. Bounded by the callers: a share partition has one write in flight.
 /// </remarks>
 /// <param name="newLinks">Creates the connections of one lane.</param>
 /// <param name="fault">Ends the process after a bug.</param>

@@ -3,7 +3,8 @@ using Ottla.Network.Connections;
 using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
-using ResultsByPartition = System.Collections.Generic.IEnumerable<(Ottla.Protocol.Primitives.Uuid Topic, int Partition, Ottla.Broker.Coordination.ShareState.ShareStateResult Result)>;
+using ResultsByPartition = System.Collections.Generic.IEnumerable<
+    (Ottla.Protocol.Primitives.Uuid Topic, int Partition, Ottla.Broker.Coordination.ShareState.ShareStateResult Result)>;
 
 namespace Ottla.Broker.Shares.State;
 
