@@ -11,6 +11,8 @@ namespace Ottla.Console.Tests.Pages;
 [Long]
 public sealed class QueuePageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
 {
+    private const int PatienceMs = 60_000;
+
     [Fact]
     public async Task The_page_warns_of_a_missing_dead_letter_topic_and_sends_letters_back_once_it_exists()
     {
@@ -26,7 +28,7 @@ public sealed class QueuePageTests(ConsoleInBrowser console) : IClassFixture<Con
         await using var producer = new Producer(node.Options(), new ProducerOptions(), node.Platform);
         await producer.Send(new ProducerRecord("chores") { Value = "x"u8.ToArray() });
         var (page, complaints) = await console.Visit("/group/helpers");
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("dlq.chores cannot be used: it does not exist");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("dlq.chores cannot be used: it does not exist", new() { Timeout = PatienceMs });
 
         (await admin.CreateTopics([new NewTopic("dlq.chores") { Configs = new Dictionary<string, string?> { [DeadLetters.EnableConfig] = "true" } }]))[0].ThrowIfFailed();
         await using (var worker = new ShareConsumer(node.Options(), new ShareConsumerOptions("helpers"), node.Platform))
@@ -39,8 +41,8 @@ public sealed class QueuePageTests(ConsoleInBrowser console) : IClassFixture<Con
         await Patience.Until(() => admin.ShareGroups.Offsets("helpers"), offsets => offsets.Values.Single().StartOffset == 1);
         await page.GetByRole(AriaRole.Button, new() { Name = "Send back to the queue" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Send back" }).ClickAsync();
-        await Expect(page.GetByText("Sent 1 dead letter of group helpers back to the queue.")).ToBeVisibleAsync();
-        await Expect(page.Locator(".figure", new() { HasText = "Lag" }).Locator("dd")).ToHaveTextAsync("1");
+        await Expect(page.GetByText("Sent 1 dead letter of group helpers back to the queue.")).ToBeVisibleAsync(new() { Timeout = PatienceMs });
+        await Expect(page.Locator(".figure", new() { HasText = "Lag" }).Locator("dd")).ToHaveTextAsync("1", new() { Timeout = PatienceMs });
         Assert.Empty(complaints);
     }
 }

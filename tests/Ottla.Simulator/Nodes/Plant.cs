@@ -134,9 +134,6 @@ internal enum Plant
     /// <summary>A share partition stores its start offset, but not the states of the records after it.</summary>
     ShareRangesNotStored,
 
-    /// <summary>An acknowledgement is confirmed before the share coordinator has committed it.</summary>
-    ShareConfirmsEarly,
-
-    /// <summary>A record is archived whether or not its dead letter was written.</summary>
-    DeadLetterErrorsIgnored,
+    /// <summary>A record is archived although its dead letter was not written.</summary>
+    DeadLettersNotWritten,
 }

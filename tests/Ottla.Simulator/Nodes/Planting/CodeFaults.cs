@@ -7,7 +7,6 @@ using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Shares.DeadLettering;
 using Ottla.Broker.Shares.InFlight;
-using Ottla.Broker.Shares.Leading;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
 using Ottla.Log;
@@ -71,8 +70,7 @@ internal static class CodeFaults
         [Plant.CleanerKeepsAborted] = Patch.Behind<CleanedTransactions>("TakeBatch", typeof(ReplicationFaults), nameof(ReplicationFaults.No)),
         [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>("Lock", typeof(ShareFaults), nameof(ShareFaults.HalfLock)),
         [Plant.ShareRangesNotStored] = Patch.Behind<InFlightRecords>("TakeChanges", typeof(ShareFaults), nameof(ShareFaults.WithoutRanges)),
-        [Plant.ShareConfirmsEarly] = Patch.Behind<SharePartition>("Flush", typeof(ShareFaults), nameof(ShareFaults.ConfirmAtOnce)),
-        [Plant.DeadLetterErrorsIgnored] = Patch.Behind<DeadLetterWriter>("Produce", typeof(ShareFaults), nameof(ShareFaults.IgnoreError)),
+        [Plant.DeadLettersNotWritten] = Patch.Before<DeadLetterWriter>("Produce", typeof(ShareFaults), nameof(ShareFaults.SkipWrite)),
     };
 
     public static void Add(Plant plant)

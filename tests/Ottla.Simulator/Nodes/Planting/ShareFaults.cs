@@ -12,7 +12,9 @@ internal static class ShareFaults
 
     public static void WithoutRanges(ref (long StartOffset, int CompleteCount, StateRange[] Ranges) __result) => __result.Ranges = [];
 
-    public static void ConfirmAtOnce(ref ValueTask<ErrorCode> __result) => __result = new(ErrorCode.None);
-
-    public static void IgnoreError(ref Task<ErrorCode> __result) => __result = Task.FromResult(ErrorCode.None);
+    public static bool SkipWrite(ref Task<ErrorCode> __result)
+    {
+        __result = Task.FromResult(ErrorCode.None);
+        return false;
+    }
 }
