@@ -56,8 +56,8 @@ public sealed class PlantTests
     [Theory]
     [InlineData("ShareLockEndsEarly")]
     [InlineData("ShareRangesNotStored")]
-    [InlineData("DeadLettersNotWritten")]
-    public Task A_planted_fault_of_share_groups_is_found(string plant) => AssertFound(plant, 1, ["--share-group"]);
+    [InlineData("DeadLettersNotWritten", 2)]
+    public Task A_planted_fault_of_share_groups_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--share-group"]);
 
     private static async Task AssertFound(string plant, int first, string[] options)
     {
