@@ -26,7 +26,7 @@ public static class WithoutEffect
         group.streams.assignor.offload.,streams.assignor.offload. assignments are computed on the event loop that owns the group
         num.network.threads,num.io.threads,background.threads,group.coordinator.threads,group.coordinator.background. all work shares one thread per processor
         num.replica.alter.log.dirs.threads moves between log directories use the shared threads, limited by replica.alter.log.dirs.io.max.bytes.per.second
-        fetch.purgatory.,producer.purgatory.,delete.records.purgatory. delayed requests leave nothing behind to purge
+        fetch.purgatory.,share.fetch.purgatory.,producer.purgatory.,delete.records.purgatory. delayed requests leave nothing behind to purge
         queued.max.requests each connection processes one request at a time, and queued.max.request.bytes limits their total size
         socket.connection.setup. connections to other nodes have a fixed timeout of 10 seconds
         request.timeout.ms,controller.socket.timeout.ms requests between nodes have their own timeouts, of at most 30 seconds

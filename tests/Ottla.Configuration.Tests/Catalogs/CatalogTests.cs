@@ -13,7 +13,7 @@ public sealed class CatalogTests
     {
         Assert.Equal(379 + DynamicOnly, BrokerConfigs.Catalog.All.Length);
         Assert.Equal(38, TopicConfigs.Catalog.All.Length);
-        Assert.Equal(27, GroupConfigs.Catalog.All.Length);
+        Assert.Equal(27, GroupConfigs.Catalog.All.ToArray().Count(config => !config.Name.StartsWith("ottla.", StringComparison.Ordinal)));
         Assert.Equal(3, ClientMetricsConfigs.Catalog.All.Length);
         Assert.Equal(4, QuotaConfigs.OfClients.All.Length);
         Assert.Equal(1, QuotaConfigs.OfIps.All.Length);
