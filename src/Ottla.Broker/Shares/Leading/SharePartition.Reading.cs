@@ -126,7 +126,7 @@ internal sealed partial class SharePartition
         var length = 0;
         for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= ranges[^1].LastOffset); i++) length += _listing.Headers[i].SizeInBytes;
         file.Truncate(length);
-        file.Owner = partition;
+        (file.Owner, file.Reads) = (partition, partition.Directory?.Reads);
         acquisition = new(ErrorCode.None, file, ranges);
         return true;
     }

@@ -65,7 +65,7 @@ internal sealed class FetchOperation(
 
                 // A share partition that was attached just now does not know this waiter yet.
                 if (!places.Where((place, i) => _entries[i].Attached is { } attached && attached != place.At).Any())
-                    await waiter.Signalled.ConfigureAwait(false);
+                    await waiter;
             }
         }
         finally
