@@ -193,7 +193,7 @@ public sealed class SettingsTests
     [InlineData("listener.name.plaintext.sasl.enabled.mechanism=PLAIN", "sasl.enabled.mechanism")]
     public void A_security_setting_that_cannot_be_applied_is_refused(string line, string named)
     {
-        var loaded = Load($"{OneNode}\n{line}");
+        var loaded = Load($"{OneNode}\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n{line}");
         Assert.Null(loaded.Settings);
         Assert.Contains(named, Assert.Single(loaded.Errors));
     }
