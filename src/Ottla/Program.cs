@@ -5,6 +5,7 @@ using Ottla.Runtime.Platform;
 
 // before the first socket is made: the runtime reads the setting once
 OsTransport.InlineCompletions();
+ProcessMemory.IsOwnProcess = true;
 
 // called by the name of one of Kafka's tools (ottla tools link), it is that tool
 if (Verbs.CalledBy(new OsProgram().InvokedAs) is { } verb) args = [verb, .. args];

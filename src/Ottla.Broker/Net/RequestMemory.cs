@@ -272,7 +272,7 @@ internal sealed partial class RequestMemory : IDisposable
         if (!_large.IsEmpty && Interlocked.Exchange(ref _isKeeping, 1) == 0) CollectLater();
         if (dropped < CollectAfterBytes) return;
         Interlocked.Exchange(ref _dropped, 0);
-        ProcessMemory.GiveBack();
+        ProcessMemory.GiveBackIfOwnProcess();
     }
 
     [LoggerMessage(EventId = 1104, Level = LogLevel.Warning, Message =

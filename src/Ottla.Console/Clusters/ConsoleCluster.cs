@@ -28,7 +28,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     private readonly Recent<ClusterMetadata> _metadata = new(options.Platform.Time);
 
     // a visitor who stays asks again before that: nothing stops the process while somebody looks
-    private readonly LoadingGarbage _garbage = new(options.Platform.Time, ProcessMemory.GiveBack, most: 10_000, TimeSpan.FromSeconds(20));
+    private readonly LoadingGarbage _garbage = new(options.Platform.Time, ProcessMemory.GiveBackIfOwnProcess, most: 10_000, TimeSpan.FromSeconds(20));
 
     public bool IsReadOnly => options.IsReadOnly;
 

@@ -14,5 +14,5 @@ internal sealed record ShardOptions(string Topic, string Keys, int CommitTimeout
     private const int RecordsMax = 50_000;
 
     /// <summary>Collects what the reading of large logs leaves behind, a moment after the last of them.</summary>
-    public static LoadingGarbage NewGarbage(TimeProvider time) => new(time, ProcessMemory.GiveBack, RecordsMax, TimeSpan.FromSeconds(2));
+    public static LoadingGarbage NewGarbage(TimeProvider time) => new(time, ProcessMemory.GiveBackIfOwnProcess, RecordsMax, TimeSpan.FromSeconds(2));
 }

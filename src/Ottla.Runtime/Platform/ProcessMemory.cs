@@ -15,6 +15,15 @@ public static partial class ProcessMemory
     /// be gone through, some 100 ms for 100,000 partitions: for after the storm.</summary>
     public static void GiveBack() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 
+    /// <summary>Whether the process is Ottla's own program. It is false where an application embeds a node.</summary>
+    public static bool IsOwnProcess { get; set; }
+
+    /// <summary>Calls <see cref="GiveBack()"/> unless that would pause an application that embeds the node.</summary>
+    public static void GiveBackIfOwnProcess()
+    {
+        if (IsOwnProcess) GiveBack();
+    }
+
     /// <summary>Gives back the pages of the program's files: for after the start, which runs through most of the program once.</summary>
     /// <remarks>
     /// Linux maps sixteen pages around each one that is touched, so this is half of what a node at rest would hold. They stay in the system's cache, and the
