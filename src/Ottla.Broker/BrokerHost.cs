@@ -20,6 +20,9 @@ public sealed record BrokerHost(IFileSystem Files, ITransport Transport, TimePro
     /// <summary>Where the turns of the node's loops run.</summary>
     public ILoopScheduler Loops { get; init; } = PoolScheduler.Shared;
 
+    /// <summary>The clock of the quorum and of the node's registration, if <see cref="Time"/> can jump: a jump must not fence the node.</summary>
+    internal TimeProvider? MembershipTime { get; init; }
+
     /// <summary>Somebody can read the node's metrics: its requests are timed.</summary>
     public bool IsMeasured { get; init; }
 

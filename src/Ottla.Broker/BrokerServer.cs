@@ -56,12 +56,13 @@ public sealed partial class BrokerServer : IAsyncDisposable
         if (host.IsMeasured) _meter = new RequestMeter(host.Time);
         var node = settings.Node;
         _place = QuorumPlace.Of(settings, security.ToControllers, ClusterId, directories.MetadataDirectoryId);
-        _controller = directories.OpenController(settings, host, _place, LeaderIs);
+        var memberHost = host with { Time = host.MembershipTime ?? host.Time };
+        _controller = directories.OpenController(settings, memberHost, _place, LeaderIs);
         _cluster = new PublishedMetadata(ClusterId, settings.NodeId);
         _dynamic = new DynamicSettings(settings);
         var loggers = new BrokerLoggers(host.Levels);
         var local = node.IsController ? new LocalController(node.ControllerListenerNames[0], _stopping.Token) : null;
-        _member = new ClusterMember(settings, host, security, _cluster.Reached, local, node.IsController ? Fence : null);
+        _member = new ClusterMember(settings, memberHost, security, _cluster.Reached, local, node.IsController ? Fence : null);
         var parts = new NodeParts(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, security, _stopping.Token);
         _securityWiring = new SecurityWiring(parts);
         if (node.IsBroker) _broker = new BrokerRole(parts);

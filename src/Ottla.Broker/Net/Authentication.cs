@@ -55,7 +55,7 @@ internal sealed class Authentication(ListenerSecurity security, IByteStream stre
     public async ValueTask<bool> Begin()
     {
         StartDeadline();
-        if (stream is not TlsStream tls) return true;
+        if (context.Stream is not TlsStream tls) return true;
         try
         {
             await tls.AuthenticateAsServer(security.Tls!.Current, security.ClientAuth).ConfigureAwait(false);

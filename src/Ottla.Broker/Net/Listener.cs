@@ -182,6 +182,7 @@ internal sealed partial class Listener : IDisposable
     private void Welcome(IByteStream stream)
     {
         var number = Interlocked.Increment(ref _number);
+        var filter = stream as IPlaintextFilter;
         if (Security?.Tls is not null) stream = new TlsStream(stream);
         var context = new RequestContext
         {
@@ -193,6 +194,7 @@ internal sealed partial class Listener : IDisposable
             Authorizer = Authorizer,
             Clock = Meter is null ? null : new RequestClock(Meter),
         };
+        if (filter is not null) stream = filter.Wrap(stream);
         var connection = new Connection(stream, _endpoints, context, _limits, _time, _badInput, _log) { Security = Security };
 
         // The entry must exist before the connection can end. Its first request may block, so it must not run inside the accept loop.

@@ -43,7 +43,8 @@ internal sealed partial class NodeSecurity : IDisposable
         TokenSecret = DelegationTokenSecret.Of(_config.Static);
         _saslParts = new(new ScramAccounts(() => CommittedImage(), TokenSecret, _environment), CreateValidator, JavaPattern.Translate);
         if (AuthorizerCheck.IsConfigured(_config.Static)) Authorizer = new(_config.Static, _log);
-        ToBrokers = ToControllers = new(host.Transport, host.Time, host.Random, host.Fault);
+        ToBrokers = new(host.Transport, host.Time, host.Random, host.Fault);
+        ToControllers = ToBrokers with { Time = host.MembershipTime ?? host.Time };
     }
 
     /// <summary>Null if no authorizer is configured.</summary>

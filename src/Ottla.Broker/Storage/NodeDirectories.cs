@@ -107,7 +107,7 @@ internal sealed class NodeDirectories : IDisposable
         {
             var service = ControllerService.Open(new ControllerServiceOptions
             {
-                Context = _context,
+                Context = _context with { Time = host.Time },
                 MetadataLogDir = _properties.MetadataLogDir,
                 Settings = SettingsOf(settings, host),
                 StaticVoters = ControllerServiceOptions.VotersOf(settings.Node),

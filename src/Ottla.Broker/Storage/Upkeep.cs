@@ -30,6 +30,13 @@ internal sealed class Upkeep : IDisposable
         return _loop.Run(static () => true);
     }
 
+    /// <summary>Applies retention now, without waiting for `log.retention.check.interval.ms`.</summary>
+    public Task ApplyRetention() => _loop.Run(() =>
+    {
+        if (!_stopped) _directories.ApplyRetention();
+        return true;
+    });
+
     public void Dispose() => _timer.Dispose();
 
     private void Wake()

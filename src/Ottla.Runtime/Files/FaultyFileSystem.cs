@@ -29,10 +29,18 @@ public enum FileOperation
 /// Reading the whole of a file counts as an opening and a read.</remarks>
 public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before) : IFileSystem
 {
+    /// <summary>Called with each file that was opened and each lock that was taken, so that a killed node's can be closed.</summary>
+    public Action<IDisposable>? Opened { get; init; }
+
+    /// <summary>Called with a file of <see cref="Opened"/> when it is closed.</summary>
+    public Action<IDisposable>? Closed { get; init; }
+
     public IStorageFile Open(string path, OpenFor mode)
     {
         before(new(FileOperation.Open, path));
-        return new File(inner.Open(path, mode), path, before);
+        var file = new File(inner.Open(path, mode), path, before, Closed);
+        Opened?.Invoke(file);
+        return file;
     }
 
     public bool FileExists(string path) => inner.FileExists(path);
@@ -107,7 +115,9 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
     public IDisposable? TryLock(string path)
     {
         before(new(FileOperation.Lock, path));
-        return inner.TryLock(path);
+        var held = inner.TryLock(path);
+        if (held is not null) Opened?.Invoke(held);
+        return held;
     }
 
     /// <summary>A flush that fails is another fault than whatever made it fail, as on a real disk.</summary>
@@ -123,7 +133,7 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
         }
     }
 
-    private sealed class File(IStorageFile inner, string path, Action<FileCall> before) : IStorageFile
+    private sealed class File(IStorageFile inner, string path, Action<FileCall> before, Action<IDisposable>? closed) : IStorageFile
     {
         public long Length
         {
@@ -164,6 +174,10 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
             inner.Flush();
         }
 
-        public void Dispose() => inner.Dispose();
+        public void Dispose()
+        {
+            inner.Dispose();
+            closed?.Invoke(this);
+        }
     }
 }

@@ -77,6 +77,9 @@ internal sealed class ReplicationFeature : BrokerFeature
         }
     }
 
+    /// <inheritdoc cref="Upkeep.ApplyRetention"/>
+    public Task ApplyRetention() => _upkeep.ApplyRetention();
+
     public override IEnumerable<Endpoint> Endpoints() => [Serve.With<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderEpoch>(new(Finder))];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
