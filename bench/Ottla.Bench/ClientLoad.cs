@@ -2,50 +2,71 @@ using System.Diagnostics;
 using System.Globalization;
 using Confluent.Kafka;
 using Ottla.Client;
-using Ottla.Client.Consuming;
-using Ottla.Client.Producing;
-using Ottla.Client.Settings;
-using Ottla.Network;
-using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Platform;
 
 namespace Ottla.Bench;
 
-/// <summary>Writes records of 1 KiB and reads them back, with Ottla's client or with Confluent.Kafka, and says what that cost the client's process.</summary>
-/// <remarks>`dotnet run -c Release --project bench/Ottla.Bench -- client ottla|confluent HOST:PORT RECORDS`; rounds of a tenth warm up for ten seconds.
-/// Both are idempotent with acks=all, linger.ms=5 and batch.size=16384, as Kafka's own producer is by default; every record that is read is checked.</remarks>
+/// <summary>Writes records of 1 KiB and reads them back with Ottla's typed client and with Confluent.Kafka, and compares the CPU time per record.</summary>
+/// <remarks>
+/// `dotnet run -c Release --project bench/Ottla.Bench -- client HOST:PORT RECORDS`. The clients take turns, and each tries several batch settings.
+/// The result compares the medians of each client's best setting. Both are idempotent with acks=all, send byte arrays, and verify checksums and values.
+/// </remarks>
 internal static class ClientLoad
 {
     private const int Partitions = 3;
     private const int RecordBytes = 1024;
-    private const int LingerMs = 5;
-    private const int BatchBytes = 16_384;
+    private const int Rounds = 3;
 
-    private static readonly TimeSpan _warmup = TimeSpan.FromSeconds(10);
-
+    private static readonly Setting[] _settings = [new(256 << 10, 5, 4 << 20), new(256 << 10, 5, 32 << 20), new(1_000_000, 20, 32 << 20)];
     private static readonly byte[] _payload = Payload();
 
-    public static async Task Run(string client, string server, int records)
+    public static async Task Run(string server, int records)
     {
-        OsTransport.InlineCompletions();
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < _warmup;) await Round(client, server, records / 10, "warm-up");
-        await Round(client, server, records, client);
+        // this program turns tiered compilation off for its load generators, but a client is to be measured as applications run it
+        if (Environment.GetEnvironmentVariable("DOTNET_TieredCompilation") is null)
+        {
+            using var tiered = Process.Start(
+                new ProcessStartInfo(Environment.ProcessPath!, ["client", server, $"{records}"]) { Environment = { ["DOTNET_TieredCompilation"] = "1" } })!;
+            await tiered.WaitForExitAsync();
+            Environment.ExitCode = tiered.ExitCode;
+            return;
+        }
+
+        await using var kafka = new KafkaClient(server);
+        var results = new List<(string Work, bool IsOttla, Setting Setting, double Microseconds)>();
+        for (var round = 0; round <= Rounds; round++)
+        {
+            foreach (var (setting, isOttla) in _settings.SelectMany(_ => (bool[])[true, false], (setting, isOttla) => (setting, isOttla)))
+            {
+                var topic = $"client-{Guid.NewGuid():N}";
+                await kafka.Admin.CreateTopicAsync(topic, Partitions);
+                // the first round only warms up
+                var produce = await Measure(records, () => isOttla ? Produce(kafka, topic, records, setting) : ProduceByConfluent(server, topic, records, setting));
+                var consume = await Measure(records, () => isOttla ? Consume(kafka, topic, records) : ConsumeByConfluent(server, topic, records));
+                await kafka.Admin.DeleteTopicAsync(topic);
+                if (round > 0) results.AddRange([("produce", isOttla, setting, produce), ("consume", isOttla, setting, consume)]);
+            }
+        }
+
+        foreach (var work in results.GroupBy(result => result.Work))
+        {
+            var (ottla, confluent) = (Best(true), Best(false));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"{work.Key}: Ottla.Client {ottla.Median:F2} us with {ottla.Setting}, Confluent.Kafka {confluent.Median:F2} us with {confluent.Setting}, "
+                + $"ratio {ottla.Median / confluent.Median:F2}"));
+
+            (Setting Setting, double Median) Best(bool isOttla) => work.Where(result => result.IsOttla == isOttla)
+                .GroupBy(result => result.Setting, (setting, runs) => (setting, median: runs.Select(run => run.Microseconds).Order().ElementAt(Rounds / 2)))
+                .MinBy(candidate => candidate.median);
+        }
     }
 
-    private static async Task Round(string client, string server, int records, string name)
+    /// <summary>Microseconds of this process's CPU time per record.</summary>
+    private static async Task<double> Measure(int records, Func<Task> work)
     {
-        var topic = $"client-{Guid.NewGuid():N}";
-        await Measure($"{name} produce", records, () => client == "ottla" ? Produce(server, topic, records) : ProduceByConfluent(server, topic, records));
-        await Measure($"{name} consume", records, () => client == "ottla" ? Consume(server, topic, records) : ConsumeByConfluent(server, topic, records));
-    }
-
-    private static async Task Measure(string name, int records, Func<Task> work)
-    {
-        var (clock, cpu) = (Stopwatch.StartNew(), Environment.CpuUsage.TotalTime);
+        GC.Collect();
+        var cpu = Environment.CpuUsage.TotalTime;
         await work();
-        var used = Environment.CpuUsage.TotalTime - cpu;
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"{name}: {records / clock.Elapsed.TotalSeconds:N0} records/s, {used.TotalMicroseconds / records:F2} us of CPU a record"));
+        return (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / records;
     }
 
     private static byte[] Payload()
@@ -60,45 +81,33 @@ internal static class ClientLoad
         if (!value.SequenceEqual(_payload)) throw new InvalidDataException("a record came back that was not sent");
     }
 
-    private static (ClientOptions Options, NetworkPlatform Platform, OsTransport Transport) Connect(string server)
+    private static async Task Produce(KafkaClient kafka, string topic, int records, Setting setting)
     {
-        var transport = new OsTransport();
-        return (new ClientOptions { BootstrapServers = BootstrapServers.Parse(server) }, new NetworkPlatform(transport, TimeProvider.System, new Random(1)), transport);
+        await using var producer = kafka.CreateProducer<string, byte[]>(options =>
+            (options.BatchSize, options.Linger, options.BufferSize) = (setting.BatchBytes, TimeSpan.FromMilliseconds(setting.LingerMs), setting.BufferBytes));
+        for (var i = 0; i < records; i++) await producer.EnqueueAsync(new(topic, null, _payload) { Partition = i % Partitions });
+        await producer.FlushAsync();
     }
 
-    private static async Task Produce(string server, string topic, int records)
+    private static async Task Consume(KafkaClient kafka, string topic, int records)
     {
-        var (options, platform, transport) = Connect(server);
-        using (transport)
+        await using var consumer = kafka.CreateConsumer<string, byte[]>(topic);
+        consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new KafkaPartition(topic, partition)));
+        var read = 0;
+        await foreach (var record in consumer.ConsumeAsync())
         {
-            var deliveries = new Deliveries(records);
-            await using var producer = new Producer(options, new ProducerOptions { LingerMs = LingerMs, BatchSizeBytes = BatchBytes }, platform);
-            for (var i = 0; i < records; i++) await producer.Enqueue(new ProducerRecord(topic) { Partition = i % Partitions, Value = _payload }, deliveries);
-            await deliveries.Done;
+            Check(record.Value);
+            if (++read == records) break;
         }
     }
 
-    private static async Task Consume(string server, string topic, int records)
+    private static async Task ProduceByConfluent(string server, string topic, int records, Setting setting)
     {
-        var (options, platform, transport) = Connect(server);
-        using (transport)
+        var config = new ProducerConfig
         {
-            await using var consumer = new Consumer(options, new ConsumerOptions(), platform);
-            consumer.Assign(Enumerable.Range(0, Partitions).ToDictionary(p => new Ottla.Protocol.Primitives.TopicPartition(topic, p), _ => (StartAt?)StartAt.Earliest));
-            for (var read = 0; read < records;)
-            {
-                foreach (var record in await consumer.Poll(1_000))
-                {
-                    Check(record.Value!.Value.Span);
-                    read++;
-                }
-            }
-        }
-    }
-
-    private static async Task ProduceByConfluent(string server, string topic, int records)
-    {
-        var config = new ProducerConfig { BootstrapServers = server, Acks = Confluent.Kafka.Acks.All, EnableIdempotence = true, LingerMs = LingerMs, BatchSize = BatchBytes };
+            BootstrapServers = server, Acks = Acks.All, EnableIdempotence = true, LingerMs = setting.LingerMs, BatchSize = setting.BatchBytes,
+            QueueBufferingMaxKbytes = setting.BufferBytes >> 10, DeliveryReportFields = "none",
+        };
         using var producer = new ProducerBuilder<Null, byte[]>(config).Build();
         var delivered = 0;
         // the callback runs on a thread that the end of the producer waits for
@@ -131,7 +140,7 @@ internal static class ClientLoad
 
     private static Task ConsumeByConfluent(string server, string topic, int records)
     {
-        var config = new ConsumerConfig { BootstrapServers = server, GroupId = topic, EnableAutoCommit = false, CheckCrcs = true };
+        var config = new ConsumerConfig { BootstrapServers = server, GroupId = topic, CheckCrcs = true, FetchQueueBackoffMs = 10 };
         using var consumer = new ConsumerBuilder<Ignore, byte[]>(config).Build();
         consumer.Assign(Enumerable.Range(0, Partitions).Select(p => new TopicPartitionOffset(topic, p, Confluent.Kafka.Offset.Beginning)));
         for (var read = 0; read < records;)
@@ -144,19 +153,5 @@ internal static class ClientLoad
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits for all of them.</summary>
-    private sealed class Deliveries(int records) : IDeliveryObserver
-    {
-        private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private int _left = records;
-
-        public Task Done => _done.Task;
-
-        public void Delivered(ProducerRecord record, in Delivery delivery)
-        {
-            if (Interlocked.Decrement(ref _left) == 0) _done.TrySetResult();
-        }
-
-        public void Failed(ProducerRecord record, BrokerException why) => _done.TrySetException(why);
-    }
+    private sealed record Setting(int BatchBytes, int LingerMs, int BufferBytes);
 }

@@ -21,6 +21,12 @@ public sealed class BrokerException : Exception
     /// <summary>The protocol's code.</summary>
     public ErrorCode Code { get; }
 
+    /// <summary>The name of the error in Kafka's protocol, such as `TOPIC_ALREADY_EXISTS`.</summary>
+    public string ErrorName => Code.ProtocolName();
+
+    /// <summary>Whether the same call may succeed later. The client has already retried it until its timeout.</summary>
+    public bool IsRetriable => Code.IsRetriable();
+
     /// <summary>What is left to do where this came out of a transaction.</summary>
     public TransactionFault InTransaction { get; internal set; }
 

@@ -36,7 +36,7 @@ public sealed class Consumer : IAsyncDisposable
     private readonly Complaints _complaints;
     private readonly Dictionary<TopicPartition, PartitionState> _assigned = [];
     private readonly Queue<(PartitionState State, FetchedRecords Records)> _arrived = [];
-    private readonly RecordMemory _memory = new();
+    private readonly RecordMemory _memory;
     private readonly CancellationTokenSource _closed = new();
     private readonly Coordinator? _coordinator;
     private readonly GroupOffsets? _offsets;
@@ -61,6 +61,7 @@ public sealed class Consumer : IAsyncDisposable
         _cluster = new Cluster(client, platform, "consumer");
         _options = options;
         _platform = platform;
+        _memory = new RecordMemory { UsesOwnArrays = options.UsesOwnArrays };
         _figures = new ConsumerFigures(platform.Time);
         _fetcher = new Fetcher(_cluster, options, _figures);
         _complaints = new Complaints(client.Waiting, platform.Time);
@@ -201,13 +202,36 @@ public sealed class Consumer : IAsyncDisposable
     /// <remarks>If a loop over the last poll ended early, for example by an exception, the record at which it ended is not committed.</remarks>
     public async ValueTask DisposeAsync()
     {
-        if (_closed.IsCancellationRequested) return;
-        Rewind(_polled.Processed);
         using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(_cluster.Options.RequestTimeoutMs), _platform.Time);
+        await Close(patience.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>The membership has ended, and other members may already own the assigned partitions.</summary>
+    internal bool HasLostPartitions => _member?.HasLostAll == true;
+
+    /// <summary>Does what a poll does except for returning records: takes part in rebalances and resets `max.poll.interval.ms`.</summary>
+    internal async Task KeepAlive(CancellationToken cancellation)
+    {
+        _member?.Polls(true);
         try
         {
-            await GiveUp([.. _assigned.Keys], patience.Token).ConfigureAwait(false);
-            if (_member is not null) await _member.Leave(patience.Token).ConfigureAwait(false);
+            await KeepUp(Deadline.In(_platform.Time, 0), cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _member?.Polls(false);
+        }
+    }
+
+    /// <summary>Closes the consumer, and stops waiting for the brokers when <paramref name="limit"/> is cancelled.</summary>
+    internal async ValueTask Close(CancellationToken limit)
+    {
+        if (_closed.IsCancellationRequested) return;
+        Rewind(_polled.Processed);
+        try
+        {
+            await GiveUp([.. _assigned.Keys], limit).ConfigureAwait(false);
+            if (_member is not null) await _member.Leave(limit).ConfigureAwait(false);
         }
         catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
         {
@@ -425,7 +449,7 @@ public sealed class Consumer : IAsyncDisposable
         foreach (var (partition, offset) in moved) _assigned[partition].Committed = offset;
     }
 
-    private async Task CommitOnce(IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation)
+    internal async Task CommitOnce(IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation)
     {
         var begun = _platform.Time.GetTimestamp();
         await _offsets!.Commit(WithEpochs(offsets), _member?.Identity ?? MemberIdentity.None, cancellation).ConfigureAwait(false);

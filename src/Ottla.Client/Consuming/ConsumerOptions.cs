@@ -114,6 +114,9 @@ public sealed record ConsumerOptions
     /// <summary>The fetched bytes are checked against their checksums.</summary>
     public bool CheckCrcs { get; init; } = true;
 
+    /// <inheritdoc cref="RecordMemory.UsesOwnArrays"/>
+    internal bool UsesOwnArrays { get; init; }
+
     /// <summary>Reads the consumer's settings by their Kafka names (`group.id`, `auto.offset.reset`, ...).</summary>
     /// <exception cref="SettingException">A value is not allowed.</exception>
     public static ConsumerOptions From(ClientSettings settings)

@@ -17,6 +17,9 @@ internal sealed class RecordMemory
     private byte[] _piece = [];
     private int _used;
 
+    /// <summary>Every key and value gets an array of its own, for a reader that would otherwise copy it into one.</summary>
+    public bool UsesOwnArrays { get; init; }
+
     public ReadOnlyMemory<byte>? Copy(NullableBytes field)
     {
         if (field.IsNull) return null;
@@ -29,7 +32,7 @@ internal sealed class RecordMemory
 
     private Memory<byte> Take(int bytes)
     {
-        if (bytes > SharedBytesMax) return GC.AllocateUninitializedArray<byte>(bytes);
+        if (bytes > SharedBytesMax || UsesOwnArrays) return GC.AllocateUninitializedArray<byte>(bytes);
         if (bytes > _piece.Length - _used) (_piece, _used) = (GC.AllocateUninitializedArray<byte>(PieceBytes), 0);
         _used += bytes;
         return _piece.AsMemory(_used - bytes, bytes);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Ottla.Client.Clusters;
 using Ottla.Client.Metrics;
 using Ottla.Network;
@@ -19,6 +20,10 @@ internal sealed class Accumulator
     private readonly Partitioner _partitioner;
     private readonly Lock _lock = new();
     private readonly Dictionary<TopicPartition, PartitionQueue> _queues = [];
+
+    /// <summary>The same queues for the lookup of each record: a plain string is hashed faster than a pair.</summary>
+    private readonly Dictionary<string, PartitionQueue?[]> _queuesByTopic = [];
+
     private readonly Queue<(int Bytes, TaskCompletionSource Room)> _waiting = new();
     private readonly long _lingerTicks;
     private readonly long _deliveryTicks;
@@ -76,16 +81,19 @@ internal sealed class Accumulator
             }
         }
 
-        var timestamp = record.TimestampMs ?? _platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var partition = new TopicPartition(record.Topic, _partitioner.Choose(record, topic));
+        Append(record, observer, topic, size);
+    }
+
+    /// <summary>Gives a record its place in a batch if there is room now.</summary>
+    public bool TryAdd(ProducerRecord record, IDeliveryObserver observer, TopicMetadata topic, int size)
+    {
         lock (_lock)
         {
-            if (!_queues.TryGetValue(partition, out var queue)) _queues[partition] = queue = new PartitionQueue(partition);
-            var first = queue.IsEmpty;
-            var ready = queue.Add(new PendingRecord(record, timestamp, size, observer), _options.BatchSizeBytes, _platform.Time.GetTimestamp());
-            _unfinished++;
-            if (first || ready) _wake.TrySetResult();
+            if (!TryReserve(size + ObjectBytes)) return false;
         }
+
+        Append(record, observer, topic, size);
+        return true;
     }
 
     /// <summary>Something has changed that the loop waited for: it is to look again.</summary>
@@ -226,15 +234,39 @@ internal sealed class Accumulator
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    private void Append(ProducerRecord record, IDeliveryObserver observer, TopicMetadata topic, int size)
+    {
+        var timestamp = record.TimestampMs ?? _platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var partition = _partitioner.Choose(record, topic);
+        lock (_lock)
+        {
+            var queue = QueueOf(record.Topic, partition);
+            var first = queue.IsEmpty;
+            var ready = queue.Add(new PendingRecord(record, timestamp, size, observer), _options.BatchSizeBytes, _platform.Time.GetTimestamp());
+            _unfinished++;
+            if (first || ready) _wake.TrySetResult();
+        }
+    }
+
+    private PartitionQueue QueueOf(string topic, int partition)
+    {
+        ref var queues = ref CollectionsMarshal.GetValueRefOrAddDefault(_queuesByTopic, topic, out _);
+        if (queues is null || partition >= queues.Length) Array.Resize(ref queues, partition + 1);
+        return queues[partition] ??= _queues[new(topic, partition)] = new PartitionQueue(new(topic, partition));
+    }
+
+    private bool TryReserve(int size)
+    {
+        if (_waiting.Count > 0 || (_room < size && _room != _options.BufferBytes)) return false;
+        _room -= size;
+        return true;
+    }
+
     private Task? Reserve(int size)
     {
         lock (_lock)
         {
-            if (_waiting.Count == 0 && (_room >= size || _room == _options.BufferBytes))
-            {
-                _room -= size;
-                return null;
-            }
+            if (TryReserve(size)) return null;
 
             // bounded by the callers: each waits for its turn and holds one record
             var room = NewSignal();

@@ -96,6 +96,18 @@ public sealed class Producer : IAsyncDisposable
         return placing.IsCompleted ? placing : _turns.Wait(record.Topic, placing);
     }
 
+    /// <summary>Queues a record if nothing has to be waited for or reported, which is the usual case and needs no state machine.</summary>
+    internal bool TryEnqueue(ProducerRecord record, IDeliveryObserver observer)
+    {
+        if (_transactions is not null || _sender.Broken is not null || _turns.Before(record.Topic) is not null) return false;
+        var size = record.SizeBytes;
+        if (size > _options.MaxRequestSizeBytes || _topics.Cached(record.Topic) is not { } topic) return false;
+        if (record.Partition is { } partition && topic.Partition(partition) is null) return false;
+        if (!_accumulator.TryAdd(record, observer, topic, size)) return false;
+        _sender.DropIfStopped();
+        return true;
+    }
+
     private async ValueTask Place(ProducerRecord record, IDeliveryObserver observer, Task? before, CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
@@ -117,6 +129,7 @@ public sealed class Producer : IAsyncDisposable
             throw new BrokerException(ErrorCode.UnknownTopicOrPartition,
                 $"Topic {record.Topic} has no partition {partition}; it has {topic.Partitions.Count}");
         await _accumulator.Add(record, observer, topic, size, deadline, cancellation).ConfigureAwait(false);
+        _sender.DropIfStopped();
     }
 
     /// <summary>Sends what waits without lingering, and waits until all of it is written or failed.</summary>
@@ -162,11 +175,15 @@ public sealed class Producer : IAsyncDisposable
     }
 
     /// <summary>Sends what waits, then closes the connections.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => Close(CancellationToken.None);
+
+    /// <summary>Flushes until <paramref name="limit"/> is cancelled, fails the remaining records, and closes the connections.</summary>
+    internal async ValueTask Close(CancellationToken limit)
     {
         if (_closed.IsCancellationRequested) return;
-        await Flush().ConfigureAwait(false);
+        await Flush(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _push.DisposeAsync().ConfigureAwait(false);
+        _sender.Stop(new BrokerException(ErrorCode.RequestTimedOut, "The producer was closed before the record was acknowledged."));
         await _closed.CancelAsync().ConfigureAwait(false);
         try
         {
@@ -177,6 +194,16 @@ public sealed class Producer : IAsyncDisposable
             _cluster.Dispose();
             _closed.Dispose();
         }
+
+        await _accumulator.Flush().ConfigureAwait(false);
+    }
+
+    /// <exception cref="BrokerException">The topic was not found within <see cref="ProducerOptions.MaxBlockMs"/>.</exception>
+    internal async ValueTask<int> PartitionCount(string topic, CancellationToken cancellation)
+    {
+        var metadata = _topics.Cached(topic)
+            ?? await _topics.Fetch(topic, Deadline.In(_platform.Time, _options.MaxBlockMs), cancellation).ConfigureAwait(false);
+        return metadata.Partitions.Count;
     }
 
     private IEnumerable<KeyValuePair<string, string>> Labels()

@@ -21,7 +21,9 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
     {
         if (!_active.TryGetValue(name, out var usage)) return null;
         usage.WasUsed = true;
-        return cluster.Metadata.Topic(name);
+        var (metadata, found) = (cluster.Metadata, usage.Found);
+        if (!ReferenceEquals(found?.Item1, metadata)) usage.Found = found = new(metadata, metadata.Topic(name));
+        return found!.Item2;
     }
 
     /// <summary>Requests the metadata of a topic until it exists.</summary>
@@ -110,6 +112,9 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
     /// <summary>A send only sets a flag, so that it does not read the clock.</summary>
     private sealed class Usage
     {
+        /// <summary>The topic in the metadata that it was last looked up in.</summary>
+        public Tuple<ClusterMetadata, TopicMetadata?>? Found { get; set; }
+
         public bool WasUsed { get; set; }
 
         public long LastUsed { get; set; }

@@ -28,6 +28,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     private ProducerIdentity _identity = ProducerIdentity.None;
     private BrokerException? _noIdentity;
     private volatile BrokerException? _broken;
+    private volatile BrokerException? _stopped;
     private volatile bool _identityNeeded = options.Idempotent && transactions is null;
     private volatile Task _refresh = Task.CompletedTask;
     private Task _announcing = Task.CompletedTask;
@@ -39,6 +40,19 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
     public void Drop(BrokerException why)
     {
         foreach (var batch in accumulator.TakeAll()) GiveUp(batch, why);
+    }
+
+    /// <summary>Fails every record that is queued, now or later.</summary>
+    public void Stop(BrokerException why)
+    {
+        _broken = _stopped = why;
+        Drop(why);
+    }
+
+    /// <summary>To be called after a record was queued: once stopped, the loop does not take it.</summary>
+    public void DropIfStopped()
+    {
+        if (_stopped is { } why) Drop(why);
     }
 
     public async Task Run(CancellationToken closed)
@@ -289,6 +303,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
         if (inHalves) figures.Split();
         else figures.Retried(batch);
         accumulator.PutBack(batch, backoff, inHalves);
+        DropIfStopped();
     }
 
     private void GiveUp(ProducerBatch batch, BrokerException why)

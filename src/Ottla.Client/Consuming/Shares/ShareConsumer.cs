@@ -97,15 +97,21 @@ public sealed class ShareConsumer : IAsyncDisposable
     /// <summary>Accepts the records of the last poll that were processed, releases the others, and leaves the group.</summary>
     public async ValueTask DisposeAsync()
     {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(_cluster.Options.RequestTimeoutMs), _cluster.Platform.Time);
+        await Close(patience.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Closes the consumer, and stops waiting for the brokers when <paramref name="limit"/> is cancelled.</summary>
+    internal async ValueTask Close(CancellationToken limit)
+    {
         if (_closed.IsCancellationRequested) return;
         FinishPoll(_polled.Processed);
-        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(_cluster.Options.RequestTimeoutMs), _cluster.Platform.Time);
         foreach (var session in _sessions.Values)
         {
             try
             {
-                if (!session.Fetching.IsCompleted) await session.Fetching.WaitAsync(patience.Token).ConfigureAwait(false);
-                await session.Commit(isLast: true, patience.Token).ConfigureAwait(false);
+                if (!session.Fetching.IsCompleted) await session.Fetching.WaitAsync(limit).ConfigureAwait(false);
+                await session.Commit(isLast: true, limit).ConfigureAwait(false);
             }
             catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
             {
@@ -113,7 +119,7 @@ public sealed class ShareConsumer : IAsyncDisposable
             }
         }
 
-        await _member.Leave(patience.Token).ConfigureAwait(false);
+        await _member.Leave(limit).ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
         _cluster.Dispose();
         _member.Dispose();

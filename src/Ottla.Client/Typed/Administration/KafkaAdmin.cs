@@ -1,0 +1,145 @@
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client;
+
+/// <summary>Calls an <see cref="AdminClient"/> for one resource at a time, and throws the errors that it returns in results.</summary>
+internal sealed class KafkaAdmin(AdminClient admin) : IKafkaAdmin
+{
+    private const long LatestTimestamp = -1;
+    private const long EarliestTimestamp = -2;
+
+    public Task<ClusterMetadata> DescribeClusterAsync(CancellationToken cancellationToken = default) => admin.DescribeCluster(cancellationToken);
+
+    /// <exception cref="ArgumentException">The name is empty, or a number is out of range.</exception>
+    public static NewTopic NewTopic(string topic, int? partitions, int? replicationFactor, IReadOnlyDictionary<string, string>? config)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(partitions ?? 1, nameof(partitions));
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(replicationFactor ?? 1, nameof(replicationFactor));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(replicationFactor ?? 1, short.MaxValue, nameof(replicationFactor));
+        return new NewTopic(topic)
+        {
+            Partitions = partitions ?? -1,
+            ReplicationFactor = (short)(replicationFactor ?? -1),
+            Configs = config?.ToDictionary(entry => entry.Key, string? (entry) => entry.Value) ?? [],
+        };
+    }
+
+    public async Task CreateTopicAsync(
+        string topic, int? partitions = null, int? replicationFactor = null, IReadOnlyDictionary<string, string>? config = null,
+        CancellationToken cancellationToken = default)
+    {
+        var newTopic = NewTopic(topic, partitions, replicationFactor, config);
+        Check($"create topic {topic}", await admin.CreateTopics([newTopic], false, cancellationToken).ConfigureAwait(false));
+    }
+
+    public async Task DeleteTopicAsync(string topic, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        Check($"delete topic {topic}", await admin.DeleteTopics([topic], cancellationToken).ConfigureAwait(false));
+    }
+
+    public async Task<IReadOnlyList<string>> ListTopicsAsync(CancellationToken cancellationToken = default)
+    {
+        var topics = await admin.ListTopics(includeInternal: false, cancellationToken).ConfigureAwait(false);
+        return [.. topics.Select(topic => topic.Name).Order(StringComparer.Ordinal)];
+    }
+
+    public async Task<TopicDescription> DescribeTopicAsync(string topic, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        var description = (await admin.DescribeTopics([topic], cancellation: cancellationToken).ConfigureAwait(false)).Single();
+        Check($"describe topic {topic}", description.Error);
+        return description;
+    }
+
+    public async Task CreatePartitionsAsync(string topic, int totalCount, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        Check($"add partitions to topic {topic}", [await admin.CreatePartitions(topic, totalCount, null, cancellationToken).ConfigureAwait(false)]);
+    }
+
+    public async Task<IReadOnlyDictionary<string, string?>> GetTopicConfigAsync(string topic, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        var config = (await admin.DescribeConfigs([new(ConfigResourceType.Topic, topic)], cancellationToken).ConfigureAwait(false)).Single();
+        Check($"describe the configs of topic {topic}", config.Error, config.Message);
+        return config.Entries.ToDictionary(entry => entry.Name, entry => entry.Value);
+    }
+
+    public Task SetTopicConfigAsync(string topic, string name, string? value, CancellationToken cancellationToken = default) =>
+        SetConfig(new(ConfigResourceType.Topic, topic), name, value, cancellationToken);
+
+    public Task SetGroupConfigAsync(string groupId, string name, string? value, CancellationToken cancellationToken = default) =>
+        SetConfig(new(ConfigResourceType.Group, groupId), name, value, cancellationToken);
+
+    public async Task<KafkaWatermarks> GetWatermarksAsync(KafkaPartition partition, CancellationToken cancellationToken = default)
+    {
+        var low = await ListOffset(partition.ToProtocol(), EarliestTimestamp, cancellationToken).ConfigureAwait(false);
+        return new KafkaWatermarks(low, await ListOffset(partition.ToProtocol(), LatestTimestamp, cancellationToken).ConfigureAwait(false));
+    }
+
+    public async Task DeleteRecordsAsync(KafkaPartition partition, long beforeOffset, CancellationToken cancellationToken = default)
+    {
+        var offsets = KafkaPartition.ToProtocol(new Dictionary<KafkaPartition, long> { [partition] = beforeOffset });
+        var results = await admin.DeleteRecords(offsets, cancellationToken).ConfigureAwait(false);
+        Check($"delete records of {partition}", results.Single().Value.Error);
+    }
+
+    public Task<IReadOnlyList<GroupListing>> ListGroupsAsync(CancellationToken cancellationToken = default) =>
+        admin.Groups.List([], [], cancellationToken);
+
+    public Task<GroupDescription> DescribeGroupAsync(string groupId, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        return admin.Groups.Describe(groupId, cancellationToken);
+    }
+
+    public async Task DeleteGroupAsync(string groupId, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        Check($"delete group {groupId}", [await admin.Groups.Delete(groupId, cancellationToken).ConfigureAwait(false)]);
+    }
+
+    public async Task<IReadOnlyDictionary<KafkaPartition, long>> GetCommittedOffsetsAsync(string groupId, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        var offsets = await admin.Groups.Offsets(groupId, cancellationToken).ConfigureAwait(false);
+        return offsets.ToDictionary(entry => KafkaPartition.From(entry.Key), entry => entry.Value.Offset.Value);
+    }
+
+    public Task SetCommittedOffsetsAsync(string groupId, IReadOnlyDictionary<KafkaPartition, long> offsets, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        return admin.Groups.AlterOffsets(groupId, KafkaPartition.ToProtocol(offsets), cancellationToken);
+    }
+
+    private static void Check(string action, IReadOnlyList<Result> results)
+    {
+        foreach (var result in results) Check(action, result.Error, result.Message);
+    }
+
+    private static void Check(string action, ErrorCode error, string? message = null)
+    {
+        if (error != ErrorCode.None) throw new BrokerException(error, $"Cannot {action} ({error.ProtocolName()}). {message ?? error.UsualMessage()}".TrimEnd());
+    }
+
+    private async Task SetConfig(ConfigResource resource, string name, string? value, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(resource.Name);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var change = new ConfigChange(name, value is null ? ConfigOperation.Delete : ConfigOperation.Set, value);
+        var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [resource] = [change] };
+        Check($"set {name} for {resource.Name}", await admin.AlterConfigs(changes, false, cancellationToken).ConfigureAwait(false));
+    }
+
+    private async Task<long> ListOffset(TopicPartition partition, long timestamp, CancellationToken cancellationToken)
+    {
+        var timestamps = new Dictionary<TopicPartition, long> { [partition] = timestamp };
+        var found = (await admin.ListOffsets(timestamps, cancellation: cancellationToken).ConfigureAwait(false))[partition];
+        Check($"list the offsets of {partition}", found.Error);
+        return found.Offset.Value;
+    }
+}

@@ -1,0 +1,69 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Client.Consuming;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client;
+
+/// <summary>Commits a consumer's finished records. The caller must have entered the <see cref="ConsumerState"/>.</summary>
+internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options, ILogger log)
+{
+    private const int StaleEpochRetries = 10;
+
+    private static readonly TimeSpan StaleEpochBackoff = TimeSpan.FromMilliseconds(100);
+
+    private readonly Dictionary<TopicPartition, Offset> _committed = [];
+    private long _committedAt = TimeProvider.System.GetTimestamp();
+
+    /// <summary>Commits once the interval has passed. After a retriable error, the next interval retries.</summary>
+    public async Task CommitIfDue(CancellationToken cancellationToken)
+    {
+        if (TimeProvider.System.GetElapsedTime(_committedAt).TotalMilliseconds < options.AutoCommitIntervalMs) return;
+        _committedAt = TimeProvider.System.GetTimestamp();
+        var failure = await TryCommit(retries: false, cancellationToken).ConfigureAwait(false);
+        if (failure?.Code is ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed) throw failure;
+    }
+
+    /// <summary>Commits the positions that have changed. A failure is logged and returned.</summary>
+    public async Task<BrokerException?> TryCommit(bool retries, CancellationToken limit)
+    {
+        if (!options.AutoCommit || options.GroupId is null || state.Consumer.HasLostPartitions) return null;
+        var moved = state.Positions().Where(position => _committed.GetValueOrDefault(position.Key, Offset.None) != position.Value).ToDictionary();
+        if (moved.Count == 0) return null;
+        try
+        {
+            await (retries ? Commit(moved, limit) : state.Consumer.CommitOnce(moved, limit)).ConfigureAwait(false);
+            foreach (var (partition, offset) in moved) _committed[partition] = offset;
+            return null;
+        }
+        catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
+        {
+            var failure = failed as BrokerException ?? new BrokerException(ErrorCode.RequestTimedOut, "The offset commit did not complete in time.");
+            if (retries || failed is BrokerException) ClientLog.CommitFailed(log, options.GroupId, failure.Message);
+            return failure;
+        }
+    }
+
+    /// <summary>Commits with retries, also when a heartbeat whose response is still on its way has raised the member's epoch (KIP-848).</summary>
+    /// <exception cref="BrokerException">The commit was rejected or timed out.</exception>
+    public async Task Commit(Dictionary<TopicPartition, Offset> offsets, CancellationToken cancellationToken)
+    {
+        for (var retries = 0; ; retries++)
+        {
+            try
+            {
+                await state.Consumer.Commit(offsets, cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (BrokerException stale) when (stale.Code == ErrorCode.StaleMemberEpoch && retries < StaleEpochRetries)
+            {
+                await Task.Delay(StaleEpochBackoff, TimeProvider.System, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Somebody else may commit these partitions from now on.</summary>
+    public void Forget(IEnumerable<TopicPartition> partitions)
+    {
+        foreach (var partition in partitions) _committed.Remove(partition);
+    }
+}

@@ -1,0 +1,49 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Ottla.Client;
+
+/// <summary>Allows one consume loop at a time, and ends it when its consumer is closed. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and a loop may use its token after the close.")]
+internal sealed class ConsumerLifetime
+{
+    /// <summary>How long a poll waits, and so how long a call from another thread waits for its turn.</summary>
+    public const int PollMs = 200;
+
+    /// <summary>How long the end of a loop waits for its commit. Closing commits again and waits longer.</summary>
+    public static readonly TimeSpan LoopCommitTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationTokenSource _closing = new();
+    private int _isLooping;
+    private int _isClosing;
+
+    public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
+
+    /// <summary>Returns a source that is cancelled with the token or by closing.</summary>
+    public CancellationTokenSource BeginLoop(CancellationToken cancellationToken)
+    {
+        if (Interlocked.Exchange(ref _isLooping, 1) != 0)
+            throw new InvalidOperationException("The consumer is already being read. For parallel loops, create several consumers in the group.");
+        return Link(cancellationToken);
+    }
+
+    public void EndLoop() => Volatile.Write(ref _isLooping, 0);
+
+    public CancellationTokenSource Link(CancellationToken cancellationToken) =>
+        CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+
+    /// <summary>False if the consumer was closed before.</summary>
+    public async Task<bool> BeginClose()
+    {
+        if (Interlocked.Exchange(ref _isClosing, 1) != 0) return false;
+        await _closing.CancelAsync().ConfigureAwait(false);
+        return true;
+    }
+
+    public static string[] ValidTopics(IEnumerable<string> topics)
+    {
+        ArgumentNullException.ThrowIfNull(topics);
+        string[] names = [.. topics.Distinct()];
+        if (names.Length > 0 && !names.Any(string.IsNullOrEmpty)) return names;
+        throw new ArgumentException("At least one topic is required, and no name may be null or empty.", nameof(topics));
+    }
+}

@@ -1,0 +1,219 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Client.Consuming;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client;
+
+/// <summary>A <see cref="Consumer"/>, the records that it has returned and the application has not finished, and who may touch them.</summary>
+/// <remarks>
+/// The consumer allows one caller at a time. Asynchronous calls take turns by <see cref="Enter"/> and <see cref="Exit"/>.
+/// A synchronous change runs at once if nobody has entered, and otherwise at the exit, before the application gets another record.
+/// The oldest record in the queue is the one that the application is processing, so the queue alone decides what may be committed.
+/// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
+internal sealed class ConsumerState(Func<Consumer> create)
+{
+    private readonly Lock _lock = new();
+    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly Queue<ConsumedRecord> _unfinished = new();
+    private readonly HashSet<TopicPartition> _paused = [];
+    private readonly List<Action> _deferred = [];
+    private Func<string, bool>? _isSubscribed;
+    private ConsumedRecord? _current;
+    private bool _isEntered;
+
+    /// <summary>For whoever has entered.</summary>
+    public Consumer Consumer { get; private set; } = create();
+
+    public IReadOnlyList<KafkaPartition> Assignment { get; private set; } = [];
+
+    public bool IsAssignedManually { get; private set; }
+
+    public bool HasSubscriptionOrAssignment => _isSubscribed is not null || IsAssignedManually;
+
+    public bool HasRecords
+    {
+        get
+        {
+            lock (_lock) return _unfinished.Count > 0;
+        }
+    }
+
+    public async Task Enter(CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        lock (_lock) _isEntered = true;
+    }
+
+    public void Exit()
+    {
+        lock (_lock)
+        {
+            _isEntered = false;
+            foreach (var change in _deferred) change();
+            _deferred.Clear();
+        }
+
+        _turn.Release();
+    }
+
+    /// <summary>The oldest unfinished record, which becomes the current one; null if there is none.</summary>
+    public ConsumedRecord? Next()
+    {
+        lock (_lock) return _current = _deferred.Count == 0 && _unfinished.TryPeek(out var record) ? record : null;
+    }
+
+    /// <summary>Has no effect if the record was finished before, or dropped by a seek or a rebalance.</summary>
+    public void Finish(ConsumedRecord record)
+    {
+        lock (_lock)
+        {
+            if (_unfinished.TryPeek(out var oldest) && ReferenceEquals(oldest, record)) _unfinished.Dequeue();
+        }
+    }
+
+    /// <summary>The loop has ended, so its last record is subject to pausing like any other.</summary>
+    public void ReleaseCurrent() => Change(() =>
+    {
+        _current = null;
+        ApplyPauses();
+    });
+
+    public void Add(IReadOnlyList<ConsumedRecord> records)
+    {
+        lock (_lock)
+        {
+            foreach (var record in records) _unfinished.Enqueue(record);
+        }
+    }
+
+    /// <summary>The first unfinished offset of each assigned partition. For whoever has entered.</summary>
+    public Dictionary<TopicPartition, Offset> Positions()
+    {
+        var positions = new Dictionary<TopicPartition, Offset>();
+        lock (_lock)
+        {
+            foreach (var record in _unfinished) positions.TryAdd(PartitionOf(record), record.Offset);
+        }
+
+        foreach (var partition in Consumer.Assignment)
+        {
+            if (Consumer.Position(partition) is { } position) positions.TryAdd(partition, position);
+        }
+
+        return positions;
+    }
+
+    public void Subscribe(Func<string, bool> isSubscribed, Action<Consumer> subscribe)
+    {
+        lock (_lock)
+        {
+            if (IsAssignedManually) throw new InvalidOperationException("The consumer has assigned partitions: call UnsubscribeAsync first.");
+            _isSubscribed = isSubscribed;
+            Change(() =>
+            {
+                subscribe(Consumer);
+                ApplyPauses();
+            });
+        }
+    }
+
+    public void Assign(List<TopicPartition> partitions)
+    {
+        lock (_lock)
+        {
+            if (_isSubscribed is not null) throw new InvalidOperationException("The consumer has a subscription: call UnsubscribeAsync first.");
+            IsAssignedManually = true;
+            Assignment = partitions.ConvertAll(KafkaPartition.From);
+            Change(() =>
+            {
+                var positions = Positions();
+                _unfinished.Clear();
+                Consumer.Assign(partitions.ToDictionary(p => p, p => positions.TryGetValue(p, out var kept) ? StartAt.At(kept) : (StartAt?)null));
+                ApplyPauses();
+            });
+        }
+    }
+
+    public void SetPaused(List<TopicPartition> partitions, bool isPaused) => Change(() =>
+    {
+        if (isPaused) _paused.UnionWith(partitions);
+        else _paused.ExceptWith(partitions);
+        ApplyPauses();
+    });
+
+    public void Seek(KafkaPartition partition, StartAt start)
+    {
+        if (!Assignment.Contains(partition))
+        {
+            throw new InvalidOperationException(
+                $"{partition} is not assigned to this consumer. With a subscription, seek in OnPartitionsAssigned or inside the loop.");
+        }
+
+        var target = partition.ToProtocol();
+        Change(() =>
+        {
+            if (!Consumer.Assignment.Contains(target)) return;
+            Remove(record => PartitionOf(record) == target);
+            Consumer.Seek(target, start);
+        });
+    }
+
+    /// <summary>The group has changed the assignment. For whoever has entered.</summary>
+    public void Reassigned(IReadOnlyCollection<TopicPartition> revoked)
+    {
+        lock (_lock)
+        {
+            var gone = revoked.ToHashSet();
+            Remove(record => gone.Contains(PartitionOf(record)));
+            Assignment = [.. Consumer.Assignment.Except(gone).Select(KafkaPartition.From)];
+            ApplyPauses();
+        }
+    }
+
+    /// <summary>Forgets the subscription, whose consumer was closed. For whoever has entered.</summary>
+    public void Reset(bool isReused)
+    {
+        lock (_lock)
+        {
+            _unfinished.Clear();
+            _deferred.Clear();
+            (_isSubscribed, IsAssignedManually, Assignment) = (null, false, []);
+            if (isReused) Consumer = create();
+        }
+    }
+
+    private static TopicPartition PartitionOf(ConsumedRecord record) => new(record.Topic, record.Partition);
+
+    private void Change(Action change)
+    {
+        lock (_lock)
+        {
+            if (_isEntered) _deferred.Add(change);
+            else change();
+        }
+    }
+
+    /// <summary>Partitions of topics that are no longer subscribed count as paused until the group revokes them.</summary>
+    private void ApplyPauses()
+    {
+        var paused = Consumer.Assignment.Where(p => _paused.Contains(p) || _isSubscribed?.Invoke(p.Topic) == false).ToHashSet();
+        foreach (var partition in Consumer.Assignment) Consumer.Pause(partition, paused.Contains(partition));
+        if (paused.Count == 0) return;
+        var dropped = Remove(record => !ReferenceEquals(record, _current) && paused.Contains(PartitionOf(record)));
+        foreach (var first in dropped.DistinctBy(PartitionOf)) Consumer.Seek(PartitionOf(first), StartAt.At(first.Offset));
+    }
+
+    private List<ConsumedRecord> Remove(Func<ConsumedRecord, bool> isRemoved)
+    {
+        var removed = new List<ConsumedRecord>();
+        for (var left = _unfinished.Count; left > 0; left--)
+        {
+            var record = _unfinished.Dequeue();
+            if (isRemoved(record)) removed.Add(record);
+            else _unfinished.Enqueue(record);
+        }
+
+        return removed;
+    }
+}

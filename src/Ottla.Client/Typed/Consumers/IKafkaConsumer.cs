@@ -1,0 +1,94 @@
+using System.Text.RegularExpressions;
+using Ottla.Client.Consuming.Groups;
+
+namespace Ottla.Client;
+
+/// <summary>Reads typed records, at least once each.</summary>
+/// <remarks>
+/// A record is finished when the loop asks for the next one, and only finished records are committed.
+/// If the loop ends at a record by an exception, a cancellation or `break`, that record is delivered again.
+/// One loop may run at a time. The other members may be called from the loop, from a rebalance callback or from another thread.
+/// Disposing closes the consumer like <see cref="CloseAsync(CancellationToken)"/>, but logs a failed commit instead of throwing.
+/// </remarks>
+public interface IKafkaConsumer<TKey, TValue> : IAsyncDisposable
+{
+    /// <summary>The partitions that the consumer reads now. A subscription receives them only while a loop runs.</summary>
+    IReadOnlyList<KafkaPartition> Assignment { get; }
+
+    /// <summary>The consumer's identity in its group, for <see cref="IKafkaTransaction.SendOffsetsAsync"/>.</summary>
+    GroupMetadata GroupMetadata { get; }
+
+    /// <summary>Reads from the current subscription or assignment until the token is cancelled or the consumer is closed.</summary>
+    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <exception cref="BrokerException">An error that is not retriable, such as a missing permission.</exception>
+    IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Subscribes to a topic and reads from it, like <see cref="ConsumeAsync(CancellationToken)"/>.</summary>
+    IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(string topic, CancellationToken cancellationToken = default) =>
+        ConsumeAsync([topic], cancellationToken);
+
+    /// <summary>Subscribes to topics and reads from them, like <see cref="ConsumeAsync(CancellationToken)"/>.</summary>
+    IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(IEnumerable<string> topics, CancellationToken cancellationToken = default)
+    {
+        Subscribe(topics);
+        return ConsumeAsync(cancellationToken);
+    }
+
+    /// <summary>Replaces the subscription. The group assigns the topics' partitions to its members.</summary>
+    void Subscribe(params IEnumerable<string> topics);
+
+    /// <summary>Subscribes to all topics that match a pattern. New topics are found within `metadata.max.age.ms`.</summary>
+    void Subscribe(Regex pattern);
+
+    /// <summary>Reads these partitions without joining the group. They start at the group's committed offsets.</summary>
+    void Assign(params IEnumerable<KafkaPartition> partitions);
+
+    /// <summary>Commits the finished records, gives up all partitions and leaves the group. The consumer can subscribe again.</summary>
+    Task UnsubscribeAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Stops returning records of partitions until they are resumed, also across rebalances.</summary>
+    void Pause(params IEnumerable<KafkaPartition> partitions);
+
+    /// <summary>Continues with paused partitions.</summary>
+    void Resume(params IEnumerable<KafkaPartition> partitions);
+
+    /// <summary>Continues a partition at an offset.</summary>
+    /// <exception cref="InvalidOperationException">The partition is not assigned to this consumer.</exception>
+    void Seek(KafkaPartition partition, long offset);
+
+    /// <summary>Continues a partition at the first record with this timestamp or a later one, or else at its end.</summary>
+    void Seek(KafkaPartition partition, DateTimeOffset timestamp);
+
+    /// <summary>Continues a partition at its oldest record.</summary>
+    void SeekToBeginning(KafkaPartition partition);
+
+    /// <summary>Continues a partition after its newest record.</summary>
+    void SeekToEnd(KafkaPartition partition);
+
+    /// <summary>Commits all finished records. Inside the loop, that excludes the current one.</summary>
+    /// <exception cref="BrokerException">The commit was rejected or timed out.</exception>
+    Task CommitAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Finishes a record, and commits it and those before it in its partition.</summary>
+    Task CommitAsync(KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default);
+
+    /// <summary>Commits offsets. Each is the offset of the next record to read.</summary>
+    Task CommitAsync(IReadOnlyDictionary<KafkaPartition, long> offsets, CancellationToken cancellationToken = default);
+
+    /// <summary>Returns the offset of the first unfinished record of each assigned partition whose position is known.</summary>
+    Task<IReadOnlyDictionary<KafkaPartition, long>> GetPositionsAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Returns all offsets that the consumer's group has committed.</summary>
+    Task<IReadOnlyDictionary<KafkaPartition, long>> GetCommittedOffsetsAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Requests the range of offsets in a partition from its leader.</summary>
+    Task<KafkaWatermarks> GetWatermarksAsync(KafkaPartition partition, CancellationToken cancellationToken = default);
+
+    /// <summary>Ends the loop, commits the finished records and leaves the group, within <see cref="KafkaClientOptions.CloseTimeout"/>.</summary>
+    /// <param name="cancellationToken">Stops waiting for the brokers. The consumer is closed in any case.</param>
+    /// <exception cref="BrokerException">The finished records could not be committed.</exception>
+    Task CloseAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Closes the consumer like <see cref="CloseAsync(CancellationToken)"/>, with another timeout.</summary>
+    Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default);
+}

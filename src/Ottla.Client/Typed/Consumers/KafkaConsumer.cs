@@ -1,0 +1,329 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
+using System.Text.RegularExpressions;
+using Ottla.Client.Consuming;
+using Ottla.Client.Consuming.Groups;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Client;
+
+/// <summary>Turns the polls of a <see cref="Consumer"/> into a stream of typed records, and commits those that are finished.</summary>
+/// <remarks>
+/// Between two records it regularly lets the consumer take part in its group. So a slow application delays a rebalance by one record, not by
+/// a whole poll, and `max.poll.interval.ms` applies to a single record.
+/// </remarks>
+internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>, IRebalanceListener
+{
+    private readonly ClientContext _context;
+    private readonly IKafkaAdmin _admin;
+    private readonly KafkaConsumerOptions<TKey, TValue> _callbacks;
+    private readonly string? _groupId;
+    private readonly RecordDecoder<TKey, TValue> _decoder;
+    private readonly ConsumerState _state;
+    private readonly AutoCommitter _committer;
+    private readonly ConsumerLifetime _lifetime = new();
+    private readonly long _upkeepTicks;
+    private long _upkeepDue;
+    private ExceptionDispatchInfo? _callbackFailure;
+    private BrokerException? _commitFailure;
+    private volatile bool _isLeaving;
+
+    /// <summary>Of the call that has entered the state, for the commit of revoked partitions.</summary>
+    private CancellationToken _callLimit;
+
+    public KafkaConsumer(ClientContext context, IKafkaAdmin admin, KafkaConsumerOptions<TKey, TValue> options, ConsumerOptions consumerOptions)
+    {
+        (_context, _admin, _callbacks, _groupId) = (context, admin, options, consumerOptions.GroupId);
+        _decoder = new RecordDecoder<TKey, TValue>(options);
+        var polling = consumerOptions with { AutoCommit = false, UsesOwnArrays = typeof(TValue) == typeof(byte[]) };
+        _state = new ConsumerState(() => new Consumer(context.Options, polling, context.NewPlatform()));
+        _committer = new AutoCommitter(_state, consumerOptions, context.Log);
+        var upkeepMs = Math.Min(ConsumerLifetime.PollMs, Math.Min(consumerOptions.AutoCommitIntervalMs, consumerOptions.MaxPollIntervalMs / 10));
+        _upkeepTicks = upkeepMs * TimeProvider.System.TimestampFrequency / 1000;
+    }
+
+    public IReadOnlyList<KafkaPartition> Assignment => _state.Assignment;
+
+    public GroupMetadata GroupMetadata => _state.Consumer.Group;
+
+    private string GroupId => _groupId ?? throw new InvalidOperationException("This consumer has no group: create it with a group ID, or use Assign.");
+
+    public IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(CancellationToken cancellationToken = default)
+    {
+        ThrowIfClosing();
+        if (!_state.HasSubscriptionOrAssignment) throw new InvalidOperationException("Pass a topic to ConsumeAsync, or call Subscribe or Assign first.");
+        return new ObservedRecords<TKey, TValue>(Read(cancellationToken), _context.Options.ClientId, _groupId);
+    }
+
+    public void Subscribe(params IEnumerable<string> topics)
+    {
+        var names = ConsumerLifetime.ValidTopics(topics);
+        Subscribe(names.ToHashSet().Contains, consumer => consumer.Subscribe(names, this));
+    }
+
+    public void Subscribe(Regex pattern)
+    {
+        ArgumentNullException.ThrowIfNull(pattern);
+        Subscribe(pattern.IsMatch, consumer => consumer.Subscribe(pattern.IsMatch, this));
+    }
+
+    public void Assign(params IEnumerable<KafkaPartition> partitions) => _state.Assign(Checked(partitions));
+
+    public void Pause(params IEnumerable<KafkaPartition> partitions) => _state.SetPaused(Checked(partitions), true);
+
+    public void Resume(params IEnumerable<KafkaPartition> partitions) => _state.SetPaused(Checked(partitions), false);
+
+    public void Seek(KafkaPartition partition, long offset)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        _state.Seek(partition, StartAt.At(new Offset(offset)));
+    }
+
+    public void Seek(KafkaPartition partition, DateTimeOffset timestamp) =>
+        _state.Seek(partition, StartAt.Time(Math.Max(0, timestamp.ToUnixTimeMilliseconds())));
+
+    public void SeekToBeginning(KafkaPartition partition) => _state.Seek(partition, StartAt.Earliest);
+
+    public void SeekToEnd(KafkaPartition partition) => _state.Seek(partition, StartAt.Latest);
+
+    public Task CommitAsync(CancellationToken cancellationToken = default) => Commit(_state.Positions, cancellationToken);
+
+    public Task CommitAsync(KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        _state.Finish(record.Source);
+        return CommitAsync(new Dictionary<KafkaPartition, long> { [record.TopicPartition] = record.Offset + 1 }, cancellationToken);
+    }
+
+    public Task CommitAsync(IReadOnlyDictionary<KafkaPartition, long> offsets, CancellationToken cancellationToken = default)
+    {
+        var converted = KafkaPartition.ToProtocol(offsets);
+        return Commit(() => converted, cancellationToken);
+    }
+
+    public async Task<IReadOnlyDictionary<KafkaPartition, long>> GetPositionsAsync(CancellationToken cancellationToken = default)
+    {
+        await _state.Enter(cancellationToken).ConfigureAwait(false);
+        var positions = _state.Positions();
+        _state.Exit();
+        return positions.ToDictionary(position => KafkaPartition.From(position.Key), position => position.Value.Value);
+    }
+
+    public Task<IReadOnlyDictionary<KafkaPartition, long>> GetCommittedOffsetsAsync(CancellationToken cancellationToken = default) =>
+        _admin.GetCommittedOffsetsAsync(GroupId, cancellationToken);
+
+    public Task<KafkaWatermarks> GetWatermarksAsync(KafkaPartition partition, CancellationToken cancellationToken = default) =>
+        _admin.GetWatermarksAsync(partition, cancellationToken);
+
+    public async Task UnsubscribeAsync(CancellationToken cancellationToken = default)
+    {
+        ThrowIfClosing();
+        using var limit = ClientContext.Limit(_context.CloseTimeout, cancellationToken);
+        await _state.Enter(cancellationToken).ConfigureAwait(false);
+        if (await Leave(limit.Token).ConfigureAwait(false) is { } failure) throw failure;
+    }
+
+    public Task CloseAsync(CancellationToken cancellationToken = default) => CloseAsync(_context.CloseTimeout, cancellationToken);
+
+    public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        if (await Close(timeout, cancellationToken).ConfigureAwait(false) is { } failure) throw failure;
+    }
+
+    public async ValueTask DisposeAsync() => await Close(_context.CloseTimeout, CancellationToken.None).ConfigureAwait(false);
+
+    async ValueTask IRebalanceListener.Assigned(IReadOnlyCollection<TopicPartition> partitions)
+    {
+        _state.Reassigned(revoked: []);
+        await Notify("assigned", _callbacks.OnPartitionsAssigned, partitions).ConfigureAwait(false);
+    }
+
+    async ValueTask IRebalanceListener.Revoked(IReadOnlyCollection<TopicPartition> partitions)
+    {
+        var (isLost, limit) = (_state.Consumer.HasLostPartitions, _callLimit);
+        var callback = (isLost ? _callbacks.OnPartitionsLost : null) ?? _callbacks.OnPartitionsRevoked;
+        var isNotified = await Notify(isLost ? "lost" : "revoked", callback, partitions).ConfigureAwait(false);
+        // a failed callback may not have stored the results of the finished records
+        if (isNotified) _commitFailure = await _committer.TryCommit(retries: true, limit).ConfigureAwait(false);
+        _committer.Forget(partitions);
+        _state.Reassigned(revoked: partitions);
+    }
+
+    private void Subscribe(Func<string, bool> isSubscribed, Action<Consumer> subscribe)
+    {
+        ThrowIfClosing();
+        _ = GroupId;
+        _state.Subscribe(isSubscribed, subscribe);
+    }
+
+    private async IAsyncEnumerable<KafkaRecord<TKey, TValue>> Read([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var stop = _lifetime.BeginLoop(cancellationToken);
+        try
+        {
+            while (true)
+            {
+                var isUpkeepDue = stop.IsCancellationRequested || TimeProvider.System.GetTimestamp() >= _upkeepDue;
+                var record = (isUpkeepDue ? null : _state.Next()) ?? await WaitForRecord(stop.Token).ConfigureAwait(false);
+                if (record is null) break;
+                yield return _decoder.NeedsPreparation
+                    ? await _decoder.PrepareAndDecode(record, cancellationToken).ConfigureAwait(false)
+                    : _decoder.Decode(record);
+                _state.Finish(record);
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+        finally
+        {
+            await EndLoop().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Null if the loop is to end.</summary>
+    private async Task<ConsumedRecord?> WaitForRecord(CancellationToken stop)
+    {
+        try
+        {
+            while (!stop.IsCancellationRequested && _state.HasSubscriptionOrAssignment)
+            {
+                await Poll(stop).ConfigureAwait(false);
+                Interlocked.Exchange(ref _callbackFailure, null)?.Throw();
+                _upkeepDue = TimeProvider.System.GetTimestamp() + _upkeepTicks;
+                if (!stop.IsCancellationRequested && _state.Next() is { } record) return record;
+            }
+        }
+        catch (Exception ended) when (stop.IsCancellationRequested && ended is OperationCanceledException or ObjectDisposedException)
+        {
+            // the caller throws with the application's own token
+        }
+
+        return null;
+    }
+
+    private async Task Poll(CancellationToken stop)
+    {
+        await _state.Enter(stop).ConfigureAwait(false);
+        try
+        {
+            if (_isLeaving || !_state.HasSubscriptionOrAssignment) return;
+            _callLimit = stop;
+            await _committer.CommitIfDue(stop).ConfigureAwait(false);
+            if (_state.HasRecords) await _state.Consumer.KeepAlive(stop).ConfigureAwait(false);
+            else _state.Add(await _state.Consumer.Poll(ConsumerLifetime.PollMs, stop).ConfigureAwait(false));
+        }
+        finally
+        {
+            _state.Exit();
+        }
+    }
+
+    private async Task EndLoop()
+    {
+        _state.ReleaseCurrent();
+        _lifetime.EndLoop();
+        if (_lifetime.IsClosing) return;
+        using var limit = _lifetime.Link(CancellationToken.None);
+        limit.CancelAfter(ConsumerLifetime.LoopCommitTimeout);
+        await _state.Enter(CancellationToken.None).ConfigureAwait(false);
+        try
+        {
+            if (!_lifetime.IsClosing) await _committer.TryCommit(retries: false, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            _state.Exit();
+        }
+    }
+
+    private async Task Commit(Func<Dictionary<TopicPartition, Offset>> getOffsets, CancellationToken cancellationToken)
+    {
+        _ = GroupId;
+        // the revocation callback of a closing consumer may still commit, within the limit of the close
+        if (!_isLeaving) ThrowIfClosing();
+        using var limit = _isLeaving
+            ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _callLimit)
+            : _lifetime.Link(cancellationToken);
+        await _state.Enter(limit.Token).ConfigureAwait(false);
+        try
+        {
+            var offsets = getOffsets();
+            _committer.Forget(offsets.Keys);
+            await _committer.Commit(offsets, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            _state.Exit();
+        }
+    }
+
+    private async Task<BrokerException?> Close(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var limit = ClientContext.Limit(timeout, cancellationToken);
+        if (!await _lifetime.BeginClose().ConfigureAwait(false)) return null;
+        _context.Closed(this);
+        await _state.Enter(CancellationToken.None).ConfigureAwait(false);
+        return await Leave(limit.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Closes the underlying consumer and exits the state, which the caller has entered. Returns why the last commit failed.</summary>
+    private async Task<BrokerException?> Leave(CancellationToken limit)
+    {
+        try
+        {
+            (_callLimit, _commitFailure, _isLeaving) = (limit, null, true);
+            // a subscription commits when its partitions are revoked
+            if (_state.IsAssignedManually)
+            {
+                _commitFailure = await _committer.TryCommit(retries: true, limit).ConfigureAwait(false);
+                _committer.Forget(_state.Consumer.Assignment);
+            }
+
+            await _state.Consumer.Close(limit).ConfigureAwait(false);
+            _state.Reset(isReused: !_lifetime.IsClosing);
+        }
+        finally
+        {
+            _isLeaving = false;
+            _state.Exit();
+        }
+
+        Interlocked.Exchange(ref _callbackFailure, null)?.Throw();
+        return _commitFailure;
+    }
+
+    /// <summary>Runs a callback outside the state, so that it can call the consumer. False if it threw.</summary>
+    private async ValueTask<bool> Notify(
+        string change, Func<IKafkaConsumer<TKey, TValue>, IReadOnlyList<KafkaPartition>, ValueTask>? callback, IReadOnlyCollection<TopicPartition> partitions)
+    {
+        if (partitions.Count == 0) return true;
+        KafkaPartition[] changed = [.. partitions.Select(KafkaPartition.From)];
+        ClientLog.Rebalanced(_context.Log, _groupId, change, changed);
+        if (callback is null) return true;
+        _state.Exit();
+        try
+        {
+            await callback(this, changed).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception failed) when (failed is not OutOfMemoryException)
+        {
+            // thrown once the rebalance is complete, so that the consumer stays usable
+            _callbackFailure ??= ExceptionDispatchInfo.Capture(failed);
+            return false;
+        }
+        finally
+        {
+            await _state.Enter(CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    private List<TopicPartition> Checked(IEnumerable<KafkaPartition> partitions)
+    {
+        ArgumentNullException.ThrowIfNull(partitions);
+        if (!_isLeaving) ThrowIfClosing();
+        return [.. partitions.Select(partition => partition.ToProtocol()).Distinct()];
+    }
+
+    private void ThrowIfClosing() => ObjectDisposedException.ThrowIf(_lifetime.IsClosing, this);
+}

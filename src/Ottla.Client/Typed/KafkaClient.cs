@@ -1,0 +1,149 @@
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Client.Admin;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Client;
+
+/// <summary>The entry point of the client: create one per cluster and share it. It works with any Kafka cluster.</summary>
+/// <remarks>It is thread-safe, connects on first use and starts no threads. Disposing it closes its producers and consumers.</remarks>
+public sealed class KafkaClient : IKafkaClient, IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly OsTransport _transport = new(polls: false);
+
+    /// <summary>The open producers and consumers. The value is true for a producer.</summary>
+    private readonly Dictionary<IAsyncDisposable, bool> _open = [];
+
+    private readonly KafkaProducerOptions _producerDefaults;
+    private readonly KafkaConsumerOptions _consumerDefaults;
+    private readonly Dictionary<string, string> _properties;
+    private readonly ClientContext _context;
+    private readonly AdminClient _admin;
+    private bool _isDisposed;
+
+    /// <summary>Creates a client with the default options.</summary>
+    /// <param name="bootstrapServers">The brokers to connect to first, as `host:port,host:port`.</param>
+    /// <exception cref="Settings.SettingException">An address is invalid.</exception>
+    public KafkaClient(string bootstrapServers, ILoggerFactory? loggerFactory = null)
+        : this(new KafkaClientOptions { BootstrapServers = bootstrapServers }, loggerFactory)
+    {
+    }
+
+    /// <summary>Creates a client. Later changes to the options have no effect.</summary>
+    /// <exception cref="Settings.SettingException">An option is invalid.</exception>
+    public KafkaClient(KafkaClientOptions options, ILoggerFactory? loggerFactory = null)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var clientOptions = options.ToClientOptions();
+        options.ValidateDefaults();
+        var log = loggerFactory?.CreateLogger("Ottla.Client") ?? NullLogger.Instance;
+        if (loggerFactory is not null) clientOptions = clientOptions with { Waiting = reason => ClientLog.Waiting(log, reason) };
+        _producerDefaults = options.Producer.CopyTo(new KafkaProducerOptions());
+        _consumerDefaults = options.Consumer.CopyTo(new KafkaConsumerOptions());
+        _properties = new Dictionary<string, string>(options.Properties);
+        _context = new ClientContext(clientOptions, _transport, log, options.CloseTimeout, Forget);
+        _admin = CreateAdminClient();
+        Admin = new KafkaAdmin(_admin);
+    }
+
+    /// <inheritdoc/>
+    public IKafkaAdmin Admin { get; }
+
+    /// <inheritdoc/>
+    public IKafkaProducer<TKey, TValue> CreateProducer<TKey, TValue>(Action<KafkaProducerOptions<TKey, TValue>>? configure = null) =>
+        NewProducer(null, configure);
+
+    /// <inheritdoc/>
+    public IKafkaProducer<TKey, TValue> CreateProducer<TKey, TValue>(
+        JsonTypeInfo<TValue> valueType, Action<KafkaProducerOptions<TKey, TValue>>? configure = null) =>
+        NewProducer(KafkaSerializers.Json(valueType), configure);
+
+    /// <inheritdoc/>
+    public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(string? groupId, Action<KafkaConsumerOptions<TKey, TValue>>? configure = null) =>
+        NewConsumer(groupId, ConsumerOptions(null, configure));
+
+    /// <inheritdoc/>
+    public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(
+        string? groupId, JsonTypeInfo<TValue> valueType, Action<KafkaConsumerOptions<TKey, TValue>>? configure = null) =>
+        NewConsumer(groupId, ConsumerOptions(KafkaSerializers.Json(valueType), configure));
+
+    /// <inheritdoc/>
+    public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
+        string groupId, Action<KafkaConsumerOptions<TKey, TValue>>? configure = null) =>
+        NewShareConsumer(groupId, ConsumerOptions(null, configure));
+
+    /// <inheritdoc/>
+    public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
+        string groupId, JsonTypeInfo<TValue> valueType, Action<KafkaConsumerOptions<TKey, TValue>>? configure = null) =>
+        NewShareConsumer(groupId, ConsumerOptions(KafkaSerializers.Json(valueType), configure));
+
+    /// <summary>Creates a low-level admin client, which has all operations of Kafka's admin tools. The caller disposes it.</summary>
+    public AdminClient CreateAdminClient() => new(_context.Options, _context.NewPlatform());
+
+    /// <summary>Closes the consumers, and then the producers, each within <see cref="KafkaClientOptions.CloseTimeout"/>.</summary>
+    /// <exception cref="BrokerException">Enqueued records were not delivered.</exception>
+    public async ValueTask DisposeAsync()
+    {
+        ILookup<bool, IAsyncDisposable> open;
+        lock (_lock)
+        {
+            _isDisposed = true;
+            open = _open.ToLookup(entry => entry.Value, entry => entry.Key);
+        }
+
+        // a consumer's revocation callback may still use a producer
+        var consumers = Task.WhenAll(open[false].Select(consumer => consumer.DisposeAsync().AsTask()));
+        await consumers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var producers = Task.WhenAll(open[true].Select(producer => producer.DisposeAsync().AsTask()));
+        await producers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _admin.Dispose();
+        _transport.Dispose();
+        await Task.WhenAll(producers, consumers).ConfigureAwait(false);
+    }
+
+    /// <summary>Does the same as <see cref="DisposeAsync"/>, but blocks the calling thread.</summary>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    private KafkaProducer<TKey, TValue> NewProducer<TKey, TValue>(IKafkaSerializer<TValue>? values, Action<KafkaProducerOptions<TKey, TValue>>? configure)
+    {
+        var options = _producerDefaults.CopyTo(new KafkaProducerOptions<TKey, TValue> { ValueSerializer = values });
+        configure?.Invoke(options);
+        return Track(() => new KafkaProducer<TKey, TValue>(_context, options, options.ToProducerOptions(_properties)), isProducer: true);
+    }
+
+    private KafkaConsumerOptions<TKey, TValue> ConsumerOptions<TKey, TValue>(
+        IKafkaDeserializer<TValue>? values, Action<KafkaConsumerOptions<TKey, TValue>>? configure)
+    {
+        var options = _consumerDefaults.CopyTo(new KafkaConsumerOptions<TKey, TValue> { ValueDeserializer = values });
+        configure?.Invoke(options);
+        return options;
+    }
+
+    private KafkaConsumer<TKey, TValue> NewConsumer<TKey, TValue>(string? groupId, KafkaConsumerOptions<TKey, TValue> options) =>
+        Track(() => new KafkaConsumer<TKey, TValue>(_context, Admin, options, options.ToConsumerOptions(groupId, _properties)), isProducer: false);
+
+    private KafkaShareConsumer<TKey, TValue> NewShareConsumer<TKey, TValue>(string groupId, KafkaConsumerOptions<TKey, TValue> options)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        return Track(() => new KafkaShareConsumer<TKey, TValue>(_context, new(options), options.ToShareOptions(groupId, _properties)), isProducer: false);
+    }
+
+    private T Track<T>(Func<T> create, bool isProducer)
+        where T : IAsyncDisposable
+    {
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            var created = create();
+            _open.Add(created, isProducer);
+            return created;
+        }
+    }
+
+    private void Forget(IAsyncDisposable closed)
+    {
+        lock (_lock) _open.Remove(closed);
+    }
+}

@@ -1,0 +1,68 @@
+using Ottla.Client.Settings;
+
+namespace Ottla.Client;
+
+/// <summary>Options of a <see cref="KafkaClient"/>. They can be bound from configuration, such as `appsettings.json`.</summary>
+public sealed class KafkaClientOptions
+{
+    /// <summary>The brokers to connect to first, as `host:port,host:port`. Required.</summary>
+    public string BootstrapServers { get; set; } = "";
+
+    /// <summary>The name of the application in the brokers' logs, metrics and quotas.</summary>
+    public string ClientId { get; set; } = "ottla";
+
+    /// <summary>How long one request waits for its response. The default is 30 seconds.</summary>
+    public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long an admin call or an offset commit may take, including retries. The default is 60 seconds.</summary>
+    public TimeSpan ApiTimeout { get; set; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>How long closing a producer or consumer waits for the brokers. The default is 30 seconds.</summary>
+    public TimeSpan CloseTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>TLS and SASL.</summary>
+    public KafkaSecurityOptions Security { get; set; } = new();
+
+    /// <summary>The defaults of the client's producers.</summary>
+    public KafkaProducerOptions Producer { get; set; } = new();
+
+    /// <summary>The defaults of the client's consumers.</summary>
+    public KafkaConsumerOptions Consumer { get; set; } = new();
+
+    /// <summary>Further settings by the names of the Java client, such as `metadata.max.age.ms`. They override the other options.</summary>
+    public IDictionary<string, string> Properties { get; } = new Dictionary<string, string>();
+
+    /// <summary>Checks the options without connecting. <see cref="KafkaClient"/> does this when it is created.</summary>
+    /// <exception cref="SettingException">An option is invalid. The message names it.</exception>
+    public void Validate()
+    {
+        ToClientOptions();
+        ValidateDefaults();
+    }
+
+    internal void ValidateDefaults()
+    {
+        Producer.ToProducerOptions(Properties);
+        Consumer.ToConsumerOptions("group", Properties);
+    }
+
+    internal ClientOptions ToClientOptions()
+    {
+        OptionChecks.Require(!string.IsNullOrWhiteSpace(BootstrapServers), nameof(BootstrapServers), BootstrapServers,
+            "it is required; set it to one string such as \"localhost:9092\" or \"kafka1:9092,kafka2:9092\"");
+        OptionChecks.NotNull(ClientId);
+        OptionChecks.NotNull(Security);
+        OptionChecks.NotNull(Producer);
+        OptionChecks.NotNull(Consumer);
+        OptionProperties.Milliseconds(CloseTimeout, 0);
+        var properties = new OptionProperties
+        {
+            ["bootstrap.servers"] = BootstrapServers,
+            ["client.id"] = ClientId,
+            ["request.timeout.ms"] = OptionProperties.Milliseconds(RequestTimeout, 1),
+            ["default.api.timeout.ms"] = OptionProperties.Milliseconds(ApiTimeout, 1),
+        };
+        Security.AddTo(properties, Properties);
+        return ClientOptions.From(properties.OverriddenBy(Properties));
+    }
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ottla.Client;
+
+/// <summary>Remembers that enqueued records have failed, until a flush reports it. Thread-safe.</summary>
+internal sealed class DeliveryFailures(ILogger log)
+{
+    private readonly Lock _lock = new();
+    private BrokerException? _first;
+    private string? _topic;
+    private long _count;
+
+    public void Add(string topic, BrokerException error)
+    {
+        lock (_lock)
+        {
+            if (_count++ > 0) return;
+            (_first, _topic) = (error, topic);
+        }
+
+        ClientLog.DeliveryFailed(log, error, topic);
+    }
+
+    /// <summary>The failures since the last call as one exception, or null.</summary>
+    public BrokerException? Take()
+    {
+        lock (_lock)
+        {
+            if (_first is not { } first) return null;
+            var message = $"{_count} enqueued record(s) were not delivered. The first one, for topic {_topic}: {first.Message}";
+            (_first, _count) = (null, 0);
+            return new BrokerException(first.Code, message, first) { InTransaction = first.InTransaction };
+        }
+    }
+}

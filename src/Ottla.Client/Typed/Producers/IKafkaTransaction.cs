@@ -1,0 +1,25 @@
+using Ottla.Client.Consuming.Groups;
+
+namespace Ottla.Client;
+
+/// <summary>An open transaction of a producer. Disposing it aborts it unless it was committed.</summary>
+/// <remarks>After an error, <see cref="BrokerException.InTransaction"/> says whether to retry, to abort, or to replace the producer.</remarks>
+public interface IKafkaTransaction : IAsyncDisposable
+{
+    /// <summary>Commits a consumer group's offsets with the transaction. Turn off `AutoCommit` for that consumer.</summary>
+    /// <param name="group">The consumer's `GroupMetadata`.</param>
+    /// <param name="offsets">For each partition, the offset of the next record to read.</param>
+    Task SendOffsetsAsync(GroupMetadata group, IReadOnlyDictionary<KafkaPartition, long> offsets, CancellationToken cancellationToken = default);
+
+    /// <summary>Commits a consumed record, and those before it in its partition, with the transaction.</summary>
+    Task SendOffsetAsync<TKey, TValue>(
+        IKafkaConsumer<TKey, TValue> consumer, KafkaRecord<TKey, TValue> record, CancellationToken cancellationToken = default) =>
+        SendOffsetsAsync(consumer.GroupMetadata, new Dictionary<KafkaPartition, long> { [record.TopicPartition] = record.Offset + 1 }, cancellationToken);
+
+    /// <summary>Waits for all records of the transaction and makes them visible together.</summary>
+    /// <exception cref="BrokerException">A record or the commit has failed.</exception>
+    Task CommitAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Discards the transaction's records and offsets.</summary>
+    Task AbortAsync(CancellationToken cancellationToken = default);
+}

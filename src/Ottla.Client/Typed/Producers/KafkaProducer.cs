@@ -1,0 +1,169 @@
+using System.Buffers;
+using System.Diagnostics;
+using Ottla.Client.Producing;
+
+namespace Ottla.Client;
+
+/// <summary>Serializes messages and hands them to a <see cref="Producer"/>. Thread-safe.</summary>
+/// <remarks>With the built-in serializers and no telemetry, an enqueued record allocates no task and no byte array.</remarks>
+internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>, IDisposable
+{
+    /// <summary>A thread does not keep a larger serialization buffer.</summary>
+    private const int ScratchBytesMax = 1 << 20;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? t_scratch;
+
+    private readonly ClientContext _context;
+    private readonly Producer _producer;
+    private readonly IKafkaSerializer<TKey> _keys;
+    private readonly IKafkaSerializer<TValue> _values;
+    private readonly Func<TValue, ReadOnlyMemory<byte>>? _valueBytes;
+    private readonly Func<KafkaMessage<TKey, TValue>, int, int>? _partitioner;
+    private readonly bool _needsPreparation;
+    private readonly DeliveryFailures _failures;
+    private readonly SendBuffer _buffer;
+    private readonly TopicTurns _preparing = new();
+    private bool _hasTransactionalId;
+    private int _isClosed;
+
+    public KafkaProducer(ClientContext context, KafkaProducerOptions<TKey, TValue> options, ProducerOptions producerOptions)
+    {
+        _context = context;
+        _keys = options.KeySerializer ?? KafkaSerializers.For<TKey>(nameof(options.KeySerializer));
+        _values = options.ValueSerializer ?? KafkaSerializers.For<TValue>(nameof(options.ValueSerializer));
+        _valueBytes = (_values as BuiltInSerde<TValue>)?.AsBytes;
+        _partitioner = options.Partitioner;
+        _needsPreparation = _keys is not BuiltInSerde<TKey> || _values is not BuiltInSerde<TValue> || _partitioner is not null;
+        _failures = new DeliveryFailures(context.Log);
+        _buffer = new SendBuffer(producerOptions.BufferBytes, _failures);
+        _producer = new Producer(context.Options, producerOptions, context.NewPlatform());
+    }
+
+    private bool IsClosed => Volatile.Read(ref _isClosed) != 0;
+
+    public async Task<KafkaDelivery> SendAsync(KafkaMessage<TKey, TValue> message, CancellationToken cancellationToken = default)
+    {
+        var result = new TaskCompletionSource<KafkaDelivery>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Enqueue(message, result, cancellationToken).ConfigureAwait(false);
+        return await result.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    public ValueTask EnqueueAsync(KafkaMessage<TKey, TValue> message, CancellationToken cancellationToken = default) =>
+        Enqueue(message, null, cancellationToken);
+
+    public async Task FlushAsync(CancellationToken cancellationToken = default)
+    {
+        ObjectDisposedException.ThrowIf(IsClosed, this);
+        await _preparing.Placed.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _producer.Flush(cancellationToken).ConfigureAwait(false);
+        if (_failures.Take() is { } failure) throw failure;
+    }
+
+    public async Task<IKafkaTransaction> BeginTransactionAsync(CancellationToken cancellationToken = default)
+    {
+        ObjectDisposedException.ThrowIf(IsClosed, this);
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!_hasTransactionalId) await _producer.InitTransactions(cancellationToken).ConfigureAwait(false);
+        _hasTransactionalId = true;
+        _producer.BeginTransaction();
+        return new KafkaTransaction(_producer, _preparing, _failures, _context, () => IsClosed);
+    }
+
+    public Task CloseAsync(CancellationToken cancellationToken = default) => CloseAsync(_context.CloseTimeout, cancellationToken);
+
+    public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        using var limit = ClientContext.Limit(timeout, cancellationToken);
+        if (Interlocked.Exchange(ref _isClosed, 1) != 0) return;
+        await _preparing.Placed.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _producer.Close(limit.Token).ConfigureAwait(false);
+        _context.Closed(this);
+        if (_failures.Take() is { } failure) throw failure;
+    }
+
+    public ValueTask DisposeAsync() => new(CloseAsync());
+
+    /// <summary>For service containers that are disposed synchronously.</summary>
+    public void Dispose() => CloseAsync().GetAwaiter().GetResult();
+
+    private ValueTask Enqueue(KafkaMessage<TKey, TValue> message, TaskCompletionSource<KafkaDelivery>? result, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        ArgumentException.ThrowIfNullOrEmpty(message.Topic);
+        ObjectDisposedException.ThrowIf(IsClosed, this);
+        var earlier = _preparing.Before(message.Topic);
+        if (earlier is null && !_needsPreparation && !KafkaTelemetry.ObservesSends && Activity.Current is null)
+            return Place(message, message.Partition, message.Headers, result, null, cancellationToken);
+        var placing = PrepareAndPlace(message, result, earlier, cancellationToken);
+        return placing.IsCompleted ? placing : _preparing.Wait(message.Topic, placing);
+    }
+
+    /// <param name="earlier">The previous record of the topic, if it is still being prepared.</param>
+    private async ValueTask PrepareAndPlace(
+        KafkaMessage<TKey, TValue> message, TaskCompletionSource<KafkaDelivery>? result, Task? earlier, CancellationToken cancellationToken)
+    {
+        var topic = message.Topic;
+        var headers = new KafkaHeaders(message.Headers?.ToProtocol() ?? []);
+        var observation = KafkaTelemetry.ObservesSends ? new SendObservation(topic, _context.Options.ClientId, message.IsTombstone) : null;
+        if ((observation?.Span ?? Activity.Current) is { } span) KafkaTelemetry.Inject(span, headers);
+        try
+        {
+            if (earlier is not null) await earlier.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (message.HasKey) await _keys.PrepareAsync(message.Key!, new(topic, true, headers), cancellationToken).ConfigureAwait(false);
+            if (!message.IsTombstone) await _values.PrepareAsync(message.Value!, new(topic, false, headers), cancellationToken).ConfigureAwait(false);
+            var partition = message.Partition;
+            if (partition is null && _partitioner is not null)
+                partition = _partitioner(message, await _producer.PartitionCount(topic, cancellationToken).ConfigureAwait(false));
+            await Place(message, partition, headers, result, observation, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception failed)
+        {
+            observation?.Failed(failed);
+            throw;
+        }
+    }
+
+    private ValueTask Place(
+        KafkaMessage<TKey, TValue> message, int? partition, KafkaHeaders? headers, TaskCompletionSource<KafkaDelivery>? result,
+        SendObservation? observation, CancellationToken cancellationToken)
+    {
+        var (hasKey, hasValue) = (message.HasKey, !message.IsTombstone);
+        // taken from the thread while in use, because a serializer may itself send a record
+        var scratch = t_scratch ?? new ArrayBufferWriter<byte>();
+        t_scratch = null;
+        if (hasKey) _keys.Serialize(message.Key!, scratch, new(message.Topic, true, headers!));
+        var keyLength = scratch.WrittenCount;
+        var rawValue = hasValue && _valueBytes is not null ? _valueBytes(message.Value!).Span : default;
+        if (hasValue && _valueBytes is null) _values.Serialize(message.Value!, scratch, new(message.Topic, false, headers!));
+        var chunk = _buffer.Add(scratch.WrittenSpan, rawValue, out var bytes);
+        scratch.ResetWrittenCount();
+        if (scratch.Capacity <= ScratchBytesMax) t_scratch = scratch;
+
+        var record = new ProducerRecord(message.Topic)
+        {
+            Partition = partition,
+            Key = hasKey ? bytes[..keyLength] : default(ReadOnlyMemory<byte>?),
+            Value = hasValue ? bytes[keyLength..] : default(ReadOnlyMemory<byte>?),
+            Headers = headers?.ToProtocol() ?? [],
+            TimestampMs = message.Timestamp?.ToUnixTimeMilliseconds(),
+        };
+        IDeliveryObserver observer = result is null && observation is null ? chunk : new PendingSend(chunk, result, observation);
+        if (!cancellationToken.IsCancellationRequested && _producer.TryEnqueue(record, observer)) return default;
+        var queuing = _producer.Enqueue(record, observer, cancellationToken);
+        return queuing.IsCompletedSuccessfully ? queuing : ReleaseIfRejected(queuing, chunk);
+    }
+
+    private static async ValueTask ReleaseIfRejected(ValueTask queuing, SendBuffer.Chunk chunk)
+    {
+        try
+        {
+            await queuing.ConfigureAwait(false);
+        }
+        catch
+        {
+            chunk.Release();
+            throw;
+        }
+    }
+}

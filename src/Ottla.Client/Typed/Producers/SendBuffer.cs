@@ -1,0 +1,94 @@
+using Ottla.Client.Producing;
+
+namespace Ottla.Client;
+
+/// <summary>Holds the serialized keys and values of a producer until they are delivered. Thread-safe.</summary>
+/// <remarks>
+/// Records share reusable chunks: an array per record would live long enough for the garbage collector to copy it.
+/// A slow partition can keep many chunks alive with one record each, so their number is limited, and records beyond the limit get own arrays.
+/// </remarks>
+internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
+{
+    /// <summary>Large enough for the large object heap, where the garbage collector does not move it.</summary>
+    private const int ChunkBytes = 128 << 10;
+
+    private const int SharedBytesMax = ChunkBytes / 4;
+
+    private readonly Lock _lock = new();
+    private readonly Stack<Chunk> _free = new();
+    private readonly DeliveryFailures _failures = failures;
+    private int _chunksLeft = (bufferBytes / ChunkBytes) + 2;
+    private Chunk? _current;
+
+    /// <summary>Copies a record's bytes from two pieces. The returned chunk must be released, or be told of the delivery, exactly once.</summary>
+    public Chunk Add(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, out ReadOnlyMemory<byte> copy)
+    {
+        var length = checked(head.Length + tail.Length);
+        Chunk chunk;
+        Memory<byte> target;
+        lock (_lock)
+        {
+            chunk = (length <= SharedBytesMax ? SharedChunk(length) : null) ?? new Chunk(this, length);
+            target = chunk.Take(length);
+        }
+
+        head.CopyTo(target.Span);
+        tail.CopyTo(target.Span[head.Length..]);
+        copy = target;
+        return chunk;
+    }
+
+    private Chunk? SharedChunk(int length)
+    {
+        if (_current is { } current && current.Remaining >= length) return current;
+        _current?.Release();
+        if (!_free.TryPop(out _current) && _chunksLeft > 0)
+        {
+            _chunksLeft--;
+            _current = new Chunk(this, ChunkBytes) { IsShared = true };
+        }
+
+        // the buffer's own reference, which keeps the chunk from being reused while it is filled
+        _current?.Take(0);
+        return _current;
+    }
+
+    private void Reuse(Chunk chunk)
+    {
+        lock (_lock) _free.Push(chunk);
+    }
+
+    /// <summary>Counts the records in it. It also observes enqueued records, which saves an object for each.</summary>
+    internal sealed class Chunk(SendBuffer owner, int length) : IDeliveryObserver
+    {
+        private readonly byte[] _bytes = GC.AllocateUninitializedArray<byte>(length);
+        private int _used;
+        private int _references;
+
+        public bool IsShared { get; init; }
+
+        public int Remaining => _bytes.Length - _used;
+
+        public Memory<byte> Take(int count)
+        {
+            Interlocked.Increment(ref _references);
+            _used += count;
+            return _bytes.AsMemory(_used - count, count);
+        }
+
+        public void Release()
+        {
+            if (Interlocked.Decrement(ref _references) > 0 || !IsShared) return;
+            _used = 0;
+            owner.Reuse(this);
+        }
+
+        public void Delivered(ProducerRecord record, in Delivery delivery) => Release();
+
+        public void Failed(ProducerRecord record, BrokerException why)
+        {
+            Release();
+            owner._failures.Add(record.Topic, why);
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Ottla.Client;
+
+/// <summary>The built-in serializers, with the formats of the Java client. Producers and consumers choose them by type, except for JSON.</summary>
+public static class KafkaSerializers
+{
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <summary>Text as UTF-8. Invalid UTF-8 is an error.</summary>
+    public static IKafkaSerde<string> String { get; } =
+        new BuiltInSerde<string>((value, to) => StrictUtf8.GetBytes(value, to), data => StrictUtf8.GetString(data.Span));
+
+    /// <summary>Bytes as an array. A consumed array may be the memory of the record's raw key or value.</summary>
+    public static IKafkaSerde<byte[]> ByteArray { get; } = new BuiltInSerde<byte[]>((value, to) => Write(value, to), ToArray) { AsBytes = value => value };
+
+    /// <summary>Bytes, not copied when consuming.</summary>
+    public static IKafkaSerde<ReadOnlyMemory<byte>> Memory { get; } =
+        new BuiltInSerde<ReadOnlyMemory<byte>>((value, to) => Write(value.Span, to), data => data) { AsBytes = value => value };
+
+    /// <summary>Two bytes, big-endian.</summary>
+    public static IKafkaSerde<short> Int16 => field ??= Number<short>(BinaryPrimitives.WriteInt16BigEndian, BinaryPrimitives.ReadInt16BigEndian);
+
+    /// <summary>Four bytes, big-endian.</summary>
+    public static IKafkaSerde<int> Int32 => field ??= Number<int>(BinaryPrimitives.WriteInt32BigEndian, BinaryPrimitives.ReadInt32BigEndian);
+
+    /// <summary>Eight bytes, big-endian.</summary>
+    public static IKafkaSerde<long> Int64 => field ??= Number<long>(BinaryPrimitives.WriteInt64BigEndian, BinaryPrimitives.ReadInt64BigEndian);
+
+    /// <summary>Four bytes of IEEE 754, big-endian.</summary>
+    public static IKafkaSerde<float> Single => field ??= Number<float>(BinaryPrimitives.WriteSingleBigEndian, BinaryPrimitives.ReadSingleBigEndian);
+
+    /// <summary>Eight bytes of IEEE 754, big-endian.</summary>
+    public static IKafkaSerde<double> Double => field ??= Number<double>(BinaryPrimitives.WriteDoubleBigEndian, BinaryPrimitives.ReadDoubleBigEndian);
+
+    /// <summary>The 36 characters of a UUID.</summary>
+    public static IKafkaSerde<Guid> Guid => field ??=
+        new BuiltInSerde<Guid>((value, to) => StrictUtf8.GetBytes(value.ToString(), to), data => System.Guid.Parse(data.Span));
+
+    /// <summary>JSON by System.Text.Json. Take the type information from a `JsonSerializerContext`.</summary>
+    public static IKafkaSerde<T> Json<T>(JsonTypeInfo<T> typeInfo)
+    {
+        ArgumentNullException.ThrowIfNull(typeInfo);
+        return new BuiltInSerde<T>(
+            (value, to) => Write(JsonSerializer.SerializeToUtf8Bytes(value, typeInfo), to), data => JsonSerializer.Deserialize(data.Span, typeInfo)!);
+    }
+
+    /// <param name="option">The option that would name a serializer, for the message.</param>
+    internal static IKafkaSerde<T> For<T>(string option)
+    {
+        object? found = typeof(T) == typeof(string) ? String
+            : typeof(T) == typeof(byte[]) ? ByteArray
+            : Find<T, ReadOnlyMemory<byte>>(() => Memory) ?? Find<T, int>(() => Int32) ?? Find<T, long>(() => Int64) ?? Find<T, short>(() => Int16)
+                ?? Find<T, float>(() => Single) ?? Find<T, double>(() => Double) ?? Find<T, Guid>(() => Guid);
+        return (IKafkaSerde<T>?)found ?? throw new InvalidOperationException(
+            $"There is no built-in serializer for {typeof(T).Name}. For JSON values, pass the JsonTypeInfo of a JsonSerializerContext; "
+            + $"otherwise set the option {option}.");
+    }
+
+    /// <summary>The serializer if <typeparamref name="T"/> is <typeparamref name="TStruct"/> or its nullable form.</summary>
+    private static object? Find<T, TStruct>(Func<IKafkaSerde<TStruct>> get)
+        where TStruct : struct
+    {
+        if (typeof(T) == typeof(TStruct)) return get();
+        if (typeof(T) != typeof(TStruct?)) return null;
+        var serde = get();
+        return new BuiltInSerde<TStruct?>((value, to) => serde.Serialize(value!.Value, to, default), data => serde.Deserialize(data, default));
+    }
+
+    private static BuiltInSerde<T> Number<T>(Action<Span<byte>, T> write, Func<ReadOnlySpan<byte>, T> read)
+        where T : unmanaged
+    {
+        var size = Unsafe.SizeOf<T>();
+        return new BuiltInSerde<T>(
+            (value, to) =>
+            {
+                write(to.GetSpan(size), value);
+                to.Advance(size);
+            },
+            data => data.Length == size ? read(data.Span) : throw new FormatException($"Expected {size} bytes, but there are {data.Length}."));
+    }
+
+    private static void Write(ReadOnlySpan<byte> bytes, IBufferWriter<byte> destination)
+    {
+        bytes.CopyTo(destination.GetSpan(bytes.Length));
+        destination.Advance(bytes.Length);
+    }
+
+    private static byte[] ToArray(ReadOnlyMemory<byte> data) =>
+        MemoryMarshal.TryGetArray(data, out var segment) && segment.Count == segment.Array!.Length ? segment.Array : data.ToArray();
+}
+
+/// <summary>A serializer that needs neither preparation nor a context, so that producers and consumers can skip both.</summary>
+internal sealed class BuiltInSerde<T>(Action<T, IBufferWriter<byte>> write, Func<ReadOnlyMemory<byte>, T> read) : IKafkaSerde<T>
+{
+    /// <summary>Set if a value already is its bytes, which saves a copy.</summary>
+    public Func<T, ReadOnlyMemory<byte>>? AsBytes { get; init; }
+
+    public void Serialize(T value, IBufferWriter<byte> destination, KafkaSerializationContext context) => write(value, destination);
+
+    public T Deserialize(ReadOnlyMemory<byte> data, KafkaSerializationContext context) => read(data);
+}

@@ -1,0 +1,53 @@
+using Ottla.Client.Consuming;
+
+namespace Ottla.Client;
+
+/// <summary>Deserializes consumed records. A deserializer's exception is stored in the record instead of being thrown.</summary>
+internal sealed class RecordDecoder<TKey, TValue>
+{
+    private readonly IKafkaDeserializer<TKey> _keys;
+    private readonly IKafkaDeserializer<TValue> _values;
+
+    public RecordDecoder(KafkaConsumerOptions<TKey, TValue> options)
+    {
+        _keys = options.KeyDeserializer ?? KafkaSerializers.For<TKey>(nameof(options.KeyDeserializer));
+        _values = options.ValueDeserializer ?? KafkaSerializers.For<TValue>(nameof(options.ValueDeserializer));
+        NeedsPreparation = _keys is not BuiltInSerde<TKey> || _values is not BuiltInSerde<TValue>;
+    }
+
+    /// <summary>Whether <see cref="PrepareAndDecode"/> must be used instead of <see cref="Decode"/>.</summary>
+    public bool NeedsPreparation { get; }
+
+    public async ValueTask<KafkaRecord<TKey, TValue>> PrepareAndDecode(ConsumedRecord record, CancellationToken cancellationToken)
+    {
+        var headers = new KafkaHeaders(record.Headers);
+        if (record.Key is { } key) await _keys.PrepareAsync(key, new(record.Topic, true, headers), cancellationToken).ConfigureAwait(false);
+        if (record.Value is { } value) await _values.PrepareAsync(value, new(record.Topic, false, headers), cancellationToken).ConfigureAwait(false);
+        return Decode(record, headers);
+    }
+
+    public KafkaRecord<TKey, TValue> Decode(ConsumedRecord record, KafkaHeaders? headers = null)
+    {
+        var key = Read(_keys, record, record.Key, new(record.Topic, true, headers!), out var keyError);
+        var value = Read(_values, record, record.Value, new(record.Topic, false, headers!), out var valueError);
+        return new KafkaRecord<TKey, TValue>(record, key, value) { KeyError = keyError, ValueError = valueError, Headers = headers! };
+    }
+
+    private static T Read<T>(
+        IKafkaDeserializer<T> deserializer, ConsumedRecord record, ReadOnlyMemory<byte>? data, KafkaSerializationContext context,
+        out KafkaDeserializationException? error)
+    {
+        error = null;
+        try
+        {
+            return data is { } bytes ? deserializer.Deserialize(bytes, context) : default!;
+        }
+        catch (Exception invalid) when (invalid is not OutOfMemoryException)
+        {
+            error = new KafkaDeserializationException(
+                $"Cannot deserialize the {(context.IsKey ? "key" : "value")} at offset {record.Offset} of {record.Topic}-{record.Partition} as "
+                + $"{typeof(T).Name}: {invalid.Message} To skip such records, check record.Error before reading the key or value.", invalid);
+            return default!;
+        }
+    }
+}
