@@ -311,7 +311,7 @@ public sealed class ClusterTests
         using var client = await cluster.Connect(witness);
         await Patience.Until(() => client.Ask<DescribeClusterResponse>(new DescribeClusterRequest(), 1), d => d.Brokers.Count == 3);
         await cluster.IsWatched(victim);
-        cluster.Kill(victim);
+        await cluster.Kill(victim);
         await Patience.Until(() => client.Ask<DescribeClusterResponse>(new DescribeClusterRequest(), 1), d => d.Brokers.Count == 2);
     }
 }

@@ -7,7 +7,7 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Client.Tests.EndToEnd;
 
-/// <summary>What `docs/client.md` shows is the code below, and it does what the page says.</summary>
+/// <summary>What `docs/client-low-level.md` shows is the code below, and it does what the page says.</summary>
 public sealed class ClientPageTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -32,7 +32,7 @@ public sealed class ClientPageTests(TestNode node) : IClassFixture<TestNode>
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "Ottla.slnx"))) folder = Path.GetDirectoryName(folder)!;
         var code = Flat(File.ReadAllText(Path.Combine(folder, "tests/Ottla.Client.Tests/EndToEnd/ClientPageTests.cs")));
-        var shown = File.ReadAllText(Path.Combine(folder, "docs/client.md")).Split("```csharp\n")[1..].Select(block => block.Split("```")[0]).ToList();
+        var shown = File.ReadAllText(Path.Combine(folder, "docs/client-low-level.md")).Split("```csharp\n")[1..].Select(block => block.Split("```")[0]).ToList();
         Assert.Equal(2, shown.Count);
         Assert.All(shown, block => Assert.Contains(Flat(block), code));
     }

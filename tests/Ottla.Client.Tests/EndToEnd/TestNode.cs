@@ -1,12 +1,8 @@
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
-using Ottla.Broker;
 using Ottla.Client.Settings;
-using Ottla.Configuration.Settings;
-using Ottla.Configuration.Sources;
 using Ottla.Network;
-using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
+using Ottla.Testing;
 
 namespace Ottla.Client.Tests.EndToEnd;
 
@@ -15,7 +11,7 @@ namespace Ottla.Client.Tests.EndToEnd;
 public sealed class TestNode : IAsyncLifetime
 {
     private readonly OsTransport _transport = new();
-    private BrokerServer? _broker;
+    private EmbeddedKafka? _kafka;
     private int _clients;
 
     public string Address { get; private set; } = "";
@@ -40,33 +36,26 @@ public sealed class TestNode : IAsyncLifetime
             return;
         }
 
-        var config = StaticConfig.Of(
-            ("process.roles", "broker,controller"), ("node.id", "1"), ("controller.quorum.voters", "1@127.0.0.1:9093"),
-                ("controller.listener.names", "CONTROLLER"),
-            ("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"), ("log.dirs", "/data"),
-                ("offsets.topic.replication.factor", "1"),
-            ("offsets.topic.num.partitions", "2"), ("transaction.state.log.replication.factor", "1"), ("transaction.state.log.min.isr", "1"),
-                ("transaction.state.log.num.partitions", "2"), ("group.initial.rebalance.delay.ms", "0"));
-        var loaded = BrokerSettings.Load(config);
-        Assert.Empty(loaded.Errors);
-        var host = new BrokerHost(
-            new MemoryFileSystem(), _transport, TimeProvider.System, new Random(1), NullLoggerFactory.Instance, fault =>
-                Environment.FailFast(fault.ToString())) { IsMeasured = true };
-        _broker = await BrokerServer.Start(loaded.Settings!, host, formatIfNeeded: true);
-        Address = _broker.Listeners.Select(listener => listener.Split("://")[1]).First();
+        _kafka = await EmbeddedKafka.StartAsync(options =>
+        {
+            (options.IsMeasured, options.Timeout) = (true, Patience.Long);
+            options.Config["offsets.topic.num.partitions"] = "2";
+            options.Config["transaction.state.log.num.partitions"] = "2";
+        });
+        Address = _kafka.BootstrapServers;
     }
 
     /// <summary>Its page of metrics, as Prometheus reads it.</summary>
     public async Task<string> Metrics()
     {
         var page = new MemoryStream();
-        await _broker!.Metrics.Write(page, CancellationToken.None);
+        await _kafka!.Brokers[0].Node.Server!.Metrics.Write(page, CancellationToken.None);
         return Encoding.UTF8.GetString(page.ToArray());
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_broker is not null) await _broker.DisposeAsync();
+        if (_kafka is not null) await _kafka.DisposeAsync();
         _transport.Dispose();
     }
 }

@@ -1,0 +1,24 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Console;
+using Ottla.Web;
+
+namespace Ottla.Testing;
+
+/// <summary>Adds Ottla's web console to an embedded cluster. It is a package of its own because it needs ASP.NET Core.</summary>
+public static class EmbeddedKafkaConsoleExtensions
+{
+    /// <summary>Serves the web console, without a login, on a loopback port until the cluster is disposed.</summary>
+    /// <param name="port">0 takes a free port.</param>
+    /// <returns>The address to open in a browser.</returns>
+    /// <exception cref="IOException">The port is in use.</exception>
+    public static Uri StartConsole(this EmbeddedKafka kafka, int port = 0)
+    {
+        ArgumentNullException.ThrowIfNull(kafka);
+        ArgumentOutOfRangeException.ThrowIfNegative(port);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue);
+        var logs = NullLoggerFactory.Instance;
+        var server = kafka.Attach(() => WebServer.Listen(kafka.Cluster.Network.Sockets, ClusterNetwork.Host, port, TimeProvider.System, logs));
+        server.Begin(() => new Routes().AddConsole(new ConsoleOptions(() => kafka.Clients.Addresses, kafka.Clients.NewPlatform()), logs));
+        return new Uri($"http://{ClusterNetwork.Host}:{server.Port}/");
+    }
+}

@@ -1,0 +1,97 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Testing;
+
+/// <summary>One broker of an <see cref="EmbeddedKafka"/>. It keeps its address and its data across restarts.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
+public sealed class EmbeddedBroker
+{
+    private readonly EmbeddedCluster _cluster;
+    private readonly HelperClients _clients;
+    private readonly ClusterNode _member;
+    private readonly SemaphoreSlim _changing = new(1, 1);
+
+    internal EmbeddedBroker(EmbeddedCluster cluster, HelperClients clients, ClusterNode member) => (_cluster, _clients, _member) = (cluster, clients, member);
+
+    /// <summary>The broker's ID, from 1.</summary>
+    public int Id => _member.Id;
+
+    /// <summary>The port that clients connect to.</summary>
+    public int Port => _member.Layout.ClientPort;
+
+    /// <summary>The address that clients connect to, as `host:port`.</summary>
+    public string Address => $"{ClusterNetwork.Host}:{Port}";
+
+    /// <summary>Whether the broker has started and was neither stopped nor killed. A frozen broker counts as running.</summary>
+    public bool IsRunning => Node.Server is not null;
+
+    internal EmbeddedNode Node => _member.Node;
+
+    /// <summary>Kills the broker like `kill -9`: its connections close, it hands nothing over, and none of its work continues.</summary>
+    /// <remarks>What it has written stays, and its next start recovers the logs.</remarks>
+    public Task KillAsync(CancellationToken cancellationToken = default) => Change("kill", _ => Node.Kill(), cancellationToken);
+
+    /// <summary>Stops the broker gracefully, after its partitions have got other leaders where that is possible.</summary>
+    public Task StopAsync(CancellationToken cancellationToken = default) => Change("stop", attempt => Node.Stop(attempt.Token), cancellationToken);
+
+    /// <summary>Starts the broker unless it is running, and waits until the others know it.</summary>
+    /// <remarks>Its replicas may still be catching up; see <see cref="EmbeddedKafka.WaitForReplicationAsync"/>.</remarks>
+    public Task StartAsync(CancellationToken cancellationToken = default) => Change("start", Start, cancellationToken);
+
+    /// <summary>Stops the broker gracefully if it is running, and starts it.</summary>
+    public Task RestartAsync(CancellationToken cancellationToken = default) => Change("restart", async attempt =>
+    {
+        await Node.Stop(attempt.Token).ConfigureAwait(false);
+        await Start(attempt).ConfigureAwait(false);
+    }, cancellationToken);
+
+    /// <summary>Freezes the broker like `kill -STOP`: its connections stay open, but it does nothing until <see cref="Resume"/>.</summary>
+    /// <remarks>In a cluster, it is fenced after `broker.session.timeout.ms`, which is 4 seconds here.</remarks>
+    /// <exception cref="InvalidOperationException">The broker is not running.</exception>
+    public void Freeze()
+    {
+        _cluster.Health.ThrowIfEnded();
+        if (!IsRunning) throw new InvalidOperationException($"Broker {Id} is not running, so it cannot be frozen.");
+        Node.Gate!.Freeze();
+        _clients.DropUnreachable();
+    }
+
+    /// <summary>Lets a frozen broker continue.</summary>
+    public void Resume() => Node.Gate?.Resume();
+
+    /// <summary>Makes every write to the broker's partitions fail with "no space left on device", until <see cref="FreeDisk"/>.</summary>
+    /// <remarks>Producers get the retriable KAFKA_STORAGE_ERROR, and consumers can still read.</remarks>
+    public void FillDisk() => Node.BeforeFileCall = call =>
+    {
+        var isWrite = call.Operation is FileOperation.Write or FileOperation.Replace;
+        if (isWrite && call.Path.StartsWith(_member.Layout.LogDirectory, StringComparison.Ordinal)) throw DiskFault.Full(call.Path);
+    };
+
+    /// <summary>Ends <see cref="FillDisk"/>.</summary>
+    public void FreeDisk() => Node.BeforeFileCall = null;
+
+    private async Task Start(ClusterHealth.Attempt attempt)
+    {
+        if (IsRunning) return;
+        await Node.Start(_member.Settings, formatIfNeeded: false, attempt.Token).ConfigureAwait(false);
+        await _cluster.WaitForMetadata(attempt, image => EmbeddedCluster.MissingBroker(image, [Id])).ConfigureAwait(false);
+    }
+
+    private Task Change(string verb, Func<ClusterHealth.Attempt, Task> change, CancellationToken cancellationToken) =>
+        _cluster.Health.Run($"{verb} broker {Id}", async attempt =>
+        {
+            var before = _cluster.DescribeNodes();
+            attempt.Seen = () => before;
+            await _changing.WaitAsync(attempt.Token).ConfigureAwait(false);
+            try
+            {
+                await change(attempt).ConfigureAwait(false);
+            }
+            finally
+            {
+                _changing.Release();
+            }
+        }, cancellationToken);
+}

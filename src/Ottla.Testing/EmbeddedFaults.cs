@@ -1,0 +1,125 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Testing;
+
+/// <summary>Injects faults into an <see cref="EmbeddedKafka"/>. Those of a single broker are on <see cref="EmbeddedBroker"/>.</summary>
+/// <remarks>
+/// Request faults apply to clients only, not to replication or to the helpers. A request gets the oldest fault that matches it.
+/// A fault applies to the whole request, also if that names other topics too.
+/// </remarks>
+public sealed class EmbeddedFaults
+{
+    private readonly EmbeddedCluster _cluster;
+    private readonly HelperClients _clients;
+    private readonly TopicOperations _topics;
+    private readonly GroupOperations _groups;
+
+    internal EmbeddedFaults(EmbeddedCluster cluster, HelperClients clients, TopicOperations topics, GroupOperations groups) =>
+        (_cluster, _clients, _topics, _groups) = (cluster, clients, topics, groups);
+
+    /// <summary>Responds to the next requests of an API with an error.</summary>
+    /// <param name="api">The API's name, such as `Produce`, `Fetch` or `OffsetCommit`.</param>
+    /// <param name="error">The error's name or number, such as `NOT_ENOUGH_REPLICAS`, `NotEnoughReplicas` or `19`.</param>
+    /// <param name="count">The number of requests. Use <see cref="int.MaxValue"/> for all until the fault is disposed.</param>
+    /// <param name="topic">Only requests that name this topic.</param>
+    /// <param name="clientId">Only requests of clients with this `client.id`.</param>
+    /// <param name="when">Only requests for which this returns true. It runs on the broker's threads.</param>
+    /// <param name="afterProcessing">The request takes effect, and only its response is affected. A retry then tests idempotence.</param>
+    /// <exception cref="ArgumentException">The API or the error is unknown.</exception>
+    public RequestFault FailNext(
+        string api, string error, int count = 1, string? topic = null, string? clientId = null, Func<KafkaRequest, bool>? when = null,
+        bool afterProcessing = false)
+    {
+        var code = Parse<ErrorCode>(error, nameof(error), "NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS or REQUEST_TIMED_OUT");
+        if (code == ErrorCode.None) throw new ArgumentException("NONE is not an error.", nameof(error));
+        return Add(api, count, topic, clientId, when, new FaultAction(afterProcessing, Error: code));
+    }
+
+    /// <summary>Delays the next requests of an API, and with them the later ones on the same connection.</summary>
+    /// <param name="delay">In real time. <see cref="Timeout.InfiniteTimeSpan"/> holds the requests until the fault is disposed.</param>
+    /// <inheritdoc cref="FailNext"/>
+    public RequestFault DelayNext(
+        string api, TimeSpan delay, int count = 1, string? topic = null, string? clientId = null, Func<KafkaRequest, bool>? when = null,
+        bool afterProcessing = false)
+    {
+        if (delay != Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, TimeSpan.FromDays(30));
+        return Add(api, count, topic, clientId, when, new FaultAction(afterProcessing, Delay: delay));
+    }
+
+    /// <summary>Closes the connection instead of responding to the next requests of an API.</summary>
+    /// <inheritdoc cref="FailNext"/>
+    public RequestFault DropNext(
+        string api, int count = 1, string? topic = null, string? clientId = null, Func<KafkaRequest, bool>? when = null, bool afterProcessing = false) =>
+        Add(api, count, topic, clientId, when, new FaultAction(afterProcessing));
+
+    /// <summary>Removes all request faults, and lets the delayed requests continue.</summary>
+    public void Clear() => _cluster.Faults.Clear();
+
+    /// <summary>Separates brokers from all others and from the controller until the result is disposed. Clients still reach both sides.</summary>
+    /// <remarks>Bytes wait as in a real split. The separated brokers are fenced after 4 seconds, but still believe that they lead.</remarks>
+    /// <exception cref="InvalidOperationException">The cluster has only one broker.</exception>
+    public IDisposable SplitNetwork(params IEnumerable<int> brokerIds)
+    {
+        ArgumentNullException.ThrowIfNull(brokerIds);
+        _cluster.Health.ThrowIfEnded();
+        if (_cluster.Brokers.Count == 1) throw new InvalidOperationException("A single broker cannot be split from itself. Freeze it, or start several.");
+        var side = brokerIds.Select(id => _cluster.Broker(id).Id).ToList();
+        if (side.Count == 0) throw new ArgumentException("Name at least one broker.", nameof(brokerIds));
+        var split = new Split(_cluster.Network.Split(side));
+        _clients.DropUnreachable();
+        return split;
+    }
+
+    /// <summary>Makes a broker the leader of a partition. If it has no replica of it, it replaces the preferred one.</summary>
+    public Task MoveLeaderAsync(string topic, int partition, int brokerId, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(topic);
+        var target = _cluster.Broker(brokerId).Id;
+        return _cluster.Health.Run(
+            $"move the leader of {topic}-{partition} to broker {target}", attempt => _topics.MoveLeader(attempt, new(topic, partition), target),
+            cancellationToken);
+    }
+
+    /// <summary>Makes a consumer group rebalance. It returns once the members have been told; they rejoin when they next poll.</summary>
+    /// <remarks>Classic members revoke their partitions as usual. Members of the consumer protocol (KIP-848) are fenced, and lose them.</remarks>
+    /// <exception cref="EmbeddedKafkaException">The group has no members.</exception>
+    public Task ForceRebalanceAsync(string groupId, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(groupId);
+        return _cluster.Health.Run($"rebalance group {groupId}", attempt => _groups.Rebalance(attempt, groupId), cancellationToken);
+    }
+
+    private static T Parse<T>(string text, string parameter, string examples)
+        where T : struct, Enum
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(text, parameter);
+        if (!text.Contains(',') && Enum.TryParse<T>(text.Replace("_", ""), ignoreCase: true, out var value) && Enum.IsDefined(value)) return value;
+        throw new ArgumentException($"Unknown {parameter} '{text}'. Use a name of Kafka's protocol, such as {examples}.", parameter);
+    }
+
+    private RequestFault Add(string api, int count, string? topic, string? clientId, Func<KafkaRequest, bool>? when, FaultAction action)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        _cluster.Health.ThrowIfEnded();
+        var fault = new RequestFault(Parse<ApiKey>(api, nameof(api), "Produce, Fetch or OffsetCommit"), count, Matches, action, WaitFor);
+        _cluster.Faults.Add(fault);
+        return fault;
+
+        bool Matches(KafkaRequest request) =>
+            (topic is null || request.Topics.Contains(topic)) && (clientId is null || request.ClientId == clientId) && when?.Invoke(request) != false;
+    }
+
+    private Task WaitFor(RequestFault fault, CancellationToken cancellationToken) =>
+        _cluster.Health.Run($"apply a fault to {fault.Count} {fault.Api} request(s)", attempt => attempt.Until(() =>
+        {
+            if (fault.Hits >= fault.Count) return null;
+            var other = fault.LastMismatch is { } last ? $"; one of client {last.ClientId} for [{string.Join(", ", last.Topics)}] did not match" : "";
+            return $"{fault.Hits} matching request(s){other}";
+        }), cancellationToken);
+
+    private sealed class Split(Action heal) : IDisposable
+    {
+        public void Dispose() => heal();
+    }
+}

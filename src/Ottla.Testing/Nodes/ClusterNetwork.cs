@@ -1,0 +1,85 @@
+using System.Net;
+using System.Net.Sockets;
+using Ottla.Runtime.Network;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Testing;
+
+/// <summary>The loopback ports of a cluster's nodes, and the splits between them. Thread-safe.</summary>
+/// <remarks>
+/// A node keeps its ports across restarts. A socket that is bound but does not listen reserves each: connections are refused, as by a dead
+/// process, and the system gives the port to nobody else. Only Linux lets a listener share it, so elsewhere it is released while the node runs.
+/// </remarks>
+internal sealed class ClusterNetwork : IDisposable
+{
+    public const string Host = "127.0.0.1";
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<int, int> _nodeOfPort = [];
+    private readonly Dictionary<int, Socket> _reservations = [];
+    private readonly List<(HashSet<int> Side, TaskCompletionSource Healed)> _splits = [];
+    private readonly OsTransport _sockets = new(polls: false);
+
+    /// <summary>The sockets of .NET, which need no threads of their own.</summary>
+    public ITransport Sockets => _sockets;
+
+    public int Reserve(int nodeId)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
+        lock (_lock) (_nodeOfPort[port], _reservations[port]) = (nodeId, socket);
+        return port;
+    }
+
+    public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)
+    {
+        lock (_lock)
+        {
+            if (!OperatingSystem.IsLinux() && _reservations.Remove(port, out var reservation)) reservation.Dispose();
+            return _sockets.Listen(host, port, backlog, options);
+        }
+    }
+
+    public int? NodeAt(int port)
+    {
+        lock (_lock) return _nodeOfPort.TryGetValue(port, out var id) ? id : null;
+    }
+
+    /// <summary>Completes when a split between two nodes is healed; null if there is none.</summary>
+    public Task? SplitBetween(int one, int other)
+    {
+        lock (_lock)
+        {
+            foreach (var (side, healed) in _splits)
+            {
+                if (side.Contains(one) != side.Contains(other)) return healed.Task;
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>Separates some nodes from all others, and returns the action that heals the split.</summary>
+    public Action Split(IEnumerable<int> side)
+    {
+        var split = (Side: side.ToHashSet(), Healed: new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        lock (_lock) _splits.Add(split);
+        return () =>
+        {
+            lock (_lock) _splits.Remove(split);
+            split.Healed.TrySetResult();
+        };
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            foreach (var reservation in _reservations.Values) reservation.Dispose();
+            _reservations.Clear();
+        }
+
+        _sockets.Dispose();
+    }
+}

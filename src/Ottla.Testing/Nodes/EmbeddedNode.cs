@@ -1,0 +1,103 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker;
+using Ottla.Configuration.Settings;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Network;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Testing;
+
+/// <summary>One node in this process, which can be started, stopped, frozen and killed any number of times.</summary>
+/// <remarks>Each run has a <see cref="NodeGate"/> of its own. The disk outlives the runs. One caller at a time may start or stop it.</remarks>
+/// <param name="fault">Receives what would end the node's process. The node is not killed for it.</param>
+internal sealed class EmbeddedNode(int id, IFileSystem disk, ClusterNetwork network, TimeProvider clock, ILoggerFactory logs, Action<Exception> fault)
+{
+    private volatile NodeGate? _gate;
+    private volatile BrokerServer? _server;
+
+    public int Id => id;
+
+    public IFileSystem Disk => disk;
+
+    /// <summary>Null unless the node has started and is neither stopped nor killed.</summary>
+    public BrokerServer? Server => _server;
+
+    /// <summary>Null before the first start.</summary>
+    public NodeGate? Gate => _gate;
+
+    /// <summary>Wraps an accepted connection, given the listener's port.</summary>
+    public Func<int, IByteStream, IByteStream>? DecorateConnection { get; set; }
+
+    /// <summary>Sees each call to the disk before it is made, and may throw what a disk would.</summary>
+    public Action<FileCall>? BeforeFileCall { get; set; }
+
+    public bool IsMeasured { get; init; }
+
+    /// <exception cref="BrokerStartException">The node cannot start. It is left killed, as after any other exception.</exception>
+    public async Task Start(BrokerSettings settings, bool formatIfNeeded, CancellationToken cancellationToken)
+    {
+        var gate = _gate = new NodeGate();
+        var host = NewHost(gate);
+        try
+        {
+            // off the caller's thread: the start has long synchronous parts, and the nodes of a cluster start side by side
+            var starting = Task.Run(() => BrokerServer.Start(settings, host, formatIfNeeded, CancellationToken.None), CancellationToken.None);
+            await Task.WhenAny(starting, gate.Killed).WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (gate.IsKilled) throw new BrokerStartException($"Node {id} was killed while it was starting.");
+            _server = await starting.ConfigureAwait(false);
+        }
+        catch
+        {
+            await Kill().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Shuts the node down gracefully. It is killed if the token is cancelled first.</summary>
+    public async Task Stop(CancellationToken cancellationToken)
+    {
+        var (server, gate) = (_server, _gate);
+        _server = null;
+        try
+        {
+            if (server is null || gate is null) return;
+            gate.Resume();
+            var stopping = Task.Run(() => server.DisposeAsync().AsTask(), CancellationToken.None);
+            await (await Task.WhenAny(stopping, gate.Killed).WaitAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        finally
+        {
+            await Kill().ConfigureAwait(false);
+        }
+    }
+
+    public Task Kill()
+    {
+        _server = null;
+        return _gate?.Kill() ?? Task.CompletedTask;
+    }
+
+    private BrokerHost NewHost(NodeGate gate)
+    {
+        var files = new FaultyFileSystem(disk, CheckFileCall) { Opened = file => gate.Own(file), Closed = gate.Disown };
+        var transport = new GatedTransport(id, gate, network, DecorateConnection);
+        var time = new GatedTime(clock, gate, Report);
+        return new BrokerHost(files, transport, time, Machine.NewRandom(), new GatedLogs(logs, $"Ottla.Node{id}.", gate), Report)
+        {
+            Loops = new GatedLoops(gate),
+            MembershipTime = new GatedTime(TimeProvider.System, gate, Report),
+            IsMeasured = IsMeasured,
+        };
+
+        void CheckFileCall(FileCall call)
+        {
+            if (gate.IsKilled) throw DiskFault.Broken(call.Path);
+            BeforeFileCall?.Invoke(call);
+        }
+
+        void Report(Exception failure)
+        {
+            if (!gate.IsKilled) fault(failure);
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ottla.Testing;
+
+/// <summary>A node's loggers. They fall silent when it is killed, and a logger that throws does not harm the node.</summary>
+/// <remarks>Test frameworks throw when something writes to the output of a test that has ended.</remarks>
+internal sealed class GatedLogs(ILoggerFactory inner, string categoryPrefix, NodeGate gate) : ILoggerFactory
+{
+    public ILogger CreateLogger(string categoryName) => new GatedLogger(inner.CreateLogger(categoryPrefix + categoryName), gate);
+
+    public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
+
+    public void Dispose()
+    {
+        // the factory belongs to the test
+    }
+
+    private sealed class GatedLogger(ILogger inner, NodeGate gate) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => inner.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => !gate.IsKilled && inner.IsEnabled(logLevel);
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            try
+            {
+                if (!gate.IsKilled) inner.Log(logLevel, eventId, state, exception, formatter);
+            }
+            catch (Exception failed) when (failed is not OutOfMemoryException)
+            {
+                // there is nowhere else to report it
+            }
+        }
+    }
+}

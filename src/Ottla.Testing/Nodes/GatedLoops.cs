@@ -1,0 +1,30 @@
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Testing;
+
+/// <summary>Runs a node's loops on the thread pool while its gate allows it.</summary>
+internal sealed class GatedLoops(NodeGate gate) : ILoopScheduler
+{
+    public void Schedule(EventLoop loop) => ThreadPool.UnsafeQueueUserWorkItem(Run, loop, preferLocal: false);
+
+    public void Share(int count, int atOnce, Action<int> work) => PoolScheduler.Shared.Share(count, atOnce, work);
+
+    private void Run(EventLoop loop)
+    {
+        for (var hasWork = true; hasWork;)
+        {
+            if (gate.Frozen is { } frozen)
+            {
+                ScheduleAfter(frozen, loop);
+                return;
+            }
+
+            if (!gate.TryBeginStep()) return;
+            hasWork = loop.RunOne();
+            gate.EndStep();
+        }
+    }
+
+    private void ScheduleAfter(Task resumed, EventLoop loop) => resumed.ContinueWith(_ => Schedule(loop), TaskScheduler.Default);
+}

@@ -1,0 +1,80 @@
+namespace Ottla.Testing;
+
+/// <summary>A node's view of a clock: its timers wait while it is frozen, and end when it is killed.</summary>
+/// <param name="fault">Receives what a callback throws, which would otherwise end the test's process.</param>
+internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Exception> fault) : TimeProvider
+{
+    public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
+
+    public override long GetTimestamp() => clock.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new GatedTimer(clock, gate, fault, callback, state);
+        gate.Own(timer);
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    private sealed class GatedTimer : ITimer
+    {
+        private readonly NodeGate _gate;
+        private readonly Action<Exception> _fault;
+        private readonly TimerCallback _callback;
+        private readonly object? _state;
+        private readonly ITimer _inner;
+        private volatile bool _isDisposed;
+        private int _isHeld;
+
+        public GatedTimer(TimeProvider clock, NodeGate gate, Action<Exception> fault, TimerCallback callback, object? state)
+        {
+            (_gate, _fault, _callback, _state) = (gate, fault, callback, state);
+            _inner = clock.CreateTimer(static timer => ((GatedTimer)timer!).Fire(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => _inner.Change(dueTime, period);
+
+        public void Dispose()
+        {
+            _isDisposed = true;
+            _inner.Dispose();
+            _gate.Disown(this);
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return default;
+        }
+
+        private void Fire()
+        {
+            if (_gate.Frozen is { } frozen)
+            {
+                // a periodic timer fires once for all periods of the freeze
+                if (Interlocked.Exchange(ref _isHeld, 1) == 0) frozen.ContinueWith(_ => FireHeld(), TaskScheduler.Default);
+                return;
+            }
+
+            if (_isDisposed || !_gate.TryBeginStep()) return;
+            try
+            {
+                _callback(_state);
+            }
+            catch (Exception failed)
+            {
+                _fault(failed);
+            }
+            finally
+            {
+                _gate.EndStep();
+            }
+        }
+
+        private void FireHeld()
+        {
+            Volatile.Write(ref _isHeld, 0);
+            Fire();
+        }
+    }
+}

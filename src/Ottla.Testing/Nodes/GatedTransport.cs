@@ -1,0 +1,99 @@
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Network;
+
+namespace Ottla.Testing;
+
+/// <summary>A node's sockets. While it is frozen or split from a peer, bytes wait and nothing fails, as with TCP. A kill closes them.</summary>
+/// <remarks>A connection between two nodes is split at its outgoing end, which knows the peer by its port.</remarks>
+/// <param name="decorate">Wraps an accepted connection above TLS, given the listener's port.</param>
+internal sealed class GatedTransport(int nodeId, NodeGate gate, ClusterNetwork network, Func<int, IByteStream, IByteStream>? decorate) : ITransport
+{
+    public IServerSocket Listen(string host, int port, int backlog) => Listen(host, port, backlog, default);
+
+    public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)
+    {
+        var listener = new GatedListener(this, gate, network.Listen(host, port, backlog, options));
+        gate.Own(listener, isListener: true);
+        return listener;
+    }
+
+    public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) => Connect(host, port, default, cancellation);
+
+    public async ValueTask<IByteStream> Connect(string host, int port, TcpOptions options, CancellationToken cancellation)
+    {
+        var peer = network.NodeAt(port);
+        while (Hold(peer) is { } hold) await hold.WaitAsync(cancellation).ConfigureAwait(false);
+        if (gate.IsKilled) throw new ConnectException(ConnectFault.Unreachable, $"Node {nodeId} was killed.");
+        return Own(new GatedStream(this, gate, peer, await network.Sockets.Connect(host, port, options, cancellation).ConfigureAwait(false)));
+    }
+
+    public ValueTask<IReadOnlyList<string>> AddressesOf(string host) => network.Sockets.AddressesOf(host);
+
+    private Task? Hold(int? peer) => gate.Frozen ?? (peer is { } id ? network.SplitBetween(nodeId, id) : null);
+
+    private GatedStream Own(GatedStream stream)
+    {
+        gate.Own(stream);
+        return stream;
+    }
+
+    private GatedStream Accepted(int port, IByteStream stream) =>
+        Own(new GatedStream(this, gate, null, stream) { Filter = plaintext => decorate?.Invoke(port, plaintext) ?? plaintext });
+
+    private sealed class GatedListener(GatedTransport transport, NodeGate gate, IServerSocket inner) : IServerSocket
+    {
+        public int Port { get; } = inner.Port;
+
+        public async ValueTask<IByteStream?> Accept() => await inner.Accept().ConfigureAwait(false) is { } stream ? transport.Accepted(Port, stream) : null;
+
+        public void Dispose()
+        {
+            inner.Dispose();
+            gate.Disown(this);
+        }
+    }
+
+    private sealed class GatedStream(GatedTransport transport, NodeGate gate, int? peer, IByteStream inner) : ForwardingStream(inner), IPlaintextFilter
+    {
+        public Func<IByteStream, IByteStream>? Filter { get; init; }
+
+        public IByteStream Wrap(IByteStream plaintext) => Filter?.Invoke(plaintext) ?? plaintext;
+
+        public override async ValueTask<int> Receive(Memory<byte> buffer)
+        {
+            await Pass().ConfigureAwait(false);
+            try
+            {
+                return await base.Receive(buffer).ConfigureAwait(false);
+            }
+            finally
+            {
+                await Pass().ConfigureAwait(false);
+            }
+        }
+
+        public override async ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
+        {
+            await Pass().ConfigureAwait(false);
+            await base.Send(bytes, more).ConfigureAwait(false);
+        }
+
+        public override async ValueTask SendFile(IStorageFile file, long position, int length)
+        {
+            await Pass().ConfigureAwait(false);
+            await base.SendFile(file, position, length).ConfigureAwait(false);
+        }
+
+        public override void Dispose()
+        {
+            base.Dispose();
+            gate.Disown(this);
+        }
+
+        private async ValueTask Pass()
+        {
+            while (transport.Hold(peer) is { } hold) await WaitWhileOpen(hold).ConfigureAwait(false);
+            if (gate.IsKilled) throw new ConnectionLostException("The node was killed");
+        }
+    }
+}

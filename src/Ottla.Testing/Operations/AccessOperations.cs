@@ -1,0 +1,38 @@
+using Ottla.Client.Admin;
+using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+
+namespace Ottla.Testing;
+
+/// <summary>Creates SCRAM users and ACLs. Each operation ends when all reachable brokers apply it.</summary>
+internal sealed class AccessOperations(EmbeddedCluster cluster, HelperClients clients)
+{
+    /// <summary>The fewest that Kafka accepts.</summary>
+    private const int ScramIterations = 4096;
+
+    public async Task CreateUsers(Attempt attempt)
+    {
+        foreach (var (user, password) in cluster.Security.Users)
+        {
+            // a request may name a user only once
+            foreach (var mechanism in Enum.GetValues<ScramMechanism>())
+                await clients.Admin.Scram.Alter(user, [(mechanism, ScramIterations, password)], [], attempt.Token).ConfigureAwait(false);
+        }
+
+        await WaitForBrokers(attempt).ConfigureAwait(false);
+    }
+
+    public async Task Allow(Attempt attempt, string user, params (AclResourceType Type, string? Name)[] resources)
+    {
+        var entry = new AclEntry($"User:{user}", "*", AclOperation.All, AclPermission.Allow);
+        var acls = resources.Where(resource => resource.Name is not null).Select(r => new Acl(new(r.Type, r.Name, AclPatternType.Literal), entry));
+        await clients.Admin.Acls.Create([.. acls], attempt.Token).ConfigureAwait(false);
+        await WaitForBrokers(attempt).ConfigureAwait(false);
+    }
+
+    /// <summary>The broker that forwarded a change has applied it before it responds, so the others only have to catch up with it.</summary>
+    private Task WaitForBrokers(Attempt attempt)
+    {
+        var newest = cluster.Reachable.Select(broker => broker.Server.Image.Provenance.EndOffset).DefaultIfEmpty().Max();
+        return cluster.WaitForMetadata(attempt, image => image.Provenance.EndOffset >= newest ? null : "the change has not arrived");
+    }
+}

@@ -1,0 +1,86 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Protocol.Primitives;
+using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+
+namespace Ottla.Testing;
+
+/// <summary>Measures the lag of consumer groups, and makes them rebalance.</summary>
+internal sealed class GroupOperations(EmbeddedCluster cluster, HelperClients clients, TopicOperations topics, RecordOperations records)
+{
+    public async Task<long> Lag(Attempt attempt, string groupId, string? topic)
+    {
+        var unread = await Unread(attempt, groupId, topic).ConfigureAwait(false);
+        return unread.Count > 0 ? unread.Sum(range => range.Length)
+            : throw new EmbeddedKafkaException($"Group {groupId} has neither committed offsets nor assigned partitions. Name the topic to measure.");
+    }
+
+    public Task WaitUntilCaughtUp(Attempt attempt, string groupId, string? topic) => attempt.Until(async ValueTask<string?> () =>
+    {
+        var known = (await topics.Image(attempt).ConfigureAwait(false)).Topics;
+        if (topic is not null && known.Find(topic) is null) return $"the topic does not exist. {TopicOperations.Describe(known)}";
+        var unread = await Unread(attempt, groupId, topic).ConfigureAwait(false);
+        // transaction markers and aborted records count as lag, but no consumer gets them
+        var remaining = new List<EmbeddedRecord>();
+        await records.Read(attempt, unread, remaining, enough: 1).ConfigureAwait(false);
+        if (unread.Count > 0 && remaining.Count == 0) return null;
+
+        var group = await Describe(attempt, groupId).ConfigureAwait(false);
+        var state = group is null ? "the group does not exist" : $"the group is {group.State} with {group.Members.Count} member(s)";
+        var lags = unread.Where(range => range.Length > 0).Select(range => $"; {range.Partition} has lag {range.Length} (at {range.Start} of {range.End})");
+        return state + string.Concat(lags);
+    });
+
+    /// <summary>Classic members are told at their next heartbeat, so they can commit first. The newer protocol has no such response.</summary>
+    public async Task Rebalance(Attempt attempt, string groupId)
+    {
+        if (await Describe(attempt, groupId).ConfigureAwait(false) is not { Members.Count: > 0 } group)
+            throw new EmbeddedKafkaException($"Group {groupId} has no members, so there is nothing to rebalance.");
+        if (group.GroupEpoch is not null)
+        {
+            await clients.Admin.Groups.RemoveMembers(groupId, group.Members, attempt.Token).ConfigureAwait(false);
+            return;
+        }
+
+        var faults = group.Members.ToDictionary(member => member.Id, member => new RequestFault(
+            ApiKey.Heartbeat, 1, request => request.MemberId == member.Id, new(false, ErrorCode.RebalanceInProgress), static (_, _) => Task.CompletedTask));
+        try
+        {
+            foreach (var fault in faults.Values) cluster.Faults.Add(fault);
+            await attempt.Until(async ValueTask<string?> () =>
+            {
+                var members = (await Describe(attempt, groupId).ConfigureAwait(false))?.Members ?? [];
+                var silent = members.FirstOrDefault(member => faults.GetValueOrDefault(member.Id)?.Hits == 0);
+                return silent is null ? null : $"member {silent.Id} has not sent a heartbeat";
+            }).ConfigureAwait(false);
+        }
+        finally
+        {
+            foreach (var fault in faults.Values) fault.Dispose();
+        }
+    }
+
+    /// <summary>What follows the committed offsets, in one topic or in all that the group has committed or is assigned.</summary>
+    private async Task<List<OffsetRange>> Unread(Attempt attempt, string groupId, string? topic)
+    {
+        var offsets = await clients.Admin.Groups.Offsets(groupId, attempt.Token).ConfigureAwait(false);
+        var committed = offsets.ToDictionary(entry => entry.Key, entry => entry.Value.Offset);
+        var members = topic is null ? (await Describe(attempt, groupId).ConfigureAwait(false))?.Members ?? [] : [];
+        var names = topic is null ? committed.Keys.Concat(members.SelectMany(member => member.Assignment)).Select(p => p.Topic).Distinct() : [topic];
+        var unread = new List<OffsetRange>();
+        foreach (var name in names) unread.AddRange(await records.Ranges(attempt, name, committed).ConfigureAwait(false));
+        return unread;
+    }
+
+    private async Task<GroupDescription?> Describe(Attempt attempt, string groupId)
+    {
+        try
+        {
+            return await clients.Admin.Groups.Describe(groupId, attempt.Token).ConfigureAwait(false);
+        }
+        catch (BrokerException missing) when (missing.Code == ErrorCode.GroupIdNotFound)
+        {
+            return null;
+        }
+    }
+}

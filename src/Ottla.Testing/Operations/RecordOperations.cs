@@ -1,0 +1,122 @@
+using Ottla.Client;
+using Ottla.Client.Consuming;
+using Ottla.Client.Producing;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+
+namespace Ottla.Testing;
+
+/// <summary>Writes and reads records for a test. Reading sees what a `read_committed` consumer sees.</summary>
+internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients clients, TopicOperations topics)
+{
+    private const long Latest = -1;
+    private const long Earliest = -2;
+    private const int PollMs = 20;
+
+    /// <summary>The records that the message of a timeout shows, and the characters of each.</summary>
+    private const int ShownRecords = 5, ShownChars = 200;
+
+    public async Task<List<EmbeddedRecord>> Produce(Attempt attempt, IReadOnlyList<EmbeddedRecord> records)
+    {
+        foreach (var topic in records.Select(record => record.Topic).Distinct()) await topics.CreateIfMissing(attempt, topic).ConfigureAwait(false);
+        var written = new List<EmbeddedRecord>();
+        attempt.Seen = () => $"{written.Count} of {records.Count} record(s) acknowledged, and {cluster.DescribeNodes()}";
+        var deliveries = new List<Task<Delivery>>();
+        foreach (var record in records) deliveries.Add(await clients.Producer.Enqueue(ToProducer(record), attempt.Token).ConfigureAwait(false));
+        for (var i = 0; i < records.Count; i++)
+        {
+            var delivery = await deliveries[i].WaitAsync(attempt.Token).ConfigureAwait(false);
+            written.Add(records[i] with { Partition = delivery.Partition, Offset = delivery.Offset.Value, Timestamp = RecordTime.From(delivery.TimestampMs) });
+        }
+
+        return written;
+    }
+
+    public async Task<List<EmbeddedRecord>> ReadAll(Attempt attempt, string topic)
+    {
+        var records = new List<EmbeddedRecord>();
+        await Read(attempt, await Ranges(attempt, topic).ConfigureAwait(false), records, int.MaxValue).ConfigureAwait(false);
+        return Sorted(records);
+    }
+
+    public async Task<List<EmbeddedRecord>> WaitFor(Attempt attempt, string topic, int count)
+    {
+        var records = new List<EmbeddedRecord>();
+        var read = new Dictionary<TopicPartition, Offset>();
+        await attempt.Until(async ValueTask<string?> () =>
+        {
+            var known = (await topics.Image(attempt).ConfigureAwait(false)).Topics;
+            if (known.Find(topic) is null) return $"the topic does not exist. {TopicOperations.Describe(known)}";
+            var ranges = await Ranges(attempt, topic, read).ConfigureAwait(false);
+            await Read(attempt, ranges, records, int.MaxValue).ConfigureAwait(false);
+            foreach (var range in ranges) read[range.Partition] = range.End;
+            var last = records.TakeLast(ShownRecords).Select(record => record.ToString()).Select(text => text[..Math.Min(text.Length, ShownChars)]);
+            return records.Count >= count ? null : $"{records.Count} record(s), ending with [{string.Join(", ", last)}]";
+        }).ConfigureAwait(false);
+        return Sorted(records);
+    }
+
+    /// <summary>The readable offsets of each partition of a topic.</summary>
+    /// <param name="from">Offsets to start at instead of the partitions' oldest.</param>
+    public async Task<List<OffsetRange>> Ranges(Attempt attempt, string topic, IReadOnlyDictionary<TopicPartition, Offset>? from = null)
+    {
+        var count = (await topics.Find(attempt, topic).ConfigureAwait(false)).PartitionCount;
+        var partitions = Enumerable.Range(0, count).Select(number => new TopicPartition(topic, number)).ToList();
+        var starts = await ListOffsets(attempt, partitions, Earliest).ConfigureAwait(false);
+        var ends = await ListOffsets(attempt, partitions, Latest).ConfigureAwait(false);
+        return partitions.ConvertAll(p => new OffsetRange(p, Offset.Max(starts[p], from?.GetValueOrDefault(p) ?? Offset.Zero), ends[p]));
+    }
+
+    /// <summary>Adds the records of the ranges to a list, and stops early once it has <paramref name="enough"/>.</summary>
+    public async Task Read(Attempt attempt, List<OffsetRange> ranges, List<EmbeddedRecord> records, int enough)
+    {
+        var ends = ranges.Where(range => range.Length > 0).ToDictionary(range => range.Partition, range => range.End);
+        if (ends.Count == 0) return;
+        var consumer = clients.NewConsumer();
+        await using var disposing = consumer.ConfigureAwait(false);
+        consumer.Assign(ranges.Where(range => range.Length > 0).ToDictionary(range => range.Partition, range => (StartAt?)StartAt.At(range.Start)));
+        while (records.Count < enough && ends.Any(end => !(consumer.Position(end.Key) >= end.Value)))
+        {
+            foreach (var record in await consumer.Poll(PollMs, attempt.Token).ConfigureAwait(false))
+            {
+                if (record.Offset < ends[new TopicPartition(record.Topic, record.Partition)]) records.Add(FromConsumer(record));
+            }
+        }
+    }
+
+    private static List<EmbeddedRecord> Sorted(List<EmbeddedRecord> records) => [.. records.OrderBy(record => record.Partition)];
+
+    private static EmbeddedRecord FromConsumer(ConsumedRecord record) => new(record.Topic)
+    {
+        Partition = record.Partition,
+        Offset = record.Offset.Value,
+        Timestamp = RecordTime.From(record.TimestampMs),
+        KeyBytes = record.Key?.ToArray(),
+        ValueBytes = record.Value?.ToArray(),
+        HeaderBytes = [.. record.Headers.Select(header => KeyValuePair.Create(header.Key, header.Value))],
+    };
+
+    private ProducerRecord ToProducer(EmbeddedRecord record) => new(record.Topic)
+    {
+        Partition = record.Partition < 0 ? null : record.Partition,
+        Key = record.KeyBytes,
+        Value = record.ValueBytes,
+        Headers = [.. record.HeaderBytes.Select(header => new RecordHeader(header.Key, header.Value))],
+        TimestampMs = (record.Timestamp == default ? cluster.Clock.GetUtcNow() : record.Timestamp).ToUnixTimeMilliseconds(),
+    };
+
+    private async Task<Dictionary<TopicPartition, Offset>> ListOffsets(Attempt attempt, List<TopicPartition> partitions, long timestamp)
+    {
+        var timestamps = partitions.ToDictionary(partition => partition, _ => timestamp);
+        var found = await clients.Admin.ListOffsets(timestamps, IsolationLevel.ReadCommitted, attempt.Token).ConfigureAwait(false);
+        foreach (var (partition, offset) in found) BrokerException.ThrowIf(offset.Error, $"{partition}: {offset.Error.ProtocolName()}");
+        return found.ToDictionary(entry => entry.Key, entry => entry.Value.Offset);
+    }
+}
+
+/// <summary>Offsets of a partition from <paramref name="Start"/> up to, but not including, <paramref name="End"/>.</summary>
+internal sealed record OffsetRange(TopicPartition Partition, Offset Start, Offset End)
+{
+    public long Length => Math.Max(0, End - Start);
+}

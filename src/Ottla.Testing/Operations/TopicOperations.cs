@@ -1,0 +1,98 @@
+using Ottla.Client.Admin;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+
+namespace Ottla.Testing;
+
+/// <summary>Creates topics and moves their leaders. Each operation ends when all reachable brokers serve its result.</summary>
+internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients clients)
+{
+    /// <summary>The newest metadata of a reachable broker.</summary>
+    public async Task<MetadataImage> Image(Attempt attempt)
+    {
+        MetadataImage? image = null;
+        await attempt.Until(() =>
+        {
+            image = cluster.Reachable.Select(broker => broker.Server.Image).MaxBy(candidate => candidate.Provenance);
+            return image is null ? cluster.DescribeNodes() : null;
+        }).ConfigureAwait(false);
+        return image!;
+    }
+
+    /// <exception cref="EmbeddedKafkaException">The topic does not exist.</exception>
+    public async Task<TopicImage> Find(Attempt attempt, string topic)
+    {
+        var topics = (await Image(attempt).ConfigureAwait(false)).Topics;
+        return topics.Find(topic) ?? throw new EmbeddedKafkaException($"Topic {topic} does not exist. {Describe(topics)}.");
+    }
+
+    public static string Describe(TopicsImage topics) => $"The topics are [{string.Join(", ", topics.ByName.Keys.Order(StringComparer.Ordinal))}]";
+
+    public async Task Create(Attempt attempt, NewTopic topic, bool mayExist)
+    {
+        attempt.Seen = cluster.DescribeNodes;
+        var result = (await clients.Admin.CreateTopics([topic], false, attempt.Token).ConfigureAwait(false))[0];
+        if (!mayExist || result.Error != ErrorCode.TopicAlreadyExists) result.ThrowIfFailed();
+        await cluster.WaitForMetadata(attempt, image => image.Topics.Find(topic.Name) is null ? "the topic is unknown" : null).ConfigureAwait(false);
+    }
+
+    /// <summary>Creates a missing topic with the brokers' defaults, which is faster than waiting for automatic creation.</summary>
+    public async Task CreateIfMissing(Attempt attempt, string topic)
+    {
+        if ((await Image(attempt).ConfigureAwait(false)).Topics.Find(topic) is null)
+            await Create(attempt, new NewTopic(topic), mayExist: true).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for a leader that is reachable, and that all reachable brokers agree on.</summary>
+    public async Task<int> Leader(Attempt attempt, TopicPartition partition)
+    {
+        await Partition(attempt, partition).ConfigureAwait(false);
+        var leader = -1;
+        await attempt.Until(() =>
+        {
+            var leaders = cluster.Reachable.ToDictionary(broker => broker.Id, broker => broker.Server.Image.Topics.Find(partition)?.Leader ?? -1);
+            leader = leaders.Values.FirstOrDefault(-1);
+            var isAgreed = leaders.ContainsKey(leader) && leaders.Values.All(other => other == leader);
+            return isAgreed ? null : $"the leader is {leader}, and {cluster.DescribeNodes()}";
+        }).ConfigureAwait(false);
+        return leader;
+    }
+
+    /// <summary>Makes a broker the preferred replica, in place of the first one if it is no replica yet, and elects it.</summary>
+    public async Task MoveLeader(Attempt attempt, TopicPartition partition, int brokerId)
+    {
+        var replicas = (await Partition(attempt, partition).ConfigureAwait(false)).Replicas;
+        int[] target = [brokerId, .. replicas.Contains(brokerId) ? replicas.Where(id => id != brokerId) : replicas.Skip(1)];
+        var move = new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = target };
+        (await clients.Admin.Replicas.Reassign(move, mayChangeFactor: true, attempt.Token).ConfigureAwait(false))[partition].ThrowIfFailed();
+        await WaitFor(attempt, partition, state => state.Replicas.SequenceEqual(target) && state.Isr.Contains(brokerId)).ConfigureAwait(false);
+        var elected = await clients.Admin.Replicas.ElectLeaders(ElectionType.Preferred, [partition], attempt.Token).ConfigureAwait(false);
+        if (elected.TryGetValue(partition, out var result) && result.Error != ErrorCode.ElectionNotNeeded) result.ThrowIfFailed();
+        await WaitFor(attempt, partition, state => state.Leader == brokerId).ConfigureAwait(false);
+    }
+
+    public Task WaitForReplication(Attempt attempt) => cluster.WaitForMetadata(attempt, image => (
+        from topic in image.Topics.ByName.Values
+        from number in Enumerable.Range(0, topic.PartitionCount)
+        let state = topic.Partition(number)!
+        where !state.HasLeader || state.Isr.Length < state.Replicas.Length
+        select $"{topic.Name}-{number} has {Describe(state)}").FirstOrDefault());
+
+    private static string Describe(PartitionRegistration state) =>
+        $"leader {state.Leader}, replicas [{string.Join(", ", state.Replicas)}] and in-sync replicas [{string.Join(", ", state.Isr)}]";
+
+    private async Task<PartitionRegistration> Partition(Attempt attempt, TopicPartition partition)
+    {
+        var topic = await Find(attempt, partition.Topic).ConfigureAwait(false);
+        return topic.Partition(partition.Partition)
+            ?? throw new EmbeddedKafkaException($"Topic {topic.Name} has no partition {partition.Partition}; it has {topic.PartitionCount}.");
+    }
+
+    private Task WaitFor(Attempt attempt, TopicPartition partition, Func<PartitionRegistration, bool> condition) =>
+        cluster.WaitForMetadata(attempt, image => image.Topics.Find(partition) switch
+        {
+            null => "the partition is unknown",
+            var state => condition(state) ? null : $"the partition has {Describe(state)}",
+        });
+}

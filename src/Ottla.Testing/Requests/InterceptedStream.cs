@@ -1,0 +1,141 @@
+using System.Buffers.Binary;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Network;
+
+namespace Ottla.Testing;
+
+/// <summary>Applies request faults to a client's connection, between its socket or TLS and the broker.</summary>
+/// <remarks>
+/// The broker gets one frame at a time, and it sends a request's response before it reads again. So whatever it sends between two frames is
+/// the response to the first, and a response that is injected at a frame boundary keeps the order. A frame is buffered only while a fault is active.
+/// </remarks>
+internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, RequestFaults faults) : ForwardingStream(inner)
+{
+    private const int BufferBytes = 4 << 10;
+
+    /// <summary>The default of `socket.request.max.bytes`. With a larger or invalid length, the rest is left to the broker to judge.</summary>
+    private const int FrameBytesMax = 100 << 20;
+
+    private readonly NodeGate _gate = node.Gate!;
+    private byte[] _buffer = new byte[BufferBytes];
+    private int _start;
+    private int _end;
+    private long _frameBytesLeft;
+
+    /// <summary>The fault for the response to the current request, and the error response that replaces it.</summary>
+    private (RequestFault Fault, byte[]? Response)? _pending;
+
+    public override async ValueTask<int> Receive(Memory<byte> buffer)
+    {
+        while (_frameBytesLeft == 0)
+        {
+            await ApplyPending().ConfigureAwait(false);
+            if (!await BeginFrame().ConfigureAwait(false)) return 0;
+        }
+
+        var count = (int)Math.Min(buffer.Length, _frameBytesLeft);
+        if (_start == _end)
+        {
+            count = await base.Receive(buffer[..count]).ConfigureAwait(false);
+        }
+        else
+        {
+            count = Math.Min(count, _end - _start);
+            _buffer.AsMemory(_start, count).CopyTo(buffer);
+            _start += count;
+        }
+
+        _frameBytesLeft -= count;
+        return count;
+    }
+
+    public override async ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
+    {
+        if (await PassesResponse().ConfigureAwait(false)) await base.Send(bytes, more).ConfigureAwait(false);
+    }
+
+    public override async ValueTask SendFile(IStorageFile file, long position, int length)
+    {
+        if (await PassesResponse().ConfigureAwait(false)) await base.SendFile(file, position, length).ConfigureAwait(false);
+    }
+
+    private async ValueTask<bool> PassesResponse()
+    {
+        if (_pending?.Fault.Action.Delay is not null) await ApplyPending().ConfigureAwait(false);
+        return _pending is null;
+    }
+
+    /// <summary>Reads the next frame's length and applies a fault to it. False at the end of the stream.</summary>
+    private async ValueTask<bool> BeginFrame()
+    {
+        if (!await Fill(sizeof(int)).ConfigureAwait(false)) return false;
+        var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+        var isValid = length is >= sizeof(short) and <= FrameBytesMax;
+        _frameBytesLeft = isValid ? sizeof(int) + length : long.MaxValue;
+        if (!isValid || !faults.HasAny) return true;
+
+        if (!await Fill(sizeof(int) + sizeof(short)).ConfigureAwait(false)) return false;
+        var api = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(_buffer.AsSpan(_start + sizeof(int)));
+        if (!faults.HasAnyFor(api) || node.Server is not { } server) return true;
+        if (!await Fill(sizeof(int) + length).ConfigureAwait(false)) return false;
+        if (ParsedRequest.Parse(server, _buffer.AsMemory(_start + sizeof(int), length)) is not { } request) return true;
+        if (faults.Claim(api, request.Describe(node.Id)) is not { } fault) return true;
+
+        _pending = (fault, fault.Action.Error is { } error ? request.ErrorResponse(error) : null);
+        if (fault.Action.IsAfterProcessing) return true;
+        await ApplyPending().ConfigureAwait(false);
+        if (fault.Action.Delay is null) (_start, _frameBytesLeft) = (_start + sizeof(int) + length, 0);
+        return true;
+    }
+
+    private async ValueTask ApplyPending()
+    {
+        if (_pending is not var (fault, response)) return;
+        _pending = null;
+        fault.CountHit();
+        if (fault.Action.Delay is { } delay)
+        {
+            using var closed = new CancellationTokenSource();
+            try
+            {
+                await WaitWhileOpen(Task.WhenAny(fault.Removed, _gate.Killed, Task.Delay(delay, closed.Token))).ConfigureAwait(false);
+            }
+            finally
+            {
+                await closed.CancelAsync().ConfigureAwait(false);
+            }
+
+            while (_gate.Frozen is { } frozen) await WaitWhileOpen(frozen).ConfigureAwait(false);
+            if (_gate.IsKilled) throw new ConnectionLostException("The node was killed");
+        }
+        else if (response is not null)
+        {
+            await base.Send(response).ConfigureAwait(false);
+        }
+        else
+        {
+            Close();
+            throw new ConnectionLostException("The connection was dropped by an injected fault");
+        }
+    }
+
+    /// <summary>Buffers at least so many bytes. The buffer grows with the bytes that arrive, not with the announced length.</summary>
+    private async ValueTask<bool> Fill(int count)
+    {
+        while (_end - _start < count)
+        {
+            var buffered = _end - _start;
+            var target = buffered == _buffer.Length ? new byte[Math.Min(count, 2 * buffered)]
+                : buffered == 0 && _buffer.Length > BufferBytes ? new byte[BufferBytes]
+                : _buffer;
+            if (_start > 0 || target != _buffer) Array.Copy(_buffer, _start, target, 0, buffered);
+            (_buffer, _start, _end) = (target, 0, buffered);
+            var received = await base.Receive(_buffer.AsMemory(_end)).ConfigureAwait(false);
+            if (received == 0) return false;
+            _end += received;
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,92 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker;
+using Ottla.Client;
+
+namespace Ottla.Testing;
+
+/// <summary>Bounds every wait of a test on its cluster: by the timeout, by the cluster's first fault, and by its disposal. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and waits may use its token after the end.")]
+internal sealed class ClusterHealth(TimeSpan timeout)
+{
+    private const int PauseMsMax = 50;
+
+    private readonly CancellationTokenSource _ended = new();
+    private Tuple<string, Exception>? _fault;
+
+    public TimeSpan Timeout => timeout;
+
+    /// <summary>Records the first fault and ends all waits. False if there was one before.</summary>
+    public bool Fail(string what, Exception cause)
+    {
+        if (Interlocked.CompareExchange(ref _fault, new(what, cause), null) is not null) return false;
+        End();
+        return true;
+    }
+
+    public void End() => _ = _ended.CancelAsync();
+
+    public void ThrowIfFailed()
+    {
+        if (_fault is var (what, cause)) throw new EmbeddedKafkaException($"{what}, so the embedded cluster was shut down: {cause.Message}", cause);
+    }
+
+    public void ThrowIfEnded()
+    {
+        ThrowIfFailed();
+        if (_ended.IsCancellationRequested) throw new ObjectDisposedException("EmbeddedKafka", "The embedded cluster has been disposed.");
+    }
+
+    /// <summary>Runs an operation within the timeout.</summary>
+    /// <param name="goal">Completes "waiting to ...".</param>
+    public async Task Run(string goal, Func<Attempt, Task> operation, CancellationToken cancellationToken)
+    {
+        ThrowIfEnded();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token);
+        limit.CancelAfter(timeout);
+        var attempt = new Attempt(limit.Token);
+        try
+        {
+            await operation(attempt).ConfigureAwait(false);
+        }
+        catch (Exception failed) when (limit.IsCancellationRequested)
+        {
+            ThrowIfEnded();
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new TimeoutException($"Timed out after {timeout.TotalSeconds:0.###} s waiting to {goal}. Last seen: {attempt.Seen()}.", failed);
+        }
+        catch (Exception rejected) when (rejected is BrokerException or BrokerStartException)
+        {
+            ThrowIfFailed();
+            throw new EmbeddedKafkaException($"Cannot {goal}: {rejected.Message}", rejected);
+        }
+    }
+
+    /// <inheritdoc cref="Run"/>
+    public async Task<T> Get<T>(string goal, Func<Attempt, Task<T>> operation, CancellationToken cancellationToken)
+    {
+        Task<T>? result = null;
+        await Run(goal, attempt => result = operation(attempt), cancellationToken).ConfigureAwait(false);
+        return await result!.ConfigureAwait(false);
+    }
+
+    /// <summary>One bounded operation.</summary>
+    internal sealed class Attempt(CancellationToken token)
+    {
+        public CancellationToken Token => token;
+
+        /// <summary>Describes the state for the message of a timeout.</summary>
+        public Func<string> Seen { get; set; } = static () => "no response from the cluster";
+
+        /// <summary>Repeats a check until it returns null. Otherwise it returns what it saw.</summary>
+        public async Task Until(Func<ValueTask<string?>> check)
+        {
+            for (var pauseMs = 1; await check().ConfigureAwait(false) is { } seen; pauseMs = Math.Min(2 * pauseMs, PauseMsMax))
+            {
+                Seen = () => seen;
+                await Task.Delay(pauseMs, token).ConfigureAwait(false);
+            }
+        }
+
+        public Task Until(Func<string?> check) => Until(() => new ValueTask<string?>(check()));
+    }
+}

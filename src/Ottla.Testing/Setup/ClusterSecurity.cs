@@ -1,0 +1,106 @@
+using Ottla.Client;
+using Ottla.Configuration.Settings;
+using Ottla.Security.Jaas;
+
+namespace Ottla.Testing;
+
+/// <summary>Turns the security options into the matching settings of brokers and clients. Immutable.</summary>
+/// <remarks>Only the clients' listener is secured. Nodes and helpers are anonymous on the others, which is why that user is a super user.</remarks>
+internal sealed class ClusterSecurity
+{
+    public const string Admin = "admin";
+    public const string Listener = "CLIENT";
+
+    private const string Prefix = "listener.name.client.";
+
+    private readonly EmbeddedSecurity _kind;
+    private readonly bool _enforcesAcls;
+    private readonly CertificateAuthority? _authority;
+
+    /// <exception cref="ArgumentException">The options do not fit together.</exception>
+    public ClusterSecurity(EmbeddedSecurity kind, IDictionary<string, string> users, bool enforcesAcls)
+    {
+        if (!Enum.IsDefined(kind)) throw new ArgumentException($"{kind} is not a value of the option Security.");
+        (_kind, _enforcesAcls, Users) = (kind, enforcesAcls, new Dictionary<string, string>(users));
+        if ((enforcesAcls || users.Count > 1) && !Authenticates)
+            throw new ArgumentException("Users and EnforceAcls need a Security with authentication: SaslSsl, SaslPlaintext or MutualTls.");
+        if (users.Any(user => user.Key is "" or "ANONYMOUS" || (UsesSasl && string.IsNullOrEmpty(user.Value))))
+            throw new ArgumentException("Every user needs a password, and a name other than ANONYMOUS.");
+        if (kind is not (EmbeddedSecurity.None or EmbeddedSecurity.SaslPlaintext)) _authority = new CertificateAuthority();
+    }
+
+    public IReadOnlyDictionary<string, string> Users { get; }
+
+    public bool UsesSasl => _kind is EmbeddedSecurity.SaslPlaintext or EmbeddedSecurity.SaslSsl;
+
+    public string? AuthorityPem => _authority?.CertificatePem;
+
+    public string Protocol => (UsesSasl ? "SASL_" : "") + (_authority is null ? "PLAINTEXT" : "SSL");
+
+    private bool Authenticates => UsesSasl || _kind == EmbeddedSecurity.MutualTls;
+
+    public Dictionary<string, string> NodeConfig(bool isBroker)
+    {
+        var config = new Dictionary<string, string>();
+        if (_enforcesAcls) (config[AuthorizerCheck.Name], config[AuthorizerCheck.SuperUsers]) = (AuthorizerCheck.Standard, $"User:ANONYMOUS;User:{Admin}");
+        if (!isBroker) return config;
+        if (_authority is not null)
+        {
+            config[Prefix + "ssl.keystore.type"] = "PEM";
+            (config[Prefix + "ssl.keystore.certificate.chain"], config[Prefix + "ssl.keystore.key"]) = _authority.Issue("localhost");
+        }
+
+        if (_kind == EmbeddedSecurity.MutualTls)
+        {
+            config[Prefix + "ssl.client.auth"] = "required";
+            config[Prefix + "ssl.truststore.type"] = "PEM";
+            config[Prefix + "ssl.truststore.certificates"] = AuthorityPem!;
+            config["ssl.principal.mapping.rules"] = "RULE:^CN=(.*)$/$1/,DEFAULT";
+        }
+
+        if (UsesSasl)
+        {
+            config[Prefix + "sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
+            config[Prefix + "plain.sasl.jaas.config"] = JaasModule.Format(JaasModule.Plain, Users.Select(user => ($"user_{user.Key}", user.Value)));
+            config[Prefix + "scram-sha-256.sasl.jaas.config"] = config[Prefix + "scram-sha-512.sasl.jaas.config"] = JaasModule.Format(JaasModule.Scram);
+        }
+
+        return config;
+    }
+
+    public KafkaSecurityOptions ClientOptions(string user)
+    {
+        if (Authenticates && !Users.ContainsKey(user))
+            throw new ArgumentException($"The cluster has no user {user}. Its users are {string.Join(", ", Users.Keys)}.", nameof(user));
+        var options = new KafkaSecurityOptions
+        {
+            Protocol = _kind switch
+            {
+                EmbeddedSecurity.None => KafkaSecurityProtocol.Plaintext,
+                EmbeddedSecurity.SaslPlaintext => KafkaSecurityProtocol.SaslPlaintext,
+                EmbeddedSecurity.SaslSsl => KafkaSecurityProtocol.SaslSsl,
+                _ => KafkaSecurityProtocol.Ssl,
+            },
+            CaCertificatePem = AuthorityPem,
+        };
+        if (UsesSasl) (options.Username, options.Password) = (user, Users[user]);
+        if (_kind == EmbeddedSecurity.MutualTls) (options.CertificatePem, options.KeyPem) = _authority!.Issue(user);
+        return options;
+    }
+
+    public IEnumerable<KeyValuePair<string, string>> LibrdkafkaConfig(string user)
+    {
+        var options = ClientOptions(user);
+        (string Name, string? Value)[] settings =
+        [
+            ("security.protocol", Protocol.ToLowerInvariant()),
+            ("sasl.mechanism", UsesSasl ? "PLAIN" : null),
+            ("sasl.username", options.Username),
+            ("sasl.password", options.Password),
+            ("ssl.ca.pem", options.CaCertificatePem),
+            ("ssl.certificate.pem", options.CertificatePem),
+            ("ssl.key.pem", options.KeyPem),
+        ];
+        return settings.Where(setting => setting.Value is not null).Select(setting => KeyValuePair.Create(setting.Name, setting.Value!));
+    }
+}

@@ -1,0 +1,187 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Broker;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Formatting;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Logging;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Testing;
+
+/// <summary>A node with what it needs for each start.</summary>
+internal sealed record ClusterNode(EmbeddedNode Node, NodeLayout Layout, BrokerSettings Settings)
+{
+    public int Id => Node.Id;
+}
+
+/// <summary>The nodes of an <see cref="EmbeddedKafka"/>, with their network, disks, clock and logs.</summary>
+/// <remarks>The first fault of a node kills all of them: clients then fail at once instead of waiting for loops that have stopped.</remarks>
+internal sealed class EmbeddedCluster
+{
+    /// <summary>The ID of the controller that several brokers share.</summary>
+    private const int SeparateControllerId = 1000;
+
+    private readonly List<ClusterNode> _nodes = [];
+    private readonly List<LogSink> _sinks = [];
+    private readonly bool _isTemporary;
+    private Task _killing = Task.CompletedTask;
+
+    public EmbeddedCluster(EmbeddedKafkaOptions options)
+    {
+        Security = new ClusterSecurity(options.Security, options.Users, options.EnforceAcls);
+        Health = new ClusterHealth(options.Timeout);
+        Clock = new EmbeddedClock(ApplyRetention);
+        Faults = new RequestFaults(failed => Fail("The predicate of a fault has thrown", failed));
+        _isTemporary = options.UseTemporaryDirectory;
+        DataDirectory = _isTemporary ? Directory.CreateTempSubdirectory("ottla-").FullName
+            : options.DataDirectory is { } given ? Path.GetFullPath(given)
+            : null;
+    }
+
+    public ClusterSecurity Security { get; }
+
+    public ClusterHealth Health { get; }
+
+    public EmbeddedClock Clock { get; }
+
+    public RequestFaults Faults { get; }
+
+    public ClusterNetwork Network { get; } = new();
+
+    /// <summary>Null for a cluster in memory.</summary>
+    public string? DataDirectory { get; }
+
+    public string ClusterId { get; private set; } = "";
+
+    public IReadOnlyList<ClusterNode> Brokers { get; private set; } = [];
+
+    public ClusterNode Controller => _nodes[0];
+
+    /// <summary>The brokers whose metadata is current, because they run and can reach the controller.</summary>
+    public IEnumerable<(int Id, BrokerServer Server)> Reachable =>
+        from broker in Brokers
+        let server = broker.Node.Server
+        where server is not null && broker.Node.Gate!.Frozen is null && Network.SplitBetween(broker.Id, Controller.Id) is null
+        select (broker.Id, server);
+
+    public async Task Start(EmbeddedKafkaOptions options, CancellationToken cancellationToken)
+    {
+        var controllerId = options.Brokers == 1 ? 1 : SeparateControllerId;
+        var controllerPort = Network.Reserve(controllerId);
+        if (options.Brokers > 1) Add(options, new NodeLayout(controllerId, DirectoryOf(controllerId), 0, 0, controllerId, controllerPort));
+        for (var id = 1; id <= options.Brokers; id++)
+            Add(options, new NodeLayout(id, DirectoryOf(id), Network.Reserve(id), Network.Reserve(id), controllerId, controllerPort));
+        Brokers = _nodes.FindAll(node => node.Layout.IsBroker);
+
+        await Health.Run("start the embedded cluster", async attempt =>
+        {
+            attempt.Seen = DescribeNodes;
+            await Controller.Node.Start(Controller.Settings, formatIfNeeded: true, attempt.Token).ConfigureAwait(false);
+            ClusterId = Controller.Node.Server!.ClusterId;
+            if (options.Brokers == 1) return;
+            foreach (var broker in Brokers) Format(broker);
+            await Task.WhenAll(Brokers.Select(broker => broker.Node.Start(broker.Settings, false, attempt.Token))).ConfigureAwait(false);
+            await WaitForMetadata(attempt, image => MissingBroker(image, Brokers.Select(broker => broker.Id))).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
+    }
+
+    public ClusterNode Broker(int brokerId) => brokerId >= 1 && brokerId <= Brokers.Count ? Brokers[brokerId - 1]
+        : throw new ArgumentOutOfRangeException(nameof(brokerId), brokerId, $"The cluster's broker IDs are 1 to {Brokers.Count}.");
+
+    public static string? MissingBroker(MetadataImage image, IEnumerable<int> ids) => ids
+        .Where(id => image.Cluster.Brokers.GetValueOrDefault(id)?.IsActive != true)
+        .Select(id => $"broker {id} is not active")
+        .FirstOrDefault();
+
+    /// <summary>Waits until a check of the metadata returns null on every reachable broker.</summary>
+    public Task WaitForMetadata(ClusterHealth.Attempt attempt, Func<MetadataImage, string?> check) => attempt.Until(() => Reachable
+        .Select(broker => check(broker.Server.Image) is { } seen ? $"on broker {broker.Id}, {seen}" : null)
+        .DefaultIfEmpty(DescribeNodes())
+        .FirstOrDefault(seen => seen is not null));
+
+    public string DescribeNodes() => string.Join(", ", Brokers.Select(broker => $"broker {broker.Id} {StateOf(broker)}"));
+
+    /// <summary>Ends all nodes and releases what they used. Only data that is kept needs a graceful shutdown.</summary>
+    public async Task Close()
+    {
+        Faults.Clear();
+        Health.End();
+        if (DataDirectory is not null && !_isTemporary)
+        {
+            using var limit = new CancellationTokenSource(Health.Timeout);
+            // brokers first: they need the controller for a controlled shutdown
+            foreach (var node in Enumerable.Reverse(_nodes)) await node.Node.Stop(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await Task.WhenAll(_killing, KillAll()).ConfigureAwait(false);
+        Network.Dispose();
+        foreach (var sink in _sinks) sink.Dispose();
+        if (_isTemporary) Directory.Delete(DataDirectory!, recursive: true);
+    }
+
+    private string StateOf(ClusterNode broker) => broker.Node switch
+    {
+        { Server: null, Gate.IsKilled: false } => "is starting or stopping",
+        { Server: null } => "is not running",
+        { Gate.Frozen: not null } => "is frozen",
+        _ => Network.SplitBetween(broker.Id, Controller.Id) is null ? "is running" : "is split from the controller",
+    };
+
+    private string DirectoryOf(int nodeId) => Path.Combine(DataDirectory ?? Path.GetFullPath("/ottla"), $"node-{nodeId}");
+
+    private void Add(EmbeddedKafkaOptions options, NodeLayout layout)
+    {
+        IFileSystem disk = DataDirectory is null ? new MemoryFileSystem { Time = Clock } : new OsFileSystem();
+        var node = new EmbeddedNode(layout.Id, disk, Network, Clock, LogsOf(options, layout.Id), failed => Fail($"Node {layout.Id} has failed", failed))
+        {
+            IsMeasured = options.IsMeasured,
+        };
+        node.DecorateConnection = (port, stream) => port == layout.ClientPort ? new InterceptedStream(stream, node, Faults) : stream;
+        _nodes.Add(new ClusterNode(node, layout, layout.Settings(options.Brokers, Security, options.Config)));
+    }
+
+    private ILoggerFactory LogsOf(EmbeddedKafkaOptions options, int nodeId)
+    {
+        if (options.Output is not { } output) return options.LoggerFactory ?? NullLoggerFactory.Instance;
+        _sinks.Add(new LogSink(Clock, options.OutputLevel, new LineOutput(nodeId, output)));
+        return _sinks[^1];
+    }
+
+    private void Format(ClusterNode broker)
+    {
+        var outcome = StorageFormatter.Format(broker.Node.Disk, Clock, Machine.NewRandom(), new FormatRequest
+        {
+            ClusterId = ClusterId,
+            NodeId = new BrokerId(broker.Id),
+            LogDirs = [broker.Layout.LogDirectory],
+            MetadataLogDir = broker.Layout.MetadataDirectory,
+            IsController = false,
+            HasStaticVoters = true,
+            IsOneOfSeveral = true,
+            IgnoreFormatted = true,
+        });
+        if (outcome.Error is { } error) throw new BrokerStartException(error);
+    }
+
+    private Task ApplyRetention(CancellationToken cancellationToken) => Health.Run("apply retention", attempt =>
+    {
+        attempt.Seen = DescribeNodes;
+        var applying =
+            from broker in Brokers
+            let server = broker.Node.Server
+            where server is not null && broker.Node.Gate!.Frozen is null
+            select Task.WhenAny(server.ApplyRetention(), broker.Node.Gate!.Killed);
+        return Task.WhenAll(applying).WaitAsync(attempt.Token);
+    }, cancellationToken);
+
+    private void Fail(string what, Exception cause)
+    {
+        // on another thread: the caller may be a step that the kill waits for, and may hold the node's locks
+        if (Health.Fail(what, cause)) _killing = Task.Run(KillAll);
+    }
+
+    private Task KillAll() => Task.WhenAll(_nodes.Select(node => node.Node.Kill()));
+}

@@ -1,0 +1,58 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ottla.Testing;
+
+/// <summary>Options of an <see cref="EmbeddedKafka"/>. The defaults give one broker that keeps its data in memory.</summary>
+public sealed class EmbeddedKafkaOptions
+{
+    private const int BrokersMax = 32;
+
+    /// <summary>The number of brokers, from 1 to 32. Their IDs start at 1.</summary>
+    /// <remarks>Several brokers get a separate controller, so any of them can be killed. Topics then have up to three replicas by default.</remarks>
+    public int Brokers { get; set; } = 1;
+
+    /// <summary>Stores the data in a temporary folder instead of in memory. Disposing deletes the folder.</summary>
+    public bool UseTemporaryDirectory { get; set; }
+
+    /// <summary>Stores the data in this folder and keeps it, so that a later cluster with as many brokers continues with it.</summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>Broker configs by their Kafka names, such as `num.partitions`.</summary>
+    public IDictionary<string, string> Config { get; } = new Dictionary<string, string>();
+
+    /// <summary>Turns on TLS or authentication for clients, with generated certificates and a user `admin`.</summary>
+    /// <remarks><see cref="EmbeddedKafka.GetClientConfig"/> and <see cref="EmbeddedKafka.CreateClient(Action{Client.KafkaClientOptions}?)"/> match it.</remarks>
+    public EmbeddedSecurity Security { get; set; }
+
+    /// <summary>The users and their passwords, for a <see cref="Security"/> with authentication. It starts with `admin`.</summary>
+    public IDictionary<string, string> Users { get; } = new Dictionary<string, string> { [ClusterSecurity.Admin] = "admin-secret" };
+
+    /// <summary>Denies all users except `admin` whatever no ACL allows. It needs a <see cref="Security"/> with authentication.</summary>
+    public bool EnforceAcls { get; set; }
+
+    /// <summary>How long starting, stopping and each helper wait before they throw a <see cref="TimeoutException"/>. The default is 30 seconds.</summary>
+    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Receives the brokers' logs, in categories such as `Ottla.Node1.Log`.</summary>
+    public ILoggerFactory? LoggerFactory { get; set; }
+
+    /// <summary>Receives the brokers' logs as lines, for example `output.WriteLine` of xUnit. It is an alternative to <see cref="LoggerFactory"/>.</summary>
+    public Action<string>? Output { get; set; }
+
+    /// <summary>The lowest level that <see cref="Output"/> receives. The default is Information.</summary>
+    public LogLevel OutputLevel { get; set; } = LogLevel.Information;
+
+    /// <summary>Whether the nodes collect metrics, for Ottla's own tests.</summary>
+    internal bool IsMeasured { get; set; }
+
+    internal void Validate()
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(Brokers, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(Brokers, BrokersMax);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(Timeout, TimeSpan.FromDays(1));
+        if (DataDirectory is not null) ArgumentException.ThrowIfNullOrWhiteSpace(DataDirectory);
+        if (DataDirectory is not null && UseTemporaryDirectory) throw new ArgumentException("Set either DataDirectory or UseTemporaryDirectory.");
+        if (LoggerFactory is not null && Output is not null) throw new ArgumentException("Set either LoggerFactory or Output.");
+    }
+}

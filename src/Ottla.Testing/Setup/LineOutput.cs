@@ -1,0 +1,25 @@
+using System.Text;
+using Ottla.Runtime.Logging;
+
+namespace Ottla.Testing;
+
+/// <summary>Passes a node's log lines to a test's output.</summary>
+internal sealed class LineOutput(int nodeId, Action<string> writeLine) : ILogOutput
+{
+    public void Write(ReadOnlySpan<byte> lines)
+    {
+        foreach (var line in Encoding.UTF8.GetString(lines).Split('\n', StringSplitOptions.RemoveEmptyEntries)) WriteLine(line);
+    }
+
+    private void WriteLine(string line)
+    {
+        try
+        {
+            writeLine($"[node {nodeId}] {line}");
+        }
+        catch (Exception failed) when (failed is not OutOfMemoryException)
+        {
+            // test frameworks throw when the test that owns the output has ended
+        }
+    }
+}

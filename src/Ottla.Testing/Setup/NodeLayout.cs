@@ -1,0 +1,94 @@
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+
+namespace Ottla.Testing;
+
+/// <summary>A node's roles, ports and folders, and the configuration that follows from them.</summary>
+/// <remarks>
+/// A broker has two listeners. Faults and security apply to the clients' one; replication and the helpers use the internal one.
+/// The metadata log has a folder of its own, so that a full disk does not end the node.
+/// </remarks>
+/// <param name="ClientPort">0 for a node that is only a controller, like <paramref name="InternalPort"/>.</param>
+internal sealed record NodeLayout(int Id, string Directory, int ClientPort, int InternalPort, int ControllerId, int ControllerPort)
+{
+    private const string ClientListener = ClusterSecurity.Listener;
+    private const string Host = ClusterNetwork.Host;
+
+    public bool IsBroker => ClientPort != 0;
+
+    public bool IsController => Id == ControllerId;
+
+    public string LogDirectory => Path.Combine(Directory, "logs");
+
+    public string MetadataDirectory => Path.Combine(Directory, "metadata");
+
+    /// <exception cref="ArgumentException">A config of the test is invalid, unknown, or one that the layout needs for itself.</exception>
+    public BrokerSettings Settings(int brokers, ClusterSecurity security, IDictionary<string, string> overrides)
+    {
+        var own = Identity(security.Protocol);
+        foreach (var (name, value) in overrides)
+        {
+            if (value is null) throw new ArgumentException($"The broker config {name} is null.");
+            if (own.ContainsKey(name) || name is "broker.id" or "log.dir" or "advertised.listeners")
+                throw new ArgumentException($"The broker config {name} is set by the embedded cluster. Use its options instead.");
+        }
+
+        var all = Defaults(brokers).Concat(security.NodeConfig(IsBroker)).Concat(overrides).Concat(own);
+        var loaded = BrokerSettings.Load(StaticConfig.Of(all.Select(entry => (entry.Key, entry.Value))));
+        // a broker only warns of a misspelled name, which a test would not notice
+        var unknown = loaded.Warnings.Where(warning => warning.Contains(" is not a config of ", StringComparison.Ordinal));
+        var problems = string.Join(' ', loaded.Errors.Concat(unknown));
+        return problems.Length == 0 ? loaded.Settings! : throw new ArgumentException($"Invalid broker config: {problems}");
+    }
+
+    /// <summary>Where a test cluster differs from Kafka's defaults: it is small, and it does not keep a test waiting.</summary>
+    private static Dictionary<string, string> Defaults(int brokers)
+    {
+        var replicas = $"{Math.Min(brokers, 3)}";
+        var minInSync = brokers >= 3 ? "2" : "1";
+        return new()
+        {
+            ["default.replication.factor"] = replicas,
+            ["offsets.topic.num.partitions"] = replicas,
+            ["offsets.topic.replication.factor"] = replicas,
+            ["transaction.state.log.num.partitions"] = replicas,
+            ["transaction.state.log.replication.factor"] = replicas,
+            ["transaction.state.log.min.isr"] = minInSync,
+            ["share.coordinator.state.topic.num.partitions"] = replicas,
+            ["share.coordinator.state.topic.replication.factor"] = replicas,
+            ["share.coordinator.state.topic.min.isr"] = minInSync,
+            ["group.initial.rebalance.delay.ms"] = "0",
+            ["group.consumer.heartbeat.interval.ms"] = "500",
+            ["group.consumer.min.heartbeat.interval.ms"] = "100",
+            ["group.share.heartbeat.interval.ms"] = "500",
+            ["group.share.min.heartbeat.interval.ms"] = "100",
+            ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "500",
+            ["log.cleaner.backoff.ms"] = "250",
+            ["log.cleaner.dedupe.buffer.size"] = $"{16 << 20}",
+            ["broker.heartbeat.interval.ms"] = "500",
+            // a single broker has nobody to fail over to, so a pause in the debugger need not fence it
+            ["broker.session.timeout.ms"] = brokers == 1 ? "3600000" : "4000",
+            // advancing the clock must not close the clients' connections
+            ["connections.max.idle.ms"] = $"{(long)TimeSpan.FromDays(40_000).TotalMilliseconds}",
+        };
+    }
+
+    private Dictionary<string, string> Identity(string clientProtocol)
+    {
+        var listeners = new List<string>();
+        if (IsBroker) listeners.Add($"{ClientListener}://{Host}:{ClientPort},INTERNAL://{Host}:{InternalPort}");
+        if (IsController) listeners.Add($"CONTROLLER://{Host}:{ControllerPort}");
+        return new()
+        {
+            ["node.id"] = $"{Id}",
+            ["process.roles"] = !IsBroker ? "controller" : IsController ? "broker,controller" : "broker",
+            ["listeners"] = string.Join(',', listeners),
+            ["listener.security.protocol.map"] = $"{ClientListener}:{clientProtocol},INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            ["inter.broker.listener.name"] = "INTERNAL",
+            ["controller.listener.names"] = "CONTROLLER",
+            ["controller.quorum.voters"] = $"{ControllerId}@{Host}:{ControllerPort}",
+            ["log.dirs"] = LogDirectory,
+            ["metadata.log.dir"] = MetadataDirectory,
+        };
+    }
+}
