@@ -16,6 +16,17 @@ public sealed class FolderOrderTests
             "Shards/", "Groups/", "Classic/", "Consumer/", "Offsets/", "Administration.cs GroupRecordCodec.cs", "GroupShard.cs", "GroupCoordinator.",
             "Transactions/",
         ],
+        ["Ottla.Testing"] =
+        [
+            "EmbeddedKafkaException.cs", "Time/", "Nodes/", "Requests/", "Setup/", "Operations/", "EmbeddedBroker.cs EmbeddedFaults.cs", "EmbeddedKafka.cs",
+        ],
+        ["Ottla.Testing.WebConsole"] = ["EmbeddedKafkaConsoleExtensions.cs"],
+        ["Ottla.Extensions.Hosting"] =
+        [
+            "IKafkaHandler.cs KafkaHandlerOptions.cs DeadLetter ConsumerFailures.cs", "ConsumerService.cs KafkaHealthCheck.cs", "KafkaBuilder.cs",
+            "KafkaServiceCollectionExtensions.cs",
+        ],
+        ["Ottla.Aspire.Hosting"] = ["OttlaResource.cs", "OttlaResourceBuilderExtensions.cs"],
         ["Ottla.Broker"] =
         [
             "TypeForwards.cs", "Metrics/Exposition/", "Metrics/Node", "NodeStatus.cs", "BrokerHost.cs", "Metrics/Recording/", "Security/", "Quotas/", "Net/",

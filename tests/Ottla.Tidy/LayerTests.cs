@@ -23,6 +23,10 @@ public sealed class LayerTests
         ["Ottla.Lab"] = ["Ottla.Cli"],
         ["Ottla.Web"] = ["Ottla.Runtime"],
         ["Ottla.Console"] = ["Ottla.Client", "Ottla.Configuration", "Ottla.Web"],
+        ["Ottla.Testing"] = ["Ottla.Broker", "Ottla.Client"],
+        ["Ottla.Testing.WebConsole"] = ["Ottla.Testing", "Ottla.Console"],
+        ["Ottla.Extensions.Hosting"] = ["Ottla.Client"],
+        ["Ottla.Aspire.Hosting"] = [],
         ["Ottla"] = ["Ottla.Broker", "Ottla.Cli", "Ottla.Lab", "Ottla.Web", "Ottla.Console"],
     };
 

@@ -6,6 +6,16 @@ public sealed class SourceTests
     private const int LinesMax = 900;
     private const int ColumnsMax = 180;
 
+    /// <summary>A library for applications needs one using directive, and extends a framework in that framework's namespace.</summary>
+    private static readonly (string Path, string Name)[] LibraryNamespaces =
+    [
+        ("Ottla.Client/Typed/", "Ottla.Client"),
+        ("Ottla.Testing", "Ottla.Testing"),
+        ("Ottla.Extensions.Hosting/KafkaServiceCollectionExtensions.cs", "Microsoft.Extensions.DependencyInjection"),
+        ("Ottla.Aspire.Hosting/OttlaResource.cs", "Aspire.Hosting.ApplicationModel"),
+        ("Ottla.Aspire.Hosting/", "Aspire.Hosting"),
+    ];
+
     [Fact]
     public void No_file_has_more_than_900_lines()
     {
@@ -32,7 +42,8 @@ public sealed class SourceTests
             let found = TypeUses.NamespaceOf(Repository.Read(path))
             // the files directly in `tests` are part of every test project
             where found.Length > 0 && Path.GetDirectoryName(path) != "tests"
-            let folder = Repository.NamespaceOf(Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.'))
+            let folder = LibraryNamespaces.FirstOrDefault(library => path.StartsWith($"src/{library.Path}")).Name
+                ?? Repository.NamespaceOf(Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.'))
             where found != folder && !found.StartsWith("System.")
             select $"{path}: {found} instead of {folder}";
         Assert.Empty(offences);

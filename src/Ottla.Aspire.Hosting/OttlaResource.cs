@@ -1,0 +1,23 @@
+namespace Aspire.Hosting.ApplicationModel;
+
+/// <summary>A Kafka-compatible Ottla broker that runs as a local process. Its connection string is its `bootstrap.servers`.</summary>
+/// <param name="name">The resource's name.</param>
+/// <param name="command">The `ottla` program.</param>
+/// <param name="workingDirectory">The folder that the program starts in.</param>
+public sealed class OttlaResource(string name, string command, string workingDirectory)
+    : ExecutableResource(name, command, workingDirectory), IResourceWithConnectionString
+{
+    internal const string KafkaEndpointName = "tcp";
+    internal const string ConsoleEndpointName = "http";
+
+    /// <summary>The endpoint that Kafka clients connect to.</summary>
+    public EndpointReference PrimaryEndpoint => field ??= new(this, KafkaEndpointName);
+
+    /// <summary>The endpoint of the web console, the health checks and the metrics.</summary>
+    public EndpointReference ConsoleEndpoint => field ??= new(this, ConsoleEndpointName);
+
+    /// <summary>The broker's address as `host:port`.</summary>
+    public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{PrimaryEndpoint.Property(EndpointProperty.HostAndPort)}");
+
+    internal string DataDirectory { get; set; } = "";
+}
