@@ -13,6 +13,8 @@ public sealed partial class PlainCommandsTests
         "apt install ./artifacts/packages/ottla_*_amd64.deb",
         "dotnet tool install ottla --global --source artifacts/packages",
         "dotnet run -c Release --project bench/Ottla.Bench -- ARGUMENTS",
+        "dotnet nuget add source \"$PWD/artifacts/packages\" --name ottla",
+        "dotnet add package Ottla.Testing",
         "ottla NAME",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",
@@ -102,7 +104,8 @@ public sealed partial class PlainCommandsTests
     {
         var root = Path.Combine(PagesTests.Folder, "..");
         var integration = await File.ReadAllTextAsync(Path.Combine(root, ".ci/run"), TestContext.Current.CancellationToken)
-            + await File.ReadAllTextAsync(Path.Combine(root, ".ci/full"), TestContext.Current.CancellationToken);
+            + await File.ReadAllTextAsync(Path.Combine(root, ".ci/full"), TestContext.Current.CancellationToken)
+            + await File.ReadAllTextAsync(Path.Combine(root, "packaging/nuget/check"), TestContext.Current.CancellationToken);
         var steps = PagesTests.Pages.SelectMany(page => Step.Of(File.ReadAllLines(Path.Combine(PagesTests.Folder, page.Data)))).Select(static step => step.Command).ToList();
         Assert.All(PlainCommand.All, command => Assert.True(
             Program().IsMatch(command.Text) || RunsContainer().IsMatch(command.Text) || InContainer().IsMatch(command.Text) || MigrationTests.InPlace().IsMatch(command.Text)
