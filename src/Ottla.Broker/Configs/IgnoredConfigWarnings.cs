@@ -6,14 +6,12 @@ using Ottla.Metadata.Service;
 
 namespace Ottla.Broker.Configs;
 
-/// <summary>Warns when the metadata gain a dynamic config or an ACL that this node does not apply.</summary>
+/// <summary>Warns when the metadata gain a dynamic config that this node does not apply.</summary>
 /// <remarks>Runs on the metadata loop. One line per config name and change: a start with 10,000 such topics logs one line.</remarks>
 internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILogger log) : IMetadataSubscriber
 {
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
     {
-        if (image.Security.Acls.Count > old.Security.Acls.Count && AuthorizerCheck.NeedsAclEnforcement(settings.Config.Static))
-            LogAcls(log, image.Security.Acls.Count);
         if (delta.ChangedConfigs.Count == 0) return;
         var ignored = new SortedDictionary<string, List<ConfigResource>>(StringComparer.Ordinal);
         foreach (var resource in delta.ChangedConfigs)
@@ -48,8 +46,4 @@ internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILo
 
     [LoggerMessage(EventId = 1004, Level = LogLevel.Warning, Message = "{Name} on {Resource} has no effect: {Reason}")]
     private static partial void LogIgnored(ILogger logger, string name, string resource, string reason);
-
-    [LoggerMessage(EventId = 1005, Level = LogLevel.Error, Message =
-        "The cluster has {Count} ACLs, but this node does not enforce ACLs: any client that reaches it can do what they deny")]
-    private static partial void LogAcls(ILogger logger, int count);
 }

@@ -12,9 +12,6 @@ public static class AuthorizerCheck
 
     public static bool IsConfigured(StaticConfig config) => !string.IsNullOrWhiteSpace(config[Name]);
 
-    /// <summary>Whether ACLs apply to clients that do not authenticate.</summary>
-    public static bool NeedsAclEnforcement(StaticConfig config) => IsConfigured(config) && !SuperUsersOf(config).Contains("User:ANONYMOUS");
-
     internal static void Judge(StaticConfig config, Findings findings)
     {
         if (!IsConfigured(config)) return;

@@ -64,7 +64,7 @@ internal sealed partial class LoginApi(ConsoleOptions options, ApiTable own, Fun
         var from = address?.ToString() ?? "?";
         LogEntered(log, login.User, from);
         // behind a proxy with TLS the browser is to keep it from connections without
-        var isSecure = context.Request.Headers.Origin.ToString().StartsWith("https://", StringComparison.OrdinalIgnoreCase);
+        var isSecure = context.Request.IsHttps || context.Request.Headers.Origin.ToString().StartsWith("https://", StringComparison.OrdinalIgnoreCase);
         context.Response.Cookies.Append(
             CookieOf(context.Request), _sessions.Begin(session), new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Path = "/", Secure = isSecure });
         await Api.Write(context, AnswerJson.Default.DoneAnswer, new DoneAnswer($"{login.User} is logged in.")).ConfigureAwait(false);

@@ -66,15 +66,12 @@ public sealed partial class Connection
         var lifetimeMs = 0L;
         try
         {
-            var handshake = await SendAhead(_handshake, new() { Mechanism = sasl.Mechanism }).ConfigureAwait(false);
-            if (handshake.ErrorCode != ErrorCode.None) throw new SaslException(WhyRefused(handshake));
+            await SendAhead(_handshake, new() { Mechanism = sasl.Mechanism }, WhyRefused).ConfigureAwait(false);
             await sasl.Authenticate(Address.Host, Exchange).ConfigureAwait(false);
         }
         catch (SaslException failure)
         {
-            var text = $"SASL {sasl.Mechanism} authentication failed at {Address}: {failure.Message}";
-            _platform.Security.Failed?.Invoke(text);
-            throw new LoginFailedException(new(LinkFailure.Authentication, Address, text, failure));
+            throw Fail(failure);
         }
 
         var nextInMs = (int)Math.Clamp(lifetimeMs * SessionShare, LoginIntervalMinMs, int.MaxValue);
@@ -83,22 +80,34 @@ public sealed partial class Connection
 
         async Task<byte[]> Exchange(byte[] message)
         {
-            var response = await SendAhead(_authenticate, new() { AuthBytes = message }).ConfigureAwait(false);
-            if (response.ErrorCode != ErrorCode.None) throw new SaslException(response.ErrorMessage ?? response.ErrorCode.ProtocolName());
+            var response = await SendAhead(_authenticate, new() { AuthBytes = message }, WhyRefused).ConfigureAwait(false);
             lifetimeMs = response.SessionLifetimeMs;
             return response.AuthBytes.ToArray();
         }
     }
 
-    private static string WhyRefused(SaslHandshakeResponse response) => response.ErrorCode switch
+    private LoginFailedException Fail(SaslException failure)
     {
+        var text = $"SASL {_platform.Security!.Sasl!.Mechanism} authentication failed at {Address}: {failure.Message}";
+        _platform.Security.Failed?.Invoke(text);
+        var error = new LinkError(LinkFailure.Authentication, Address, text, failure);
+        Break(error);
+        return new(error);
+    }
+
+    private static string? WhyRefused(SaslAuthenticateResponse response) =>
+        response.ErrorCode == ErrorCode.None ? null : response.ErrorMessage ?? response.ErrorCode.ProtocolName();
+
+    private static string? WhyRefused(SaslHandshakeResponse response) => response.ErrorCode switch
+    {
+        ErrorCode.None => null,
         ErrorCode.UnsupportedSaslMechanism => $"the listener does not enable this mechanism. Set sasl.mechanism to one of: {string.Join(", ", response.Mechanisms)}",
         ErrorCode.IllegalSaslState => "the listener does not use SASL. Set security.protocol=PLAINTEXT or SSL",
         var other => other.ProtocolName(),
     };
 
     /// <summary>Sends a request of a login ahead of the queued ones. Only the sending loop calls this.</summary>
-    private async Task<TResponse> SendAhead<TRequest, TResponse>(Api<TRequest, TResponse> api, TRequest request)
+    private async Task<TResponse> SendAhead<TRequest, TResponse>(Api<TRequest, TResponse> api, TRequest request, Func<TResponse, string?> whyRefused)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
@@ -106,7 +115,7 @@ public sealed partial class Connection
         if (version < 0) throw new LoginFailedException(NoCommonVersion(api));
         using var frame = RequestFrame.Write(api, version, _options.ClientId, request);
         var deadline = Deadline.In(_platform.Time, _options.RequestTimeoutMs).EndTimestamp;
-        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline, isInline: false) { HoldsRoom = false };
+        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline, isInline: true) { HoldsRoom = false };
         lock (_gate)
         {
             if (_broken is not null) throw new LoginFailedException(_broken);
@@ -118,9 +127,17 @@ public sealed partial class Connection
             if (pending.Deadline < _timerAt) SetTimer(pending.Deadline);
         }
 
+        var response = ReadResponse();
         await _stream.Send(frame.Bytes).ConfigureAwait(false);
-        var answer = await pending.Answer.ConfigureAwait(false);
-        return answer.HasMessage ? answer.Message : throw new LoginFailedException(answer.Error);
+        return await response.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+        // Runs on the receiving thread, so that a refusal is seen before the close that follows it.
+        async Task<TResponse> ReadResponse()
+        {
+            var answer = await pending.Answer.ConfigureAwait(false);
+            if (!answer.HasMessage) throw new LoginFailedException(answer.Error);
+            return whyRefused(answer.Message) is { } reason ? throw Fail(new(reason)) : answer.Message;
+        }
     }
 
     private sealed class LoginFailedException(LinkError error) : Exception(error.Text)

@@ -88,6 +88,7 @@ public sealed class SecuredNodeTests
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await alice.Fetch(payroll, 0)).ErrorCode);
         Assert.Equal(["first"], await admin.Values(orders));
         Assert.Matches("User:alice.*payroll", node.Logged());
+        Assert.DoesNotContain("ERROR", node.Logged());
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Ottla.Runtime.Platform;
@@ -28,6 +29,10 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
         using var anonymous = new HttpClient { BaseAddress = new($"http://127.0.0.1:{httpPort}") };
         foreach (var path in new[] { "/api/topics", "/metrics", "/segments?topic=payroll&partition=0" })
             Assert.Equal((path, HttpStatusCode.Unauthorized), (path, (await anonymous.GetAsync(path)).StatusCode));
+
+        // The admin is a PLAIN user, so both SCRAM mechanisms are refused first.
+        var password = (await File.ReadAllLinesAsync(Path.Combine(_folder, "secure/admin-librdkafka.properties")))[^1]["sasl.password=".Length..];
+        Assert.Equal(HttpStatusCode.OK, (await anonymous.PostAsJsonAsync("/api/login", new { user = "admin", password })).StatusCode);
 
         var (page, _) = await console.Visit(httpPort, "/topics");
         await LogIn(page, "mistyped");

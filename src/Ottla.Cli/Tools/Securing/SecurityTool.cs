@@ -88,7 +88,9 @@ internal sealed class SecurityTool : CommandTool
         if (command.Text(_client) is "" or SecuritySetup.NodeUser) throw new ToolException($"--client cannot be empty or {SecuritySetup.NodeUser}, which is a super user.");
         if (path == setup.AuthorityKeyFile || path == setup.AuthorityFile) throw new ToolException("--out would replace the authority. Nothing was changed.");
         setup.Issue(name, command.Has(_hosts) ? HostsOf(_hosts, command) : [], days, path);
-        context.Out.WriteLine($"Wrote a key and a certificate for CN={name} to {path}. A running node that uses this file reloads it within seconds.");
+        context.Out.WriteLine($"Wrote a key and a certificate for CN={name} to {path}. " + (command.Has(_hosts)
+            ? "A running node that uses this file reloads it within seconds."
+            : "Use it as ssl.keystore.location, on an SSL listener with ssl.client.auth=required."));
     }
 
     private static string[] HostsOf(CommandOption option, ParsedCommand command)
