@@ -34,7 +34,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     /// costs.</summary>
     private const int SharedBytesMax = 4 << 10;
 
-    private static readonly TimeSpan _holdBackPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _holdBackPause = TimeSpan.FromMilliseconds(250);
 
     private long _queuedBytes;
 
@@ -43,12 +43,12 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     /// <summary>Learns of waits that were too short.</summary>
     public Expirations Expirations { get; init; } = new();
 
-    /// <summary>How many bytes of requests may wait for busy or slow logs: a part of the request memory, so that other requests keep the rest.</summary>
+    /// <summary>How many bytes of requests may wait for logs that hang: a part of the request memory, so that other requests keep the rest.</summary>
     public long QueuedBytesMax { get; init; } = long.MaxValue;
 
     public ValueTask<ProduceResponse?> Handle(ProduceRequest request, RequestContext context)
     {
-        if (Volatile.Read(ref _queuedBytes) >= QueuedBytesMax && MustComeAgain(request, context)) return HoldBack(request, context);
+        if (IsOverBudget(request, context) && HasStuckPartition(request, context)) return HoldBack(request, context);
         if (request.TransactionalId is not null) return InTransaction(request, context);
         if (request.TopicData is [{ PartitionData: [var only] } topic] && only.Records.Memory.Length <= SharedBytesMax && context.Turn is { } turn)
             return Share(request, topic, only, context, turn);
@@ -127,7 +127,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         }
         finally
         {
-            await WhenAppended(waits, context).ConfigureAwait(false);
+            await WhenAppended(waits, request, context).ConfigureAwait(false);
             await LeaveThreadIfSlow().ConfigureAwait(false);
             EndAll();
         }
@@ -189,18 +189,26 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         waits.Queued = null;
     }
 
-    private async ValueTask WhenAppended(Waits waits, RequestContext context)
+    private async ValueTask WhenAppended(Waits waits, ProduceRequest request, RequestContext context)
     {
         if (waits.Queued is null) return;
         Interlocked.Add(ref _queuedBytes, context.FrameBytes);
-        foreach (var (_, append) in waits.Queued) await append.WhenDone().ConfigureAwait(false);
+        foreach (var (batch, append) in waits.Queued)
+        {
+            for (var done = append.WhenDone(); !done.IsCompleted;)
+            {
+                await done.WaitAsync(_holdBackPause, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (IsOverBudget(request, context) && batch.Partition.IsStuck) batch.Partition.Appends.Withdraw(append, ComeAgain());
+            }
+        }
+
         Interlocked.Add(ref _queuedBytes, -context.FrameBytes);
     }
 
     private async ValueTask<ProduceResponse?> AfterQueues(
         ProduceResponse response, Waits waits, ProduceRequest request, RequestContext context, ExceptionDispatchInfo? fault)
     {
-        await WhenAppended(waits, context).ConfigureAwait(false);
+        await WhenAppended(waits, request, context).ConfigureAwait(false);
         foreach (var (batch, _) in waits.Queued!) batch.Prepared.Dispose();
         fault?.Throw();
         SettleQueued(ref waits);
@@ -211,8 +219,11 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
         commits is null ? new(AsWanted(request.Acks, response, context)) : Later(response, commits, request, context);
 
     /// <summary>With acks=0 nobody would send the records again, and a small request takes no shared memory.</summary>
-    private bool MustComeAgain(ProduceRequest request, RequestContext context) => request.Acks != NoAcks && context.FrameBytes > SharedBytesMax
-        && request.TopicData.Exists(topic => topic.PartitionData.Exists(data => Find(topic, context)?.Find(data.Index)?.IsSlow == true));
+    private bool IsOverBudget(ProduceRequest request, RequestContext context) =>
+        Volatile.Read(ref _queuedBytes) >= QueuedBytesMax && request.Acks != NoAcks && context.FrameBytes > SharedBytesMax;
+
+    private bool HasStuckPartition(ProduceRequest request, RequestContext context) =>
+        request.TopicData.Exists(topic => topic.PartitionData.Exists(data => Find(topic, context)?.Find(data.Index)?.IsStuck == true));
 
     /// <summary>
     /// Frees the request's memory, waits for room, and closes the connection. An error code would let the producer's pipelined requests
@@ -226,8 +237,10 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
             await Task.Delay(_holdBackPause, time, context.Ending).ConfigureAwait(false);
         }
         while (Volatile.Read(ref _queuedBytes) >= QueuedBytesMax);
-        throw new IOException("Too many requests wait for a slow log directory");
+        throw ComeAgain();
     }
+
+    private static IOException ComeAgain() => new("Too many requests wait for a log directory that hangs");
 
     private static void ReleaseRecords(ProduceRequest request, RequestContext context)
     {

@@ -64,11 +64,23 @@ internal sealed class AppendQueue
         return append;
     }
 
+    /// <summary>Fails a batch with the fault, unless its write has begun.</summary>
+    public void Withdraw(QueuedAppend append, Exception fault)
+    {
+        lock (_gate)
+        {
+            if (!_waiting.Remove(append)) return;
+        }
+
+        append.Complete(default, default, ExceptionDispatchInfo.Capture(fault));
+    }
+
     private void Drain()
     {
         lock (_gate) (_taken, _waiting) = (_waiting, _taken);
-        AppendTaken(wantsAllReplicas: _taken[0].WantsAllReplicas);
-        AppendTaken(wantsAllReplicas: !_taken[0].WantsAllReplicas);
+        var ofFirst = _taken is [{ WantsAllReplicas: true }, ..];
+        AppendTaken(ofFirst);
+        AppendTaken(!ofFirst);
         _taken.Clear();
         Release();
     }

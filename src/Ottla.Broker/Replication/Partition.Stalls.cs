@@ -38,6 +38,10 @@ internal sealed partial class Partition
         }
     }
 
+    /// <summary>A write has been in progress for so long that the disk is not merely slow or the machine busy.</summary>
+    public bool IsStuck => (Volatile.Read(ref _writingSince) is not 0 and var since && context.Time.GetElapsedTime(since) >= DiskActivity.Hang)
+        || Directory?.Writes.IsHung == true;
+
     /// <summary>Runs work for this partition on a thread of its log directory, in the order of the calls.</summary>
     public void PostToDisk(Action work)
     {

@@ -10,6 +10,9 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// <summary>An operation that takes this long is reported as slow.</summary>
     public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>An operation that takes this long may never end.</summary>
+    public static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
+
     private const int Slots = 64;
     private const int SlotStride = 9;
 
@@ -23,6 +26,9 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     /// <summary>So many operations are stalled that further ones should not occupy a thread.</summary>
     public bool IsSaturated => Slots - _started.AsSpan().Count(0L) >= stalledMax && CountOlderThan(Stall) >= stalledMax;
+
+    /// <summary>So many operations hang that further ones cannot expect a thread.</summary>
+    public bool IsHung => CountOlderThan(Hang) >= stalledMax;
 
     /// <summary>An operation stalled within the last second.</summary>
     public bool HasStalled => IsWithin(Volatile.Read(ref _lastStall), TimeSpan.FromSeconds(1));
