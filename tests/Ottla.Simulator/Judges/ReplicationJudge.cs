@@ -86,10 +86,11 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
             var (epoch, before) = replica.Led;
             var minIsr = partition.Topic.Policy.MinInsyncReplicas;
             // Nobody looks while a node stops. The high watermark that it starts with may have risen then, before min.insync.replicas was raised.
-            var minIsrAtCommit = replica.Run is { } run && run != node.Process!.Name ? Math.Min(minIsr, replica.MinIsr) : minIsr;
-            replica = new(look, end, default, node.Process!.Name, minIsr);
-            if (!partition.IsLeader) return null;
             var mark = partition.HighWatermark.Value.Value;
+            (long Mark, int MinIsr) atStart = replica.Run is { } run && run != node.Process!.Name ? (mark, replica.MinIsr) : replica.AtStart;
+            var minIsrAtCommit = mark <= atStart.Mark ? Math.Min(minIsr, atStart.MinIsr) : minIsr;
+            replica = new(look, end, default, node.Process!.Name, minIsr, atStart);
+            if (!partition.IsLeader) return null;
             replica.Led = (registration.LeaderEpoch.Value, mark);
             if (mark > end) return $"{node.Process!.Name} calls {name} committed up to {mark}, and its log ends at {end}";
             if (epoch == registration.LeaderEpoch.Value && mark < before)
@@ -134,5 +135,6 @@ internal sealed class ReplicationJudge(IReadOnlyList<ClusterNode> nodes)
     /// <param name="End">Of its log.</param>
     /// <param name="Led">Epoch and high watermark where it leads; an epoch of 0 with nothing committed where it does not.</param>
     /// <param name="Run">The process in which it was seen, and <paramref name="MinIsr"/> its min.insync.replicas then.</param>
-    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led, string? Run, int MinIsr);
+    /// <param name="AtStart">The high watermark that this run began with, and the min.insync.replicas last seen in the run before.</param>
+    private record struct Replica(long SeenAt, long End, (int Epoch, long HighWatermark) Led, string? Run, int MinIsr, (long Mark, int MinIsr) AtStart);
 }
