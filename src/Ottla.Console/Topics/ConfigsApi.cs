@@ -17,6 +17,10 @@ internal sealed record ConfigRequest(string Kind, string Of, string Name, string
 /// <summary>Configs of topics and brokers with what the cluster says of them: DescribeConfigs, IncrementalAlterConfigs.</summary>
 internal sealed class ConfigsApi(ConsoleCluster cluster)
 {
+    private const int LooksMax = 20;
+
+    private static readonly TimeSpan _lookPause = TimeSpan.FromMilliseconds(100);
+
     public async Task<ConfigRow[]> Describe(HttpRequest request, CancellationToken cancellation)
     {
         var resource = Resource(request.Text("kind"), request.Text("of"));
@@ -31,7 +35,21 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
         var change = new ConfigChange(request.Name, request.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, request.Value);
         var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [Resource(request.Kind, request.Of)] = [change] };
         foreach (var result in await cluster.Admin.AlterConfigs(changes, cancellation: cancellation).ConfigureAwait(false)) result.ThrowIfFailed();
+        await WhenVisible(Resource(request.Kind, request.Of), request, cancellation).ConfigureAwait(false);
         return request.Value is null ? $"{request.Of}: reset {request.Name} to its default." : $"{request.Of}: set {request.Name} to {request.Value}.";
+    }
+
+    /// <summary>Brokers apply a change a moment after the controller has answered, and the page reloads at once.</summary>
+    private async Task WhenVisible(ConfigResource resource, ConfigRequest request, CancellationToken cancellation)
+    {
+        for (var look = 0; look < LooksMax; look++)
+        {
+            var described = await cluster.Admin.DescribeConfigs([resource], [request.Name], cancellation).ConfigureAwait(false);
+            if (described is not [{ Entries: [var entry] }]) return;
+            var isOwn = IsOwn(entry.Source, resource.Type);
+            if (request.Value is null ? !isOwn : isOwn && (entry.IsSensitive || entry.Value == request.Value)) return;
+            await Task.Delay(_lookPause, cluster.Time, cancellation).ConfigureAwait(false);
+        }
     }
 
     private static ConfigResource Resource(string kind, string of) => kind switch

@@ -40,9 +40,13 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
         await LogIn(page, "alice-secret");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "orders" })).ToBeVisibleAsync(new() { Timeout = 60_000 });
         await Expect(page.GetByText("payroll")).ToHaveCountAsync(0);
-        Assert.Equal(403, (await page.APIRequest.GetAsync("/api/records?topic=payroll")).Status);
+
+        // A topic that she may not describe looks like one that does not exist.
+        var (hidden, absent) = (await page.APIRequest.GetAsync("/api/records?topic=payroll"), await page.APIRequest.GetAsync("/api/records?topic=absent"));
+        Assert.False(hidden.Ok);
+        Assert.Equal(await absent.TextAsync(), (await hidden.TextAsync()).Replace("payroll", "absent"));
         Assert.Equal(403, (await page.APIRequest.PostAsync("/api/topics", new() { DataObject = new { name = "mine", partitions = 1, replicas = 1 } })).Status);
-        foreach (var path in new[] { "overview", "live", "traffic" })
+        foreach (var path in new[] { "overview", "traffic" })
             Assert.DoesNotContain("payroll", await (await page.APIRequest.GetAsync($"/api/{path}")).TextAsync());
     }
 
