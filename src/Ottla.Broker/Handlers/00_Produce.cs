@@ -24,7 +24,8 @@ namespace Ottla.Broker.Handlers;
 /// acks=all is answered when every in-sync replica has the records, or at the request's timeout. The frame is released before that wait.
 /// acks=0 has no answer; a client whose records are refused then learns it by the closed connection, as from Kafka.
 /// </remarks>
-internal sealed class Produce(PartitionFinder finder, TransactionGate gate, TimeProvider time) : IHandler<ProduceRequest, ProduceResponse>
+internal sealed class Produce(PartitionFinder finder, TransactionGate gate, AppendBackPressure backPressure, TimeProvider time)
+    : IHandler<ProduceRequest, ProduceResponse>
 {
     private const short NoAcks = 0;
     private const short LeaderAcks = 1;
@@ -34,21 +35,19 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     /// costs.</summary>
     private const int SharedBytesMax = 4 << 10;
 
-    private static readonly TimeSpan _holdBackPause = TimeSpan.FromMilliseconds(250);
-
-    private long _queuedBytes;
-
     public static VersionRange Versions => new(3, 13);
 
     /// <summary>Learns of waits that were too short.</summary>
     public Expirations Expirations { get; init; } = new();
 
-    /// <summary>How many bytes of requests may wait for logs that hang: a part of the request memory, so that other requests keep the rest.</summary>
-    public long QueuedBytesMax { get; init; } = long.MaxValue;
-
     public ValueTask<ProduceResponse?> Handle(ProduceRequest request, RequestContext context)
     {
-        if (IsOverBudget(request, context) && HasStuckPartition(request, context)) return HoldBack(request, context);
+        if (backPressure.IsOverBudget(context) && request.Acks != NoAcks && HasStuckPartition(request, context))
+        {
+            ReleaseRecords(request, context);
+            return backPressure.DropWhenThereIsRoom<ProduceResponse?>(context);
+        }
+
         if (request.TransactionalId is not null) return InTransaction(request, context);
         if (request.TopicData is [{ PartitionData: [var only] } topic] && only.Records.Memory.Length <= SharedBytesMax && context.Turn is { } turn)
             return Share(request, topic, only, context, turn);
@@ -89,7 +88,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
             using var prepared = batch.Prepared;
             var append = batch.Partition.Appends.Add(prepared.Pending, request.Acks == AllAcks, turn);
             await turn.Ended;
-            await append.WhenDone().ConfigureAwait(false);
+            await backPressure.WaitFor(batch.Partition, append, request.Acks != NoAcks, context).ConfigureAwait(false);
             Settle(batch, append.Outcome(out var appended), appended, ref commits);
         }
 
@@ -192,17 +191,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     private async ValueTask WhenAppended(Waits waits, ProduceRequest request, RequestContext context)
     {
         if (waits.Queued is null) return;
-        Interlocked.Add(ref _queuedBytes, context.FrameBytes);
-        foreach (var (batch, append) in waits.Queued)
-        {
-            for (var done = append.WhenDone(); !done.IsCompleted;)
-            {
-                await done.WaitAsync(_holdBackPause, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (IsOverBudget(request, context) && batch.Partition.IsStuck) batch.Partition.Appends.Withdraw(append, ComeAgain());
-            }
-        }
-
-        Interlocked.Add(ref _queuedBytes, -context.FrameBytes);
+        foreach (var (batch, append) in waits.Queued) await backPressure.WaitFor(batch.Partition, append, request.Acks != NoAcks, context).ConfigureAwait(false);
     }
 
     private async ValueTask<ProduceResponse?> AfterQueues(
@@ -218,29 +207,8 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Time
     private ValueTask<ProduceResponse?> Finish(ProduceResponse response, List<Pending>? commits, ProduceRequest request, RequestContext context) =>
         commits is null ? new(AsWanted(request.Acks, response, context)) : Later(response, commits, request, context);
 
-    /// <summary>With acks=0 nobody would send the records again, and a small request takes no shared memory.</summary>
-    private bool IsOverBudget(ProduceRequest request, RequestContext context) =>
-        Volatile.Read(ref _queuedBytes) >= QueuedBytesMax && request.Acks != NoAcks && context.FrameBytes > SharedBytesMax;
-
     private bool HasStuckPartition(ProduceRequest request, RequestContext context) =>
         request.TopicData.Exists(topic => topic.PartitionData.Exists(data => Find(topic, context)?.Find(data.Index)?.IsStuck == true));
-
-    /// <summary>
-    /// Frees the request's memory, waits for room, and closes the connection. An error code would let the producer's pipelined requests
-    /// overtake this one; after a disconnect it sends all of them again in order.
-    /// </summary>
-    private async ValueTask<ProduceResponse?> HoldBack(ProduceRequest request, RequestContext context)
-    {
-        ReleaseRecords(request, context);
-        do
-        {
-            await Task.Delay(_holdBackPause, time, context.Ending).ConfigureAwait(false);
-        }
-        while (Volatile.Read(ref _queuedBytes) >= QueuedBytesMax);
-        throw ComeAgain();
-    }
-
-    private static IOException ComeAgain() => new("Too many requests wait for a log directory that hangs");
 
     private static void ReleaseRecords(ProduceRequest request, RequestContext context)
     {

@@ -86,7 +86,7 @@ public sealed class SlowDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task Large_requests_for_a_blocked_log_leave_memory_for_others_and_are_asked_to_come_again()
+    public async Task Large_requests_for_a_blocked_log_leave_memory_for_others_and_are_disconnected()
     {
         await using var node = await TestNode.Start(_disk.Files);
         using var releasing = _disk;
@@ -107,6 +107,33 @@ public sealed class SlowDiskTests : IDisposable
         var acknowledged = (await Task.WhenAll(waiting)).Count(failure => failure is null);
         Assert.InRange(acknowledged, 1, 99);
         Assert.Equal(acknowledged, (await other.Fetch(slow, 0)).HighWatermark);
+    }
+
+    [Fact]
+    public async Task A_departed_producer_frees_its_connection_unless_it_sent_with_acks_0()
+    {
+        await using var node = await TestNode.Start(_disk.Files);
+        using var releasing = _disk;
+        var other = await Connect(node);
+        var slow = await other.CreateTopic("slow");
+        _disk.Block(FileOperation.Write, "/slow-0/", ".log");
+        var first = (await Connect(node)).Produce(slow, Batch.Of("first"));
+        await _disk.WhenBlocked(1);
+        var (unacknowledged, departed) = (await Connect(node), await Connect(node));
+        await unacknowledged.SendAndIsAtWork(ApiKey.Produce, TopicClient.ProduceTo(slow, Batch.Of("kept"), acks: 0), 13);
+        await departed.SendAndIsAtWork(ApiKey.Produce, TopicClient.ProduceTo(slow, Batch.Of("dropped")), 13);
+        var before = await Connections();
+        unacknowledged.Dispose();
+        departed.Dispose();
+
+        await Patience.Until(Connections, count => count < before);
+        _disk.Release();
+        await first;
+        await other.Produce(slow, Batch.Of("last"));
+        Assert.Equal(["first", "kept", "last"], await other.Values(slow));
+
+        async Task<double> Connections() => (await node.Metrics())
+            .Where(series => series.Key.StartsWith("kafka_server_socket_server_metrics_connection_count", StringComparison.Ordinal)).Sum(series => series.Value);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Metrics.Sources;
 using Ottla.Broker.Net;
+using Ottla.Broker.Replication;
 using Ottla.Broker.Transactions;
 using Ottla.Protocol.Messages;
 
@@ -14,13 +15,11 @@ internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replicat
 {
     private readonly FetchSessions _sessions = new(node.Settings.Requests.FetchSessionCacheSlots, node.Host.Time, node.Host.Random);
     private readonly Expirations _expirations = new();
+    private readonly AppendBackPressure _backPressure = new(ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 3, node.Host.Time);
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [
-        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, node.Host.Time)
-        {
-            Expirations = _expirations, QueuedBytesMax = ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 3,
-        }),
+        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, _backPressure, node.Host.Time) { Expirations = _expirations }),
         Serve.With<FetchRequest, FetchResponse, Fetch>(
             new(replication.Finder, _sessions, node.Host.Time, () => node.Dynamic.Current.Requests.FetchMaxBytes) { Expirations = _expirations }),
         Serve.With<ListOffsetsRequest, ListOffsetsResponse, ListOffsets>(new(replication.Finder)),
