@@ -41,6 +41,9 @@ internal static class DiskChecks
             var listener = described[0].Entries.FirstOrDefault(entry => entry.Name == OwnConfig.HttpListenerName)?.Value;
             if (NodeSite.Of(listener, host) is not { } site) return [];
             var tls = site.IsHttps ? platform.Security?.Tls?.Invoke() : null;
+
+            // Without TLS settings, the token would be sent unencrypted.
+            if (site.IsHttps && tls is null) return [];
             var page = await NodePage.Get(context.Transport, site.Address, "/metrics", MetricsPage.PageBytesMax, tls, context.MetricsToken, ending.Token);
             return page.IsOk && page.HasHeader(NodePage.IdentityHeader, $"{clusterId}/{id}") ? MetricsPage.Samples(page) : [];
         }
