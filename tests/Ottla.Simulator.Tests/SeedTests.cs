@@ -17,7 +17,9 @@ public sealed class SeedTests
     [Fact, Long]
     public async Task A_run_with_sasl_and_acls_finds_nothing_and_repeats_its_trace()
     {
-        var runs = (await SimulatorProgram.Run("--seeds", "14..14", "--seconds", "40", "--times", "2")).Runs.ToList();
+        var program = await SimulatorProgram.Run("--seeds", "14..14", "--seconds", "40", "--times", "2");
+        Assert.True(program.ExitCode == 0, program.Output);
+        var runs = program.Runs.ToList();
         Assert.Equal(2, runs.Count);
         Assert.Equal(runs[0], runs[1]);
     }

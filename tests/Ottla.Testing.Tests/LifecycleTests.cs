@@ -39,7 +39,7 @@ public sealed class LifecycleTests
         Assert.False(Directory.Exists(directory));
         if (OperatingSystem.IsLinux())
             Assert.DoesNotContain(new DirectoryInfo("/proc/self/fd").GetFileSystemInfos(), open => open.LinkTarget?.StartsWith(directory, StringComparison.Ordinal) == true);
-        Assert.Equal(0, await port.GetStream().ReadAsync(new byte[1]).AsTask().ContinueWith(read => read.Exception is null ? read.Result : 0));
+        Assert.Equal(0, await port.GetStream().ReadAsync(new byte[1]).AsTask().ContinueWith(read => read.Exception is null ? read.Result : 0).WaitAsync(Patience.Long));
         // a timer, a socket or a thread of the node would keep it alive
         await Patience.Until(() =>
         {

@@ -23,10 +23,9 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
     private const int InitialEpoch = 0;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<int, FetchSession> _sessions = [];
 
-    /// <summary>The same sessions, for incremental requests, which take only the lock of their own session.</summary>
-    private readonly SharedTable<int, FetchSession> _lookup = new();
+    /// <summary>Changed under the gate. An incremental request takes only the lock of its own session.</summary>
+    private readonly SharedTable<int, FetchSession> _sessions = new();
     private long _evictions;
 
     public int Count
@@ -76,10 +75,10 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
 
     private ErrorCode Continue(FetchRequest request, short version, ref FetchPlan plan)
     {
-        if (!_lookup.TryGetValue(request.SessionId, out var session)) return ErrorCode.FetchSessionIdNotFound;
+        if (!_sessions.TryGetValue(request.SessionId, out var session)) return ErrorCode.FetchSessionIdNotFound;
         lock (session)
         {
-            if (!_lookup.TryGetValue(request.SessionId, out var current) || current != session) return ErrorCode.FetchSessionIdNotFound;
+            if (!_sessions.TryGetValue(request.SessionId, out var current) || current != session) return ErrorCode.FetchSessionIdNotFound;
             if (session.NextEpoch != request.SessionEpoch) return ErrorCode.InvalidFetchSessionEpoch;
             if (session.UsesTopicIds != UsesTopicIds(version)) return ErrorCode.FetchSessionTopicIdError;
             session.Use(time.GetTimestamp());
@@ -103,10 +102,10 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
 
     private bool Remove(int id)
     {
-        if (!_sessions.Remove(id, out var session)) return false;
+        if (!_sessions.TryGetValue(id, out var session)) return false;
         lock (session)
         {
-            _lookup.TryRemove(id, out _);
+            _sessions.TryRemove(id, out _);
             session.End();
         }
 
@@ -131,8 +130,7 @@ internal sealed class FetchSessions(int slots, TimeProvider time, Random random)
         while (_sessions.ContainsKey(id));
         var session = new FetchSession(id, UsesTopicIds(version), now, isFollower);
         session.Update(request);
-        _sessions.Add(id, session);
-        _lookup[id] = session;
+        _sessions[id] = session;
         return session;
     }
 

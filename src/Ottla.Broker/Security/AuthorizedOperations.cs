@@ -6,9 +6,6 @@ namespace Ottla.Broker.Security;
 /// has.</summary>
 internal static class AuthorizedOperations
 {
-    /// <summary>What the wire carries when nobody asked.</summary>
-    public const int NotAsked = int.MinValue;
-
     /// <summary>Those operations of a topic, a group or the cluster that a client may do.</summary>
     /// <param name="access">Null without an authorizer.</param>
     /// <param name="type">The resource's type.</param>

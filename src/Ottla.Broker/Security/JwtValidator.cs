@@ -102,7 +102,7 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
         if (jwt.TryGetPayloadValue<double>("nbf", out var start) && now + _skewSeconds < start) return TokenVerdict.Invalid("the token is not valid yet");
         if (_issuer is not null && jwt.Issuer != _issuer) return TokenVerdict.Invalid($"the token's issuer is not {_issuer}");
         if (_audiences.Length > 0 && !jwt.Audiences.Any(_audiences.Contains))
-            return TokenVerdict.Invalid($"the token's audience is none of {string.Join(", ", _audiences)}");
+            return TokenVerdict.Invalid($"the token's audience is not one of {string.Join(", ", _audiences)}");
         return jwt.TryGetPayloadValue<object>(_subjectClaim, out var claim) && claim is string subject && !string.IsNullOrWhiteSpace(subject)
             ? new(subject.Trim(), (long)Math.Min(expiry * 1000, long.MaxValue / 2), null)
             : TokenVerdict.Invalid($"the token has no {_subjectClaim} claim");

@@ -94,7 +94,7 @@ public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
     {
         var protocol = Text("security.protocol", "PLAINTEXT");
         if (!protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase))
-            throw Invalid("security.protocol", protocol, "this client supports only PLAINTEXT; connect to a PLAINTEXT listener");
+            throw Invalid("security.protocol", protocol, "this application allows only PLAINTEXT; connect to a PLAINTEXT listener");
     }
 
     private static SettingException Invalid(string name, string value, string why) =>

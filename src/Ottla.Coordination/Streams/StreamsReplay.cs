@@ -112,7 +112,7 @@ internal sealed class StreamsReplay(GroupTable table)
         }
     }
 
-    /// <summary>Older coordinators did not store the epoch of each active task; the member epoch stands in for it.</summary>
+    /// <summary>Older coordinators did not store the epoch of each active task; the member epoch is used instead.</summary>
     private static TaskSet Tasks(int memberEpoch, List<StoredTasks> active, List<StoredTasks> standby, List<StoredTasks> warmup) => new(
     [
         .. active.SelectMany(tasks => TaskSet.Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)

@@ -13,7 +13,7 @@ internal sealed class AccessControl(Cluster cluster)
 
     public bool HaveAllNodesTheAcls => cluster.Nodes.All(node => node.Server?.Controller.Image.Security.Acls.Count > 0);
 
-    /// <summary>Everyone is allowed everything and the intruder is denied it, so a node that lacks the deny lets the intruder in.</summary>
+    /// <summary>Allows everything to everyone, and denies it to the intruder.</summary>
     public async Task CreateAcls()
     {
         var (options, platform) = cluster.Client("acls", Logins.Node);

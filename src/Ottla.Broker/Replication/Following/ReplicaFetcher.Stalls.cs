@@ -16,7 +16,7 @@ internal sealed partial class ReplicaFetcher
 
     private readonly ITimer _watchdog;
 
-    // These three are guarded by the brain's lock.
+    // These three are guarded by the state machine's lock.
     private readonly List<Task> _tasks = [];
     private FetchRun? _obeying;
     private long _detachedBytes;
@@ -87,7 +87,7 @@ internal sealed partial class ReplicaFetcher
         }
     }
 
-    /// <summary>The caller holds the brain's lock.</summary>
+    /// <summary>The caller holds the state machine's lock.</summary>
     private void Detach(FollowerOrder order)
     {
         if (!_partitions.TryGetValue(order.Key, out var partition)) return;
@@ -123,7 +123,7 @@ internal sealed partial class ReplicaFetcher
         }
     }
 
-    /// <summary>The caller holds the brain's lock.</summary>
+    /// <summary>The caller holds the state machine's lock.</summary>
     private void Track(Task task)
     {
         _tasks.RemoveAll(static other => other.IsCompleted);
