@@ -189,7 +189,7 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
             [
                 "Querying brokers for log directories information", "Received log directory information from brokers 1",
                 "{\"brokers\":[{\"broker\":1,\"logDirs\":[{\"partitions\":[{\"partition\":\"led-0\",\"size\":0,\"offsetLag\":0,\"isFuture\":false}],"
-                + "\"error\":null,\"logDir\":\"/data\"}]}],\"version\":1}",
+                + "\"error\":null,\"logDir\":\"" + TestNode.LogDirectory + "\"}]}],\"version\":1}",
             ],
             (await Run("log-dirs", "--describe", "--topic-list", "led")).Lines);
         Assert.Contains("do not exist from --broker-list: 9. Current existent brokers: 1", (await Run("log-dirs", "--describe", "--broker-list", "9")).Error);

@@ -43,7 +43,7 @@ public sealed class ReassignmentTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(
             [
                 "Current partition replica assignment",
-                "{\"version\":1,\"partitions\":[{\"topic\":\"stays\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"/data\"]}]}",
+                "{\"version\":1,\"partitions\":[{\"topic\":\"stays\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"" + TestNode.LogDirectory + "\"]}]}",
                 "Save this to use as the --reassignment-json-file option during rollback",
                 "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.",
                 "The inter-broker throttle limit was set to 1000 B/s", "Successfully started partition reassignment for stays-0",
@@ -75,11 +75,12 @@ public sealed class ReassignmentTests(TestNode node) : IClassFixture<TestNode>
         await ToolRun.Of("topics", "--bootstrap-server", node.Address, "--create", "--topic", "placed");
         static string Plan(string directory) =>
             $"{{\"version\":1,\"partitions\":[{{\"topic\":\"placed\",\"partition\":0,\"replicas\":[1],\"log_dirs\":[\"{directory}\"]}}]}}";
-        var started = await Run(Plan("/data"), "--execute", "--reassignment-json-file", "/plan.json", "--replica-alter-log-dirs-throttle", "1000");
+        var started = await Run(Plan(TestNode.LogDirectory), "--execute", "--reassignment-json-file", "/plan.json", "--replica-alter-log-dirs-throttle", "1000");
         Assert.Equal(["The replica-alter-dir throttle limit was set to 1000 B/s", "Successfully started partition reassignment for placed-0",
-            "Successfully started moving log directory to /data for replica placed-0 with broker 1 "], started.Lines.TakeLast(3));
-        Assert.Contains("Reassignment of replica placed-0-1 completed successfully.", (await Run(Plan("/data"), "--verify", "--reassignment-json-file", "/plan.json")).Lines);
-        Assert.Contains("Partition placed-0 on broker 1 is not being moved from log dir /data to /nowhere.",
+            $"Successfully started moving log directory to {TestNode.LogDirectory} for replica placed-0 with broker 1 "], started.Lines.TakeLast(3));
+        Assert.Contains("Reassignment of replica placed-0-1 completed successfully.",
+            (await Run(Plan(TestNode.LogDirectory), "--verify", "--reassignment-json-file", "/plan.json")).Lines);
+        Assert.Contains($"Partition placed-0 on broker 1 is not being moved from log dir {TestNode.LogDirectory} to /nowhere.",
             (await Run(Plan("/nowhere"), "--verify", "--reassignment-json-file", "/plan.json")).Lines);
         var refused = await Run(Plan("/nowhere"), "--execute", "--reassignment-json-file", "/plan.json");
         Assert.Equal(1, refused.Status);

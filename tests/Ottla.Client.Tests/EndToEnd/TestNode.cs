@@ -10,6 +10,8 @@ namespace Ottla.Client.Tests.EndToEnd;
 /// <remarks>Or, where `OTTLA_TEST_CLUSTER=HOST:PORT` names one, an empty cluster of anything that speaks the protocol: Apache Kafka.</remarks>
 public sealed class TestNode : IAsyncLifetime
 {
+    public const string LogDirectory = "/ottla/node-1/logs";
+
     private readonly OsTransport _transport = new();
     private EmbeddedKafka? _kafka;
     private int _clients;
