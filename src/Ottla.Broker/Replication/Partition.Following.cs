@@ -29,7 +29,7 @@ internal sealed partial class Partition
         if (_hosted is not { } hosted) return new(ErrorCode.NotLeaderOrFollower, default);
         FollowerOutcome outcome;
         HighWatermark before;
-        using (new TimedWrite(this, hosted))
+        using (new TimedWrite(this, hosted, order.Records.Length))
         {
             if (Log is not { } log) return new(ErrorCode.KafkaStorageError, default);
             if (!Follows(order.Epoch)) return new(ErrorCode.NotLeaderOrFollower, PositionOf(hosted, log));

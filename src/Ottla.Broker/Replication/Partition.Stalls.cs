@@ -67,12 +67,14 @@ internal sealed partial class Partition
         return moved.Task;
     }
 
-    private static Turn? TurnForFetches(HostedLog hosted, ReadOnlySpan<PendingBatch> batches)
+    private static long BytesOf(ReadOnlySpan<PendingBatch> batches)
     {
         var bytes = 0L;
         foreach (ref readonly var batch in batches) bytes += batch.Bytes.Length;
-        return bytes <= ResumeBytesMax && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
+        return bytes;
     }
+
+    private static Turn? TurnForFetches(HostedLog hosted, long bytes) => bytes <= ResumeBytesMax && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
 
     /// <summary>Takes the writer lock for an append, and times it until it is disposed of.</summary>
     private readonly ref struct TimedWrite
@@ -80,10 +82,11 @@ internal sealed partial class Partition
         private readonly Partition _partition;
         private readonly HostedLog _hosted;
         private readonly DiskActivity.Operation _operation;
+        private readonly long _bytes;
 
-        public TimedWrite(Partition partition, HostedLog hosted)
+        public TimedWrite(Partition partition, HostedLog hosted, long bytes)
         {
-            (_partition, _hosted) = (partition, hosted);
+            (_partition, _hosted, _bytes) = (partition, hosted, bytes);
             _operation = hosted.Directory.Writes.Begin();
             hosted.Writer.Enter();
             Volatile.Write(ref partition._writingSince, _operation.Started);
@@ -91,16 +94,16 @@ internal sealed partial class Partition
 
         public void Dispose()
         {
-            _partition.NoteWritten(_operation.Started);
+            _partition.NoteWritten(_operation.Started, _bytes);
             _hosted.Writer.Exit();
             _operation.Dispose();
         }
     }
 
-    private void NoteWritten(long started)
+    private void NoteWritten(long started, long bytes)
     {
         var now = context.Time.GetTimestamp();
-        if (context.Time.GetElapsedTime(started, now) >= DiskActivity.Stall)
+        if (DiskActivity.IsStall(context.Time.GetElapsedTime(started, now), bytes))
             Volatile.Write(ref _slowUntil, now + Math.Min((now - started) * SlowFactor, SlowSecondsMax * context.Time.TimestampFrequency));
         else if (_slowUntil != 0 && now >= _slowUntil) Volatile.Write(ref _slowUntil, 0);
         Volatile.Write(ref _writingSince, 0);

@@ -153,7 +153,8 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
             return PartitionAppend.Refused(CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError);
         var committed = OffsetWaits.Passed;
         bool isHigher, flushes;
-        using (new TimedWrite(this, hosted))
+        var bytes = BytesOf(batches);
+        using (new TimedWrite(this, hosted, bytes))
         {
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
@@ -180,7 +181,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
         }
 
         if (flushes) committed = FlushBefore(hosted, committed);
-        _fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted, batches));
+        _fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted, bytes));
         if (isHigher || !committed.IsCompleted) LetGo();
         return new(ErrorCode.None, committed);
     }

@@ -13,6 +13,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// <summary>An operation that takes this long may never end.</summary>
     public static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
 
+    private const int BytesPerStall = 100 << 10;
     private const int Slots = 64;
     private const int SlotStride = 9;
 
@@ -35,6 +36,9 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     /// <summary>A slow operation is in progress, or ended within the last minute.</summary>
     public bool IsSlow => IsWithin(Volatile.Read(ref _lastSlow), TimeSpan.FromMinutes(1)) || CountOlderThan(Slow) > 0;
+
+    /// <summary>Whether a write took longer than its size explains. On a busy machine, copying a MiB into the page cache alone can take a <see cref="Stall"/>.</summary>
+    public static bool IsStall(TimeSpan duration, long bytes) => duration >= Slow || duration.Ticks >= Stall.Ticks * (1 + (bytes / BytesPerStall));
 
     /// <summary>The result must be disposed of when the operation ends.</summary>
     public Operation Begin()

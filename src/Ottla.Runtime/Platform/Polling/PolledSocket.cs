@@ -10,28 +10,19 @@ internal interface IPolled : IDisposable
     void OnEvents(uint events, Turn turn);
 }
 
-/// <summary>Delivers the events of one socket: inline while they are handled quickly, and on a worker after one was slow.</summary>
-/// <remarks>
-/// The cause does not matter: a cold read, a large compressed batch and a huge response all show as time. A socket that was blamed because
-/// its thread was preempted only pays for a few thread switches.
-/// </remarks>
+/// <summary>Delivers the events of one socket: inline while they are handled quickly, and on a worker while they are slow.</summary>
 internal sealed class PolledSocket(IPolled target, WorkerThreads workers)
 {
-    /// <summary>This many fast events in a row bring the socket back to the polling thread.</summary>
-    private const int EventsOnWorker = 16;
-
-    private static readonly long _slowTicks = Stopwatch.Frequency / 1000;
-
     private Action? _deliverPending;
     private Turn? _turn;
     private uint _pending;
-    private volatile int _eventsLeftOnWorker;
+    private EventPace _pace;
 
     public IPolled Target => target;
 
     public void Deliver(uint events, Turn turn)
     {
-        if (_eventsLeftOnWorker <= 0)
+        if (!_pace.IsSlow)
         {
             DeliverNow(events, turn);
             return;
@@ -41,16 +32,12 @@ internal sealed class PolledSocket(IPolled target, WorkerThreads workers)
         if (Interlocked.Or(ref _pending, events) == 0 && !workers.TryPost(_deliverPending ??= DeliverPending)) DeliverPending();
     }
 
-    private void DeliverPending()
-    {
-        _eventsLeftOnWorker--;
-        DeliverNow(Interlocked.Exchange(ref _pending, 0), _turn!);
-    }
+    private void DeliverPending() => DeliverNow(Interlocked.Exchange(ref _pending, 0), _turn!);
 
     private void DeliverNow(uint events, Turn turn)
     {
         var begun = Stopwatch.GetTimestamp();
         target.OnEvents(events, turn);
-        if (Stopwatch.GetTimestamp() - begun >= _slowTicks) _eventsLeftOnWorker = EventsOnWorker;
+        _pace.Add(Stopwatch.GetElapsedTime(begun));
     }
 }
