@@ -1,27 +1,45 @@
 using Ottla.Network;
 using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Clusters;
 
-/// <summary>Says once, after a second, what a call waits for and how long it will go on.</summary>
-/// <remarks>The timer runs on a thread of its own choice, so what failed last is one reference. A call that ends sooner says nothing.</remarks>
+/// <summary>Reports after a second what a call waits for and how long it will continue. If no attempt has failed by then, the first failure is reported too.</summary>
+/// <remarks>Any thread. A call that ends sooner reports nothing.</remarks>
 internal sealed class WaitNotice : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
+    private readonly Lock _gate = new();
+    private readonly Action<string> _report;
     private readonly ITimer _timer;
-    private volatile BrokerException? _failure;
+    private BrokerException? _failure;
+    private bool _isCauseMissing;
 
-    public WaitNotice(Action<string> tell, IReadOnlyList<NodeAddress> servers, Deadline deadline, TimeProvider time) =>
-        _timer = time.CreateTimer(_ => tell(Text(servers, deadline)), null, _patience, Timeout.InfiniteTimeSpan);
+    public WaitNotice(Action<string> tell, IReadOnlyList<NodeAddress> servers, Deadline deadline, TimeProvider time)
+    {
+        _report = what => tell($"{what.TrimEnd('.')}; retrying for another {Math.Ceiling(deadline.Left.TotalSeconds):0} s");
+        _timer = time.CreateTimer(_ => Report(servers), null, _patience, Timeout.InfiniteTimeSpan);
+    }
 
-    public void Failed(BrokerException failure) => _failure = failure;
+    public void Failed(BrokerException failure)
+    {
+        lock (_gate)
+        {
+            _failure = failure;
+            if (!_isCauseMissing || failure.Code == ErrorCode.RequestTimedOut) return;
+            _isCauseMissing = false;
+        }
+
+        _report(failure.Message);
+    }
 
     public void Dispose() => _timer.Dispose();
 
-    private string Text(IReadOnlyList<NodeAddress> servers, Deadline deadline)
+    private void Report(IReadOnlyList<NodeAddress> servers)
     {
-        var what = _failure?.Message ?? $"no response yet from {string.Join(", ", servers)} (busy, or not a Kafka port)";
-        return $"{what.TrimEnd('.')}; retrying for another {Math.Ceiling(deadline.Left.TotalSeconds):0} s";
+        BrokerException? failure;
+        lock (_gate) (failure, _isCauseMissing) = (_failure, _failure is null);
+        _report(failure?.Message ?? $"no response yet from {string.Join(", ", servers)} (busy, or not a Kafka port)");
     }
 }

@@ -39,6 +39,18 @@ public sealed class DiagnosisTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task A_denied_group_is_named()
+    {
+        await node.CreateTopics("denied");
+        var transport = new InterceptedNode(node.Address).On<FindCoordinatorRequest>(_ => new FindCoordinatorResponse
+        {
+            Coordinators = [new() { Key = "billing", Host = "", ErrorCode = ErrorCode.GroupAuthorizationFailed, ErrorMessage = "Group authorization failed." }],
+        });
+        var run = await node.Run("console-consumer", "--topic denied --group billing", new ToolRunner { Transport = transport });
+        Assert.Contains("Not authorized to access group: billing", run.Error);
+    }
+
+    [Fact]
     public async Task Topics_describe_reports_a_missing_quorum_and_ends()
     {
         await node.CreateTopics("described");

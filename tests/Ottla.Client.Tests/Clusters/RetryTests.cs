@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.Network.Links;
 using Ottla.Network.Tests;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -22,6 +23,17 @@ public sealed class RetryTests
         time.Advance(2_500);
         var late = await Assert.ThrowsAsync<BrokerException>(() => call.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));
         Assert.Equal(ErrorCode.RequestTimedOut, late.Code);
+    }
+
+    [Fact]
+    public void A_failure_that_comes_after_the_notice_is_reported_once()
+    {
+        var (time, notices) = (new ManualTime(), new List<string>());
+        using var notice = new WaitNotice(notices.Add, [new("scripted", 1)], Deadline.In(time, 60_000), time);
+        time.Advance(1_000);
+        for (var attempt = 0; attempt < 2; attempt++) notice.Failed(new BrokerException(ErrorCode.NetworkException, "The listener may require SASL."));
+        Assert.Equal(2, notices.Count);
+        Assert.Equal("The listener may require SASL; retrying for another 59 s", notices[1]);
     }
 
     [Fact]

@@ -12,9 +12,28 @@ internal sealed partial class OrderJson : JsonSerializerContext;
 public sealed class OttlaContractTests(OttlaCluster cluster) : ClientContract(cluster), IClassFixture<OttlaCluster>;
 
 [Long]
-public sealed class ApacheKafkaContractTests(ApacheKafka cluster) : ClientContract(cluster), IClassFixture<ApacheKafka>
+public sealed class ApacheKafkaContractTests(ApacheKafka cluster) : ClientContract(cluster), IClassFixture<ApacheKafka>;
+
+/// <summary>What the typed client does on any cluster.</summary>
+public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
 {
-    [Fact]
+    private readonly CancellationTokenSource _timeout = new(4 * Patience.Long);
+
+    protected KafkaClient Kafka => field ??= new(new KafkaClientOptions
+    {
+        BootstrapServers = cluster.BootstrapServers,
+        Consumer =
+        {
+            HeartbeatInterval = TimeSpan.FromMilliseconds(100), FetchMaxWait = TimeSpan.FromMilliseconds(20), AutoCommitInterval = TimeSpan.FromMilliseconds(200),
+        },
+        Properties = { ["retry.backoff.ms"] = "10" },
+    });
+
+    protected string Group { get; } = $"group-{Guid.NewGuid():N}";
+
+    protected CancellationToken Token => _timeout.Token;
+
+    [Fact, Long]
     public async Task A_share_consumer_accepts_releases_and_rejects()
     {
         var topic = await Topic(1, "accepted", "released", "rejected", "thrown");
@@ -36,26 +55,6 @@ public sealed class ApacheKafkaContractTests(ApacheKafka cluster) : ClientContra
         var again = await consumer.ConsumeAsync(topic, Token).Take(2).ToListAsync();
         Assert.Equal([("released", 2), ("thrown", 2)], again.Select(record => (record.Value, record.DeliveryCount!.Value)).Order());
     }
-}
-
-/// <summary>What the typed client does on any cluster.</summary>
-public abstract class ClientContract(ITestCluster cluster) : IAsyncDisposable
-{
-    private readonly CancellationTokenSource _timeout = new(4 * Patience.Long);
-
-    protected KafkaClient Kafka => field ??= new(new KafkaClientOptions
-    {
-        BootstrapServers = cluster.BootstrapServers,
-        Consumer =
-        {
-            HeartbeatInterval = TimeSpan.FromMilliseconds(100), FetchMaxWait = TimeSpan.FromMilliseconds(20), AutoCommitInterval = TimeSpan.FromMilliseconds(200),
-        },
-        Properties = { ["retry.backoff.ms"] = "10" },
-    });
-
-    protected string Group { get; } = $"group-{Guid.NewGuid():N}";
-
-    protected CancellationToken Token => _timeout.Token;
 
     [Fact]
     public async Task JSON_keys_headers_and_tombstones_arrive_as_they_were_sent()

@@ -59,6 +59,14 @@ internal sealed class Coordinator(Cluster cluster, string key, CoordinatorKind k
             + (brokers > 0 ? $" (the cluster has {brokers} broker(s); it cannot be created if {factor} is higher)" : "");
     }
 
+    /// <summary>The broker's own message does not name what was denied.</summary>
+    private string? Denial(ErrorCode error) => error switch
+    {
+        ErrorCode.GroupAuthorizationFailed => $"Not authorized to access group: {key}",
+        ErrorCode.TransactionalIdAuthorizationFailed => $"Not authorized to access transactional id: {key}",
+        _ => null,
+    };
+
     private async Task<BrokerNode> Find(CancellationToken cancellation)
     {
         var connection = await cluster.Any(cancellation).ConfigureAwait(false);
@@ -69,14 +77,14 @@ internal sealed class Coordinator(Cluster cluster, string key, CoordinatorKind k
         var answer = await connection.Ask(Apis.FindCoordinator, request, cancellation).ConfigureAwait(false);
         if (!batched)
         {
-            BrokerException.ThrowIf(answer.ErrorCode, answer.ErrorMessage);
+            BrokerException.ThrowIf(answer.ErrorCode, Denial(answer.ErrorCode) ?? answer.ErrorMessage);
             return new BrokerNode(answer.NodeId, answer.Host, answer.Port, null);
         }
 
         if (answer.Coordinators.Count == 0) throw new BrokerException(ErrorCode.CoordinatorNotAvailable);
         var found = answer.Coordinators[0];
         if (found.ErrorCode == ErrorCode.CoordinatorNotAvailable) throw new BrokerException(found.ErrorCode, Missing());
-        BrokerException.ThrowIf(found.ErrorCode, found.ErrorMessage);
+        BrokerException.ThrowIf(found.ErrorCode, Denial(found.ErrorCode) ?? found.ErrorMessage);
         return new BrokerNode(found.NodeId, found.Host, found.Port, null);
     }
 }
