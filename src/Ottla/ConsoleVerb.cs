@@ -5,6 +5,8 @@ using Ottla.Client;
 using Ottla.Client.Settings;
 using Ottla.Console;
 using Ottla.Network;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Platform;
 using Ottla.Web;
@@ -15,6 +17,7 @@ namespace Ottla;
 internal sealed class ConsoleVerb : IVerb
 {
     private const int Failed = 1;
+    private const int LoginTimeoutMs = 3_000;
     private const string Usage = "usage: ottla console --bootstrap-server HOST:PORT[,HOST:PORT]... [--command-config FILE] [--listen PORT] [--read-only]\n                   "
         + "  [--metrics BROKER=HOST:PORT[,...]]   (the /metrics addresses of non-Ottla brokers)\n       ottla console password [USER]";
 
@@ -49,6 +52,7 @@ internal sealed class ConsoleVerb : IVerb
                     { SecurityEnvironment = context.Security });
             using var logs = new LogSink(context.Time, Microsoft.Extensions.Logging.LogLevel.Information, new StandardOutput());
             var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
+            if (connection?.Security is { } security) await RequireLogin(addresses[0], platform with { Security = security }, context).ConfigureAwait(false);
             await using var web = WebServer.Listen(context.Transport, "127.0.0.1", port, context.Time, logs);
             var options = new ConsoleOptions(() => addresses, platform)
                 { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics, MetricsToken = context.MetricsToken };
@@ -63,6 +67,15 @@ internal sealed class ConsoleVerb : IVerb
             context.Error.WriteLine(refused.Message);
             return Failed;
         }
+    }
+
+    /// <summary>Wrong credentials or certificates stop the start. A broker that is down does not: the console shows that.</summary>
+    private static async Task RequireLogin(NodeAddress address, NetworkPlatform platform, CliContext context)
+    {
+        var link = new LinkOptions { ClientId = "ottla-console", ConnectTimeoutMs = LoginTimeoutMs, RequestTimeoutMs = LoginTimeoutMs };
+        var opened = await Connection.Open(address, link, platform, context.Cancelled).ConfigureAwait(false);
+        opened.Connection?.Dispose();
+        if (opened.Error is { Failure: LinkFailure.Authentication or LinkFailure.Tls } error) throw new ToolException(error.Text);
     }
 
     /// <summary>Reads `1=HOST:PORT,2=HOST:PORT`; false where it is something else.</summary>

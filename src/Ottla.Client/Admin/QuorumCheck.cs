@@ -41,7 +41,9 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     {
         if (await FirstResult(servers.Select(Describe)).ConfigureAwait(false) is not { } cluster) return null;
         var leader = await AskLeader(cluster.Address).ConfigureAwait(false);
-        if (leader is not null && (trustsLeader || leader.CurrentVoters.Count == 1)) return null;
+
+        // A secured controller would log each probe as a failed authentication.
+        if (leader is not null && (trustsLeader || platform.Security is not null || leader.CurrentVoters.Count == 1)) return null;
         var (self, voters) = await FindVoters(cluster).ConfigureAwait(false);
         var errors = await Task.WhenAll(voters.Select(voter => voter.Id == self ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster))).ConfigureAwait(false);
         var down = voters.Zip(errors).Where(probed => probed.Second is not null).Select(probed => (Voter: probed.First, Error: probed.Second!)).ToList();

@@ -73,6 +73,11 @@ internal sealed class Doctor : OptionTool
             {
                 Print(Finding.Remark($"a check was skipped: {Failures.Message(failed)}", "for all checks, run it as a user with Describe on the cluster"), context);
             }
+            catch (BrokerException failed) when (!isWell && failed.Code is ErrorCode.InvalidConfig or ErrorCode.SaslAuthenticationFailed)
+            {
+                Print(Finding.Remark("the remaining checks were skipped", "they need a connection to the advertised addresses"), context);
+                return 1;
+            }
             catch (BrokerException failed)
             {
                 isWell &= Print(Finding.Bad($"a request to the cluster failed: {Failures.Message(failed)}",
