@@ -1,5 +1,6 @@
 using Ottla.Cli.Completion;
 using Ottla.Cli.Options;
+using Ottla.Client;
 
 namespace Ottla.Cli.Tools;
 
@@ -66,6 +67,10 @@ internal abstract class OptionTool : IVerb, IHasOptions
         catch (ToolException refused)
         {
             context.Error.WriteLine(refused.Message);
+        }
+        catch (BrokerException failed)
+        {
+            context.Error.WriteLine(Failures.Message(failed));
         }
         finally
         {

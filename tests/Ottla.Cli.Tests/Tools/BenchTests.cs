@@ -43,6 +43,7 @@ public sealed class BenchTests(TestNode node) : IClassFixture<TestNode>
         var run = await node.Run("bench", "--workload fsync --producers 3 --partitions 2 --warmup 0 --duration 1");
         Assert.Equal(0, run.Status);
         Assert.Contains("0 failed", run.Out);
+        Assert.Contains("acks=all, flush.messages=1", run.Out);
         Assert.Contains(run.Lines, line => line.StartsWith("Publish", StringComparison.Ordinal));
     }
 
@@ -51,6 +52,9 @@ public sealed class BenchTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("--record-size 4", "--record-size must be from 8")]
     [InlineData("--html /missing/report.html", "its directory does not exist")]
     [InlineData("--compare /other.json", "No such field exists")]
+    [InlineData("--replication-factor 3", "replication factor of 3")]
+    [InlineData("--topic-config flush.mesages=1", "flush.mesages")]
+    [InlineData("--record-size 2000000 --partitions 1", "max.request.size")]
     public async Task A_mistake_is_refused_before_the_run(string arguments, string message)
     {
         var run = await node.Run("bench", arguments, new ToolRunner().WithFile("/other.json", "{}"));

@@ -52,6 +52,7 @@ public sealed class DeadLettersTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(1, doctor.Status);
         Assert.Matches($@"share group future would skip .* dlq\.closed\s+.*Set {DeadLetters.EnableConfig}=true", doctor.Out);
         Assert.Equal(1, (await DeadLettersOf("future", "--describe")).Status);
+        Assert.Contains("dlq.closed gets no new letters", (await DeadLettersOf("future", "--redrive")).Own, StringComparison.Ordinal);
     }
 
     private Task<ToolRun> DeadLettersOf(string group, string options) => node.Run("dead-letters", $"--group {group} {options}");

@@ -90,7 +90,8 @@ internal sealed class BenchTool : OptionTool
             while (consumers.Count < workload.Subscriptions) consumers.Add(Clients.Consumer(settings, context));
             var result = await run.Run(options.Text(_label) ?? servers, producers, consumers);
             if (run.Failure is { } failure) context.Warn($"records were refused: {Clients.Describe(failure)}");
-            return result with { Workload = $"{result.Workload}, replicas {replicas}, acks={settings.GetValueOrDefault("acks", "all")}" };
+            var topicConfigs = string.Concat(configs.Select(static config => $", {config.Key}={config.Value}"));
+            return result with { Workload = $"{result.Workload}, replicas {replicas}, acks={settings.GetValueOrDefault("acks", "all")}{topicConfigs}" };
         }
         finally
         {

@@ -51,6 +51,7 @@ internal sealed class DeadLettersTool : OptionTool
             var topic = await admin.DeadLetters.Describe(group, context.Cancelled)
                 ?? throw new ToolException($"Share group {group} has no dead-letter topic. Set its {DeadLetters.TopicConfig} with ottla configs.");
             if (topic.Problem is not null && selection.IsDryRun) throw new ToolException($"The dead-letter topic {topic.Name} cannot be used: {topic.Problem}.");
+            if (topic.Problem is not null) context.Warn($"the dead-letter topic {topic.Name} gets no new letters: {topic.Problem}");
             var result = await admin.DeadLetters.Redrive(group, selection, context.Cancelled);
             context.Out.WriteLine(selection.IsDryRun
                 ? $"{topic.Name} has {result.Sent} dead letter(s) of group {group} that can be sent back."
