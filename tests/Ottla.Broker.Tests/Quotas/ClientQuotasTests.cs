@@ -68,6 +68,26 @@ public sealed class ClientQuotasTests
     }
 
     [Fact]
+    public async Task A_share_consumer_over_its_quota_gets_the_locked_records_and_is_throttled()
+    {
+        await using var node = await TestNode.Start();
+        using var admin = await node.Connect();
+        var topic = await admin.CreateTopic("jobs");
+        await ShareClient.CreateGroup(admin, "g", topic, ("share.auto.offset.reset", "earliest"));
+        await Alter(admin, ("consumer_byte_rate", 1));
+        using var connection = await node.Connect();
+        using var worker = new ShareClient(connection, "g", "a", topic);
+        var throttled = await Patience.Until(ProduceAndFetch, response => response.ThrottleTimeMs > 0);
+        Assert.NotEqual("", ShareClient.Ranges(throttled));
+
+        async Task<ShareFetchResponse> ProduceAndFetch()
+        {
+            await admin.Produce(topic, Batch.Of("job"));
+            return await connection.Ask<ShareFetchResponse>(worker.NextFetch(waitMs: 100), 2);
+        }
+    }
+
+    [Fact]
     public async Task Quotas_act_from_the_moment_they_are_set_until_they_are_removed()
     {
         await using var node = await TestNode.Start();

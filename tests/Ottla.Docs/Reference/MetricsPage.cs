@@ -9,7 +9,8 @@ internal static class MetricsPage
 {
     public static async Task<string> Write(Reader reader)
     {
-        await reader.Starts("ottla start");
+        // A quota's metrics disappear when its window is empty, which takes 11 s by default.
+        await reader.Starts("ottla start --override quota.window.num=600");
         // a node at rest says nothing of connections, topics, groups and quotas
         using var connection = new TcpClient();
         await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
@@ -27,7 +28,8 @@ internal static class MetricsPage
 
             """);
         var help = new Dictionary<string, string>();
-        foreach (var line in (await reader.Run("curl -s http://127.0.0.1:8080/metrics")).Split('\n'))
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        foreach (var line in (await http.GetStringAsync(new Uri(reader.Real("http://127.0.0.1:8080/metrics")))).Split('\n'))
         {
             var words = line.Split(' ', 4);
             if (words is ["#", "HELP", var told, var text]) help[told] = text;
