@@ -35,42 +35,18 @@ public sealed class SeedTests
     }
 
     /// <summary>A seed keeps its kinds of faults while the code changes, but not their moments.</summary>
-    [Theory]
-    [Long]
-    [InlineData(35)]
-    [InlineData(161)]
-    [InlineData(3031)]
-    [InlineData(3098)]
-    [InlineData(10250)]
-    [InlineData(10581)]
-    [InlineData(11637)]
-    [InlineData(42805)]
-    [InlineData(50081)]
-    [InlineData(51781)]
-    [InlineData(53798)]
-    [InlineData(55139)]
-    [InlineData(58744)]
-    [InlineData(100182)]
-    [InlineData(110562)]
-    [InlineData(123567)]
-    [InlineData(136246)]
-    [InlineData(141254)]
-    [InlineData(143932)]
-    [InlineData(144533)]
-    [InlineData(146650)]
-    [InlineData(148217)]
-    [InlineData(303621)]
-    [InlineData(305424)]
-    [InlineData(311534)]
-    [InlineData(612864)]
-    [InlineData(703278)]
-    [InlineData(711948)]
-    [InlineData(821048985)]
-    [InlineData(821049008)]
-    public async Task A_seed_that_once_found_something_finds_nothing(int seed)
+    /// <remarks>They share one process, because compiling the broker takes longer than a run.</remarks>
+    [Fact, Long]
+    public async Task The_seeds_that_once_found_something_find_nothing()
     {
-        var run = await SimulatorProgram.Run("--seeds", $"{seed}");
+        int[] seeds =
+        [
+            35, 161, 3031, 3098, 10250, 10581, 11637, 42805, 50081, 51781, 53798, 55139, 58744, 100182, 110562, 123567, 136246,
+            141254, 143932, 144533, 146650, 148217, 303621, 305424, 311534, 612864, 703278, 711948, 821048985, 821049008,
+        ];
+        var run = await SimulatorProgram.Run("--seeds", $"{seeds[0]}", "--also", string.Join(',', seeds[1..]));
         Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(seeds.Length, run.Runs.Count());
     }
 
     [Fact, Long]

@@ -12,7 +12,7 @@ internal sealed class Player(SimulatorOptions options, Func<bool> isStopped)
     public Totals Play()
     {
         CodeFaults.Add(options.Run.Plant);
-        for (var seed = options.First; seed <= options.Last && MayGoOn(); seed += options.Every)
+        foreach (var seed in Seeds().TakeWhile(_ => MayGoOn()))
         {
             for (var time = 0; time < options.Times; time++)
             {
@@ -21,6 +21,12 @@ internal sealed class Player(SimulatorOptions options, Func<bool> isStopped)
         }
 
         return Sum();
+    }
+
+    private IEnumerable<int> Seeds()
+    {
+        for (var seed = options.First; seed <= options.Last; seed += options.Every) yield return seed;
+        foreach (var seed in options.Also) yield return seed;
     }
 
     private Totals Sum() => _totals with { RealSeconds = TimeProvider.System.GetElapsedTime(_begun).TotalSeconds };

@@ -13,6 +13,7 @@ internal sealed record SimulatorOptions
         $"""
         Usage: ottla-sim --seeds A..B [options]
 
+          --also A,B        further seeds, which run after the range
           --seconds N       things go wrong for so long in each run (60)
           --nodes N         of the cluster (3)
           --minutes N       begins no new run after that
@@ -35,6 +36,8 @@ internal sealed record SimulatorOptions
     public int First { get; init; } = 1;
 
     public int Last { get; init; } = 1;
+
+    public IReadOnlyList<int> Also { get; init; } = [];
 
     /// <summary>Of the seeds only each so-many-th, from the first on: what one of several processes does.</summary>
     public int Every { get; init; } = 1;
@@ -71,6 +74,7 @@ internal sealed record SimulatorOptions
     public IEnumerable<string> Share(int job) =>
     [
         "--seeds", $"{First + job}..{Last}", "--every", $"{Jobs}", "--times", $"{Times}", .. Minutes is { } minutes ? ["--minutes", $"{minutes}"] : Array.Empty<string>(),
+        .. job == 0 && Also.Count > 0 ? ["--also", string.Join(',', Also)] : Array.Empty<string>(),
         .. IsUntilFound ? ["--until-found"] : Array.Empty<string>(), .. IsToShrink ? ["--shrink"] : Array.Empty<string>(), .. ArgumentsOf(Run),
     ];
 
@@ -96,6 +100,7 @@ internal sealed record SimulatorOptions
     {
         ("--seeds", _) when value.Split("..") is [var from, .. var to] && Number(from) is { } first && (to.Length == 0 ? first : Number(to[0])) is { } last =>
             this with { First = first, Last = last },
+        ("--also", _) when Numbers(value) is { } also => this with { Also = also },
         ("--every", > 0 and var every) => this with { Every = every },
         ("--times", > 0 and var times) => this with { Times = times },
         ("--jobs", > 0 and var jobs) => this with { Jobs = jobs },
@@ -106,10 +111,12 @@ internal sealed record SimulatorOptions
         ("--pace", _) when Enum.TryParse<Pace>(value, out var pace) => this with { Run = Run with { Pace = pace } },
         ("--faults", _) when value.Split(',').All(Enum.GetNames<FaultKind>().Contains) =>
             this with { Run = Run with { Faults = [.. value.Split(',').Select(Enum.Parse<FaultKind>)] } },
-        ("--without", _) when value.Split(',').All(number => Number(number) is not null) =>
-            this with { Run = Run with { Without = [.. value.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))] } },
+        ("--without", _) when Numbers(value) is { } without => this with { Run = Run with { Without = [.. without] } },
         _ => null,
     };
+
+    private static int[]? Numbers(string text) =>
+        text.Split(',').Select(Number).ToList() is var numbers && !numbers.Contains(null) ? [.. numbers.OfType<int>()] : null;
 
     private static int? Number(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 }
