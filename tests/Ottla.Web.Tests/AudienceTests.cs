@@ -1,4 +1,4 @@
-using Ottla.Web.Serving;
+using Ottla.Runtime.Network;
 
 namespace Ottla.Web.Tests;
 

@@ -18,6 +18,9 @@ public class Api<TRequest, TResponse>(short? max = null, short? min = null)
     /// <summary>Versions that are sent; the highest that the peer knows too is taken.</summary>
     public VersionRange Versions { get; } = new(min ?? TRequest.Versions.Min, max ?? ApiMessages.Find(TRequest.ApiKey)!.StableVersions.Max);
 
+    /// <summary>The peer serves it without listing it in ApiVersions, so it is sent in its highest version.</summary>
+    public bool IsUnlisted { get; init; }
+
     internal virtual TResponse Read(ref MessageReader reader, short version) => TResponse.Read(ref reader, version);
 }
 

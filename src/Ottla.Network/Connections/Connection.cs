@@ -106,7 +106,7 @@ public sealed partial class Connection : IDisposable
     /// <summary>The version in which a call goes out; -1 where the peer has none in common with us.</summary>
     public short VersionOf<TRequest, TResponse>(Api<TRequest, TResponse> api)
         where TRequest : IRequest<TRequest>
-        where TResponse : IResponse<TResponse> => Versions.Common(api.Key, api.Versions);
+        where TResponse : IResponse<TResponse> => api.IsUnlisted ? api.Versions.Max : Versions.Common(api.Key, api.Versions);
 
     /// <summary>Sends a request and waits for the answer.</summary>
     /// <param name="timeoutMs">How long to wait; <see cref="LinkOptions.RequestTimeoutMs"/> unless told.</param>

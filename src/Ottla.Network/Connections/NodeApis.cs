@@ -17,6 +17,8 @@ public static class NodeApis
     public static Api<UpdateRaftVoterRequest, UpdateRaftVoterResponse> UpdateRaftVoter => field ??= new();
     public static Api<DescribeClusterRequest, DescribeClusterResponse> DescribeCluster => field ??= new();
     public static Api<EnvelopeRequest, EnvelopeResponse> Envelope => field ??= new();
+    public static Api<EnvelopeRequest, EnvelopeResponse> RegistryEnvelope => field ??= new() { IsUnlisted = true };
+    public static Api<DescribeGroupsRequest, DescribeGroupsResponse> DescribeGroups => field ??= new();
     public static Api<BrokerRegistrationRequest, BrokerRegistrationResponse> BrokerRegistration => field ??= new();
     public static Api<BrokerHeartbeatRequest, BrokerHeartbeatResponse> BrokerHeartbeat => field ??= new();
     public static Api<ControllerRegistrationRequest, ControllerRegistrationResponse> ControllerRegistration => field ??= new();

@@ -18,7 +18,7 @@ public enum ClientAuth
 /// <summary>Loaded `ssl.*` properties: the own certificate, the trusted ones, versions and cipher suites. Immutable.</summary>
 public sealed class TlsContext
 {
-    private readonly SslStreamCertificateContext? _identity;
+    private SslStreamCertificateContext? _identity;
     private readonly SslProtocols _protocols;
     private readonly CipherSuitesPolicy? _ciphers;
     private readonly bool _verifiesHost;
@@ -68,6 +68,14 @@ public sealed class TlsContext
     {
         var copy = (TlsContext)MemberwiseClone();
         copy._verifier = new([.. Trusted, .. Chain], trustsSystem: Trusted.Count == 0, Properties.Environment.Time);
+        return copy;
+    }
+
+    /// <summary>A copy that presents no client certificate.</summary>
+    public TlsContext WithoutIdentity()
+    {
+        var copy = (TlsContext)MemberwiseClone();
+        copy._identity = null;
         return copy;
     }
 

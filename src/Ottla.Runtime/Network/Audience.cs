@@ -1,15 +1,15 @@
 using System.Net;
 
-namespace Ottla.Web.Serving;
+namespace Ottla.Runtime.Network;
 
-/// <summary>Whom the server takes requests from, by what a browser says of them.</summary>
+/// <summary>Whom an HTTP server takes requests from, by what a browser says of them.</summary>
 /// <remarks>
 /// On a loopback address nobody logs in, so the browser of this machine is the only way in for a foreign page: by a name of its own that
 /// suddenly means 127.0.0.1 (DNS rebinding), which Host tells, or by a form or script that changes something here, which Origin and
 /// Sec-Fetch-Site tell. Elsewhere any Host may be right (a proxy, a service's name), and what matters asks for a login, whose cookie a
 /// foreign name does not have. Where it asks for none, a name with a dot is refused: a page can't come from an address or from a container's name.
 /// </remarks>
-internal sealed class Audience(string listenerHost, bool asksNobody = false)
+public sealed class Audience(string listenerHost, bool asksNobody = false)
 {
     private readonly bool _isLoopback = IsLocal(listenerHost);
 

@@ -1,0 +1,127 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Runtime.Network;
+
+namespace Ottla.Network.Http;
+
+/// <summary>The peer sent something that is not HTTP/1.1, or too much. The connection must be closed.</summary>
+public sealed class HttpFormatException(string message, int status = 400) : IOException(message)
+{
+    /// <summary>The status that a server responds with.</summary>
+    public int Status => status;
+}
+
+/// <summary>The first line and the headers of a request or a response.</summary>
+/// <param name="StartLine">Its parts: method, target and version, or version, status and reason.</param>
+/// <param name="Headers">Names ignore case. The values of a repeated header are joined by commas.</param>
+public sealed record HttpHead(string[] StartLine, IReadOnlyDictionary<string, string> Headers)
+{
+    public string? this[string name] => Headers.GetValueOrDefault(name);
+
+    public bool Has(string name, string value) => string.Equals(this[name], value, StringComparison.OrdinalIgnoreCase);
+}
+
+/// <summary>Reads the HTTP/1.1 messages of one connection. One caller at a time, who ends a wait by closing the stream.</summary>
+public sealed class HttpReader(IByteStream stream)
+{
+    /// <summary>Enough for a large bearer token.</summary>
+    private const int HeadBytesMax = 16 << 10;
+
+    private readonly byte[] _buffer = new byte[HeadBytesMax];
+    private int _start;
+    private int _end;
+
+    /// <summary>Null if the peer closed the connection before the next message.</summary>
+    /// <exception cref="IOException">The connection broke, or the head is invalid.</exception>
+    public async ValueTask<HttpHead?> ReadHead()
+    {
+        if (_start == _end && !await Fill().ConfigureAwait(false)) return null;
+        var first = await ReadLine().ConfigureAwait(false);
+        if (first.Split(' ', 3) is not { Length: >= 2 } parts) throw new HttpFormatException("The first line is not HTTP.");
+        return new(parts, await ReadHeaders(first.Length).ConfigureAwait(false));
+    }
+
+    /// <param name="head">Of the same message.</param>
+    /// <param name="bytesMax">Of the body.</param>
+    /// <param name="isResponse">A response without a length ends with its connection; such a request has no body.</param>
+    /// <exception cref="IOException">The connection broke, or the body is invalid or too large.</exception>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadBody(HttpHead head, int bytesMax, bool isResponse)
+    {
+        // It grows with the bytes that arrive, not with the length that the peer announces.
+        var body = new MemoryStream();
+        if (head["Transfer-Encoding"] is not null)
+        {
+            if (!head.Has("Transfer-Encoding", "chunked") || head["Content-Length"] is not null) throw new HttpFormatException("The Transfer-Encoding is invalid.");
+            while (Length((await ReadLine().ConfigureAwait(false)).Split(';')[0], NumberStyles.HexNumber) is > 0 and var count)
+            {
+                await Copy(count).ConfigureAwait(false);
+                if ((await ReadLine().ConfigureAwait(false)).Length > 0) throw new HttpFormatException("A chunk is longer than its size.");
+            }
+
+            await ReadHeaders(0).ConfigureAwait(false);
+        }
+        else if (head["Content-Length"] is { } length)
+        {
+            await Copy(Length(length, NumberStyles.None)).ConfigureAwait(false);
+        }
+        else
+        {
+            while (isResponse && (_start < _end || await Fill().ConfigureAwait(false))) await Copy(_end - _start).ConfigureAwait(false);
+        }
+
+        return body.GetBuffer().AsMemory(0, (int)body.Length);
+
+        async ValueTask Copy(long count)
+        {
+            if (count > bytesMax - body.Length) throw new HttpFormatException($"The body is larger than {bytesMax} bytes.", 413);
+            while (count > 0)
+            {
+                if (_start == _end && !await Fill().ConfigureAwait(false)) throw new HttpFormatException("The body ends too early.");
+                var taken = (int)Math.Min(count, _end - _start);
+                body.Write(_buffer, _start, taken);
+                (_start, count) = (_start + taken, count - taken);
+            }
+        }
+    }
+
+    private async ValueTask<Dictionary<string, string>> ReadHeaders(int bytes)
+    {
+        var headers = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        while (await ReadLine().ConfigureAwait(false) is { Length: > 0 } line)
+        {
+            if ((bytes += line.Length) > HeadBytesMax) throw TooLong();
+            if (line.Split(':', 2) is not [{ Length: > 0 } name, var value] || name.AsSpan().ContainsAny(' ', '\t')) throw new HttpFormatException("A header is invalid.");
+            headers[name] = headers.TryGetValue(name, out var earlier) ? $"{earlier}, {value.Trim()}" : value.Trim();
+        }
+
+        return headers;
+    }
+
+    private async ValueTask<string> ReadLine()
+    {
+        int length;
+        while ((length = _buffer.AsSpan(_start.._end).IndexOf("\r\n"u8)) < 0)
+        {
+            if (_end - _start == _buffer.Length) throw TooLong();
+            if (!await Fill().ConfigureAwait(false)) throw new HttpFormatException("The message ends too early.");
+        }
+
+        var line = Encoding.UTF8.GetString(_buffer, _start, length);
+        _start += length + 2;
+        return line;
+    }
+
+    private async ValueTask<bool> Fill()
+    {
+        _buffer.AsSpan(_start.._end).CopyTo(_buffer);
+        (_start, _end) = (0, _end - _start);
+        var count = await stream.Receive(_buffer.AsMemory(_end)).ConfigureAwait(false);
+        _end += count;
+        return count > 0;
+    }
+
+    private static long Length(string text, NumberStyles style) =>
+        long.TryParse(text, style, CultureInfo.InvariantCulture, out var length) && length >= 0 ? length : throw new HttpFormatException("A length is invalid.");
+
+    private static HttpFormatException TooLong() => new($"The headers are larger than {HeadBytesMax} bytes.", 431);
+}
