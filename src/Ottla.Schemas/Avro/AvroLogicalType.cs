@@ -1,0 +1,133 @@
+using System.Globalization;
+using System.Numerics;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Schemas.Avro;
+
+/// <summary>A logical type of Avro 1.12. Decoding returns null for a value that it cannot represent; the underlying type is shown then.</summary>
+internal sealed class AvroLogicalType(string name, int precision, int scale)
+{
+    /// <summary>Bounds the scale and the bytes of a decimal, because formatting takes more than linear time.</summary>
+    private const int DecimalSizeMax = 1_000;
+
+    /// <summary>Null unless it is a decimal.</summary>
+    public (int Precision, int Scale)? Digits => name == "decimal" ? (precision, scale) : null;
+
+    /// <summary>Null if there is none, or if it is unknown or invalid: the specification says to ignore those.</summary>
+    public static AvroLogicalType? Of(JsonElement schema, string kind, int size)
+    {
+        if (!schema.TryGetProperty("logicalType", out var property) || property.ValueKind != JsonValueKind.String) return null;
+        var name = property.GetString()!;
+        var scale = Integer(schema, "scale");
+        var isValid = name switch
+        {
+            "decimal" => kind is "bytes" or "fixed" && scale >= 0 && Integer(schema, "precision") >= Math.Max(1, scale),
+            "big-decimal" => kind == "bytes",
+            "uuid" => kind == "fixed" && size == 16,
+            "duration" => kind == "fixed" && size == 12,
+            "date" or "time-millis" => kind == "int",
+            "time-micros" or "timestamp-millis" or "timestamp-micros" or "timestamp-nanos" => kind == "long",
+            "local-timestamp-millis" or "local-timestamp-micros" or "local-timestamp-nanos" => kind == "long",
+            _ => false,
+        };
+        return isValid ? new AvroLogicalType(name, Integer(schema, "precision"), scale) : null;
+    }
+
+    public JsonNode? Decode(long value) => JsonValue.Create(name switch
+    {
+        "date" => IsoTime.Date((int)value),
+        "time-millis" => IsoTime.TimeOfDay(value, 3),
+        "time-micros" => IsoTime.TimeOfDay(value, 6),
+        "timestamp-millis" => IsoTime.Timestamp(value, 3, "Z"),
+        "timestamp-micros" => IsoTime.Timestamp(value, 6, "Z"),
+        "timestamp-nanos" => IsoTime.Timestamp(value, 9, "Z"),
+        "local-timestamp-millis" => IsoTime.Timestamp(value, 3, ""),
+        "local-timestamp-micros" => IsoTime.Timestamp(value, 6, ""),
+        _ => IsoTime.Timestamp(value, 9, ""),
+    });
+
+    public JsonNode? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var cursor = new BinaryCursor(bytes);
+        switch (name)
+        {
+            case "decimal":
+                return Decimal(bytes, scale);
+            case "big-decimal":
+                var unscaled = cursor.Take(cursor.ZigZag());
+                return Decimal(unscaled, cursor.ZigZag());
+            case "uuid":
+                return JsonValue.Create(new Guid(bytes, bigEndian: true).ToString());
+            default:
+                return new JsonObject { ["months"] = cursor.Fixed32(), ["days"] = cursor.Fixed32(), ["milliseconds"] = cursor.Fixed32() };
+        }
+    }
+
+    /// <summary>The number for a date or a time in ISO 8601; null if the text is invalid.</summary>
+    public long? Encode(string text)
+    {
+        const int secondsPerDay = 86_400;
+        if (name == "date") return IsoTime.Parse(text, 0) is { } seconds && seconds % secondsPerDay == 0 ? seconds / secondsPerDay : null;
+        return IsoTime.Parse(text, name[^6..] switch { "millis" => 3, "micros" => 6, _ => 9 });
+    }
+
+    /// <summary>The bytes for a value in the form that decoding returns; null if it has another form or does not fit.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="size">Of a fixed type; null for bytes.</param>
+    public byte[]? Encode(JsonElement value, int? size)
+    {
+        var output = new BinaryOutput();
+        switch (name, value.ValueKind)
+        {
+            case ("uuid", JsonValueKind.String):
+                return Guid.TryParse(value.GetString(), out var uuid) ? uuid.ToByteArray(bigEndian: true) : null;
+            case ("duration", JsonValueKind.Object):
+                foreach (var part in (string[])["months", "days", "milliseconds"])
+                {
+                    if (!value.TryGetProperty(part, out var count) || count.ValueKind != JsonValueKind.Number || !count.TryGetUInt32(out var number)) return null;
+                    output.Fixed32(number);
+                }
+
+                return output.ToArray();
+            case ("big-decimal", JsonValueKind.Number) when Unscaled(value.GetRawText()) is var (digits, places):
+                var unscaled = digits.ToByteArray(isBigEndian: true);
+                return output.ZigZag(unscaled.Length).Raw(unscaled).ZigZag(places).ToArray();
+            case ("decimal", JsonValueKind.Number) when scale <= DecimalSizeMax && Unscaled(value.GetRawText()) is var (digits, places):
+                var (scaled, rest) = BigInteger.DivRem(digits * BigInteger.Pow(10, scale), BigInteger.Pow(10, places));
+                var bytes = scaled.ToByteArray(isBigEndian: true);
+                var padding = (size ?? bytes.Length) - bytes.Length;
+                if (!rest.IsZero || padding is < 0 or > DecimalSizeMax || BigInteger.Abs(scaled).ToString(CultureInfo.InvariantCulture).Length > precision) return null;
+                return [.. Enumerable.Repeat(scaled.Sign < 0 ? byte.MaxValue : (byte)0, padding), .. bytes];
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>Null for a number with an exponent.</summary>
+    private static (BigInteger Digits, int Places)? Unscaled(string number)
+    {
+        var dot = number.IndexOf('.', StringComparison.Ordinal);
+        return number.Length <= DecimalSizeMax
+            && BigInteger.TryParse(dot < 0 ? number : number.Remove(dot, 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var digits)
+            ? (digits, dot < 0 ? 0 : number.Length - dot - 1)
+            : null;
+    }
+
+    /// <summary>A JSON number with all digits, from a big-endian two's complement integer.</summary>
+    private static JsonNode? Decimal(ReadOnlySpan<byte> unscaled, long scale)
+    {
+        if (unscaled.Length > DecimalSizeMax || scale is > DecimalSizeMax or < -DecimalSizeMax) return null;
+        var number = new BigInteger(unscaled, isUnsigned: false, isBigEndian: true) * BigInteger.Pow(10, (int)Math.Max(0, -scale));
+        var places = (int)Math.Max(0, scale);
+        var digits = BigInteger.Abs(number).ToString(CultureInfo.InvariantCulture).PadLeft(places + 1, '0');
+        return JsonNode.Parse((number.Sign < 0 ? "-" : "") + (places == 0 ? digits : digits.Insert(digits.Length - places, ".")));
+    }
+
+    private static int Integer(JsonElement schema, string name)
+    {
+        if (!schema.TryGetProperty(name, out var value)) return 0;
+        return value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : -1;
+    }
+}

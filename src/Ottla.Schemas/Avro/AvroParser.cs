@@ -1,0 +1,132 @@
+using System.Text.Json;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Avro;
+
+/// <summary>Parses and validates one Avro schema (specification 1.12).</summary>
+/// <remarks>Defaults of fields are not validated. Confluent's registry accepts invalid ones, so real schemas have them.</remarks>
+/// <param name="source">The schema.</param>
+/// <param name="imported">The named types of its references.</param>
+internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType> imported)
+{
+    /// <summary>The named types that this schema defines.</summary>
+    public Dictionary<string, AvroType> Defined { get; } = [];
+
+    /// <exception cref="SchemaException">The schema is invalid.</exception>
+    public AvroType Parse() => Read(source.Root, "");
+
+    private AvroType Read(JsonElement json, string space)
+    {
+        if (json.ValueKind == JsonValueKind.String) return Find(json, json.GetString()!, space);
+        if (json.ValueKind == JsonValueKind.Array) return Union(json, space);
+        if (json.ValueKind != JsonValueKind.Object) throw source.Error(json, "a type must be a name, an object or an array");
+        var kind = Require(json, "type");
+        if (kind.ValueKind != JsonValueKind.String) return Read(kind, space);
+
+        var type = new AvroType(kind.GetString()!, json);
+        if (type.IsRecord || type.Kind is "enum" or "fixed") Define(type, space);
+        switch (type.Kind)
+        {
+            case "record" or "error":
+                ReadFields(type);
+                break;
+            case "enum":
+                ReadSymbols(type);
+                break;
+            case "fixed":
+                var size = Require(json, "size", JsonValueKind.Number);
+                type.Size = size.TryGetInt32(out var bytes) && bytes >= 0 ? bytes : throw source.Error(size, "the size must be a non-negative integer");
+                break;
+            case "array" or "map":
+                type.Items = Read(Require(json, type.Kind == "map" ? "values" : "items"), space);
+                break;
+            case var name when !IsPrimitive(name):
+                return Find(kind, name, space);
+        }
+
+        type.Logical = AvroLogicalType.Of(json, type.Kind, type.Size);
+        return type;
+    }
+
+    private AvroType Union(JsonElement json, string space)
+    {
+        var union = new AvroType("union", json);
+        var names = new HashSet<string>();
+        foreach (var item in json.EnumerateArray())
+        {
+            var branch = Read(item, space);
+            if (branch.Kind == "union") throw source.Error(item, "a union cannot directly contain another union");
+            if (!names.Add(branch.FullName)) throw source.Error(item, $"the union contains {branch.FullName} twice");
+            union.Branches.Add(branch);
+        }
+
+        return union;
+    }
+
+    private void Define(AvroType type, string space)
+    {
+        var name = Require(type.Json, "name", JsonValueKind.String);
+        if (Optional(type.Json, "namespace", JsonValueKind.String) is { } own) space = own.GetString()!;
+        var full = Qualify(name.GetString()!, space);
+        var dot = full.LastIndexOf('.');
+        (type.Namespace, type.Name) = (full[..Math.Max(0, dot)], Identifier(name, full[(dot + 1)..]));
+        if (IsPrimitive(type.FullName)) throw source.Error(name, $"{type.Name} is the name of a primitive type");
+        if (!Defined.TryAdd(type.FullName, type)) throw source.Error(name, $"the type {type.FullName} is defined twice");
+        type.Aliases = Strings(Optional(type.Json, "aliases", JsonValueKind.Array)).ConvertAll(alias => Qualify(alias, type.Namespace));
+    }
+
+    private void ReadFields(AvroType record)
+    {
+        var names = new HashSet<string>();
+        foreach (var field in Require(record.Json, "fields", JsonValueKind.Array).EnumerateArray())
+        {
+            if (field.ValueKind != JsonValueKind.Object) throw source.Error(field, "a field must be an object");
+            var json = Require(field, "name", JsonValueKind.String);
+            var name = Identifier(json, json.GetString()!);
+            if (!names.Add(name)) throw source.Error(json, $"the record {record.FullName} has two fields named {name}");
+            if (Optional(field, "order", JsonValueKind.String) is { } order && order.GetString()!.ToUpperInvariant() is not ("ASCENDING" or "DESCENDING" or "IGNORE"))
+                throw source.Error(order, "the order must be ascending, descending or ignore");
+            record.Fields.Add(new(name, Read(Require(field, "type"), record.Namespace), Strings(Optional(field, "aliases", JsonValueKind.Array)), field));
+        }
+    }
+
+    private void ReadSymbols(AvroType type)
+    {
+        var json = Require(type.Json, "symbols", JsonValueKind.Array);
+        type.Symbols = Strings(json);
+        var symbols = new HashSet<string>();
+        foreach (var symbol in json.EnumerateArray())
+        {
+            if (!symbols.Add(Identifier(symbol, symbol.GetString()!))) throw source.Error(symbol, $"the enum {type.FullName} has the symbol {symbol} twice");
+        }
+
+        if (Optional(type.Json, "default", JsonValueKind.String) is { } fallback && !symbols.Contains(fallback.GetString()!))
+            throw source.Error(fallback, $"the default is not a symbol of the enum {type.FullName}");
+    }
+
+    private AvroType Find(JsonElement json, string name, string space) => IsPrimitive(name) ? new AvroType(name, json)
+        : Known(Qualify(name, space)) ?? Known(name) ?? throw source.Error(json, $"unknown type {SchemaException.Excerpt(name)}");
+
+    private AvroType? Known(string fullName) => Defined.GetValueOrDefault(fullName) ?? imported.GetValueOrDefault(fullName);
+
+    private string Identifier(JsonElement json, string name) =>
+        name.Length > 0 && !char.IsDigit(name[0]) && name.All(letter => char.IsLetterOrDigit(letter) || letter == '_') ? name
+            : throw source.Error(json, $"the name '{SchemaException.Excerpt(name)}' must consist of letters, digits and underscores, and not start with a digit");
+
+    private List<string> Strings(JsonElement? array) => array is null ? []
+        : [.. array.Value.EnumerateArray().Select(item => item.ValueKind == JsonValueKind.String ? item.GetString()! : throw source.Error(item, "expected a string"))];
+
+    private JsonElement Require(JsonElement json, string name, JsonValueKind? kind = null) =>
+        Optional(json, name, kind) ?? throw source.Error(json, $"the attribute '{name}' is missing");
+
+    private JsonElement? Optional(JsonElement json, string name, JsonValueKind? kind)
+    {
+        if (!json.TryGetProperty(name, out var value) || value.ValueKind == JsonValueKind.Null) return null;
+        return kind is null || value.ValueKind == kind ? value : throw source.Error(value, $"'{name}' must be a JSON {$"{kind}".ToLowerInvariant()}");
+    }
+
+    private static bool IsPrimitive(string name) => name is "null" or "boolean" or "int" or "long" or "float" or "double" or "bytes" or "string";
+
+    private static string Qualify(string name, string space) =>
+        space.Length == 0 || name.Contains('.', StringComparison.Ordinal) ? name.TrimStart('.') : $"{space}.{name}";
+}

@@ -1,0 +1,96 @@
+using System.Text;
+using System.Text.Json;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Avro;
+
+/// <summary>Writes a schema with its attributes in a fixed order, so that every client's spelling of it gets the same ID.</summary>
+/// <remarks>Unlike the Parsing Canonical Form of the specification, it keeps defaults, documentation and logical types.</remarks>
+/// <param name="defined">The named types to write in full at their first use. Those of references are written by name.</param>
+/// <param name="normalize">Sorts custom attributes and aliases.</param>
+internal sealed class AvroPrinter(IEnumerable<AvroType> defined, bool normalize)
+{
+    private readonly StringBuilder _output = new();
+    private readonly HashSet<AvroType> _unwritten = [.. defined];
+
+    public string Print(AvroType root)
+    {
+        Write(root, "");
+        return _output.ToString();
+    }
+
+    private void Write(AvroType type, string space)
+    {
+        if (type.Kind == "union") _output.AppendList('[', type.Branches, ']', branch => Write(branch, space));
+        else if (type.Name is not null && !_unwritten.Remove(type)) _output.AppendQuoted(type.Namespace == space ? type.Name : type.FullName);
+        else if (type.Name is not null) WriteNamed(type, space);
+        else if (type.Json.ValueKind == JsonValueKind.String || type.Json.GetPropertyCount() == 1) _output.AppendQuoted(type.Kind);
+        else WriteUnnamed(type, space);
+    }
+
+    private void WriteUnnamed(AvroType type, string space)
+    {
+        _output.Append("{\"type\":").AppendQuoted(type.Kind);
+        var items = type.Kind switch { "array" => "items", "map" => "values", _ => "type" };
+        if (type.Items is not null)
+        {
+            Key(items);
+            Write(type.Items, space);
+        }
+
+        WriteRest(type.Json, [], "type", items);
+    }
+
+    private void WriteNamed(AvroType type, string space)
+    {
+        _output.Append("{\"type\":").AppendQuoted(type.Kind);
+        Key("name").AppendQuoted(type.Name!);
+        if (type.Namespace != space) Key("namespace").AppendQuoted(type.Namespace);
+        Copy(type.Json, "doc");
+        var content = type.IsRecord ? "fields" : type.Kind == "enum" ? "symbols" : "size";
+        if (type.IsRecord) Key(content).AppendList('[', type.Fields, ']', field => WriteField(field, type.Namespace));
+        else Copy(type.Json, content);
+        var prefix = type.Namespace + ".";
+        var aliases = type.Aliases.ConvertAll(alias => alias.LastIndexOf('.') + 1 == prefix.Length && alias.StartsWith(prefix, StringComparison.Ordinal)
+            ? alias[prefix.Length..]
+            : type.Namespace.Length > 0 && !alias.Contains('.', StringComparison.Ordinal) ? "." + alias : alias);
+        WriteRest(type.Json, aliases, "type", "name", "namespace", "doc", "aliases", content);
+    }
+
+    private void WriteField(AvroField field, string space)
+    {
+        _output.Append("{\"name\":").AppendQuoted(field.Name);
+        Key("type");
+        Write(field.Type, space);
+        Copy(field.Json, "doc");
+        if (field.Default is { } value) Key("default").AppendJson(value, normalize);
+        if (field.Json.TryGetProperty("order", out var order) && order.GetString()?.ToLowerInvariant() is not (null or "ascending") and var direction)
+            Key("order").AppendQuoted(direction);
+        WriteAliases(field.Aliases);
+        WriteRest(field.Json, [], "name", "type", "doc", "default", "order", "aliases");
+    }
+
+    private void WriteRest(JsonElement json, List<string> aliases, params string[] written)
+    {
+        foreach (var member in CompactJson.Members(json, normalize))
+        {
+            if (!written.Contains(member.Name)) Key(member.Name).AppendJson(member.Value, normalize);
+        }
+
+        WriteAliases(aliases);
+        _output.Append('}');
+    }
+
+    private void WriteAliases(List<string> aliases)
+    {
+        if (aliases.Count == 0) return;
+        Key("aliases").AppendList('[', normalize ? aliases.Order(StringComparer.Ordinal) : aliases.AsEnumerable(), ']', alias => _output.AppendQuoted(alias));
+    }
+
+    private void Copy(JsonElement json, string name)
+    {
+        if (json.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null) Key(name).AppendJson(value, normalize);
+    }
+
+    private StringBuilder Key(string name) => _output.Append(',').AppendQuoted(name).Append(':');
+}

@@ -1,0 +1,65 @@
+using System.Text.Json;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Avro;
+
+/// <summary>The rules of "Schema Resolution" in the Avro specification, applied to all data that the writer's schema allows.</summary>
+internal sealed class AvroResolution(Comparison comparison)
+{
+    public void Compare(AvroType reader, AvroType writer, string path) => comparison.Visit(reader, writer, () =>
+    {
+        if (writer.Kind == "union") writer.Branches.ForEach(branch => Compare(reader, branch, path));
+        else if (reader.Kind == "union") CompareBranches(reader, writer, path);
+        else if (!KindsMatch(reader, writer)) Differs("TYPE_MISMATCH", path, "type", reader.FullName, writer.FullName);
+        else if (!NamesMatch(reader, writer)) Differs("NAME_MISMATCH", path, "name", reader.FullName, writer.FullName);
+        else if (reader.IsRecord) CompareFields(reader, writer, path);
+        else if (reader.Kind == "enum") CompareSymbols(reader, writer, path);
+        else if (reader.Items is not null) Compare(reader.Items, writer.Items!, path + "[]");
+        else if (reader.Size != writer.Size) Differs("FIXED_SIZE_MISMATCH", path, "size", reader.Size, writer.Size);
+        else if (reader.Logical?.Digits is { } read && writer.Logical?.Digits is { } written && read != written)
+            Differs("DECIMAL_MISMATCH", path, "pair of precision and scale", read, written);
+    });
+
+    private void CompareBranches(AvroType union, AvroType writer, string path)
+    {
+        var candidates = union.Branches.FindAll(branch => KindsMatch(branch, writer) && NamesMatch(branch, writer));
+        if (candidates.Exists(branch => comparison.Try(() => Compare(branch, writer, path)))) return;
+        if (candidates.Count > 0) Compare(candidates[0], writer, path);
+        else comparison.Report("MISSING_UNION_BRANCH", path, $"the union in {comparison.Reader} lacks the type {writer.FullName} of {comparison.Writer}");
+    }
+
+    private void CompareFields(AvroType reader, AvroType writer, string path)
+    {
+        var written = writer.Fields.ToDictionary(field => field.Name);
+        foreach (var field in reader.Fields)
+        {
+            var source = field.Aliases.Prepend(field.Name).Select(written.GetValueOrDefault).FirstOrDefault(found => found is not null);
+            if (source is not null)
+            {
+                Compare(field.Type, source.Type, $"{path}.{field.Name}");
+            }
+            else if (field.Default is null)
+            {
+                comparison.Report("READER_FIELD_MISSING_DEFAULT_VALUE", $"{path}.{field.Name}",
+                    $"the field has no default in {comparison.Reader} and is missing in {comparison.Writer}");
+            }
+        }
+    }
+
+    private void CompareSymbols(AvroType reader, AvroType writer, string path)
+    {
+        if (reader.Json.TryGetProperty("default", out var fallback) && fallback.ValueKind == JsonValueKind.String) return;
+        if (writer.Symbols.Except(reader.Symbols).ToList() is not { Count: > 0 } missing) return;
+        comparison.Report("MISSING_ENUM_SYMBOLS", path,
+            $"the enum in {comparison.Reader} has no default and lacks {SchemaException.Excerpt(string.Join(", ", missing))} of {comparison.Writer}");
+    }
+
+    private void Differs(string code, string path, string what, object read, object written) =>
+        comparison.Report(code, path, $"the {what} is {read} in {comparison.Reader} but {written} in {comparison.Writer}");
+
+    private static bool KindsMatch(AvroType reader, AvroType writer) => reader.Kind == writer.Kind || (reader.IsRecord && writer.IsRecord)
+        || (writer.Kind, reader.Kind) is ("int", "long") or ("int" or "long", "float") or ("int" or "long" or "float", "double")
+            or ("string", "bytes") or ("bytes", "string");
+
+    private static bool NamesMatch(AvroType reader, AvroType writer) => reader.Name == writer.Name || reader.Aliases.Contains(writer.FullName);
+}

@@ -1,0 +1,45 @@
+using System.Text.Json;
+using Ottla.Schemas.Text;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Schemas.Avro;
+
+/// <summary>An Avro schema. It can use the named types of its references.</summary>
+internal sealed class AvroSchema : Schema
+{
+    private readonly Dictionary<string, AvroType> _defined;
+    private readonly AvroType _root;
+
+    /// <param name="text">The schema.</param>
+    /// <param name="references">Direct and indirect ones.</param>
+    /// <exception cref="SchemaException">The schema is invalid.</exception>
+    public AvroSchema(string text, IEnumerable<AvroSchema> references)
+    {
+        var imported = new Dictionary<string, AvroType>();
+        foreach (var (name, type) in references.SelectMany(reference => reference._defined)) imported.TryAdd(name, type);
+        var parser = new AvroParser(new JsonSource("Avro", text), imported);
+        (_root, _defined) = (parser.Parse(), parser.Defined);
+    }
+
+    public override string Format => AvroFormat;
+
+    public override string ToText(bool normalize = false) => new AvroPrinter(_defined.Values, normalize).Print(_root);
+
+    public override ReadOnlyMemory<byte> ToJson(ReadOnlySpan<byte> payload, bool isRegistered)
+    {
+        // Confluent's serializers write a top-level bytes value without its length.
+        if (isRegistered && IsRawBytes) payload = new BinaryOutput().ZigZag(payload.Length).Raw(payload).Written;
+        return JsonValues.ToUtf8(AvroDecoder.Decode(_root, payload));
+    }
+
+    private bool IsRawBytes => _root is { Kind: "bytes", Logical: null };
+
+    private protected override void Compare(Schema writer, Comparison comparison) => new AvroResolution(comparison).Compare(_root, ((AvroSchema)writer)._root, "$");
+
+    private protected override byte[] Encode(JsonElement value)
+    {
+        var encoded = AvroEncoder.Encode(_root, value);
+        var cursor = new BinaryCursor(encoded);
+        return IsRawBytes ? cursor.Take(cursor.ZigZag()).ToArray() : encoded;
+    }
+}

@@ -1,0 +1,48 @@
+using System.Text.Json;
+
+namespace Ottla.Schemas.Avro;
+
+/// <param name="Name">Its name.</param>
+/// <param name="Type">Its type.</param>
+/// <param name="Aliases">Its former names.</param>
+/// <param name="Json">Its definition, for the attributes that do not affect the encoding.</param>
+internal sealed record AvroField(string Name, AvroType Type, List<string> Aliases, JsonElement Json)
+{
+    public JsonElement? Default => Json.TryGetProperty("default", out var value) ? value : null;
+}
+
+/// <summary>A type of an Avro schema. Named types can form cycles. Only the parser modifies it.</summary>
+/// <param name="kind">As schemas name it, or `union`.</param>
+/// <param name="json">Its definition.</param>
+internal sealed class AvroType(string kind, JsonElement json)
+{
+    public string Kind => kind;
+
+    public JsonElement Json => json;
+
+    /// <summary>Null unless it is a record, an enum or a fixed.</summary>
+    public string? Name { get; set; }
+
+    public string Namespace { get; set; } = "";
+
+    /// <summary>The kind, if the type has no name. It identifies a branch of a union.</summary>
+    public string FullName => Name is null ? kind : Namespace.Length == 0 ? Name : $"{Namespace}.{Name}";
+
+    /// <summary>Full names.</summary>
+    public List<string> Aliases { get; set; } = [];
+
+    public List<AvroField> Fields { get; } = [];
+
+    public List<AvroType> Branches { get; } = [];
+
+    /// <summary>Of an array, or the values of a map.</summary>
+    public AvroType? Items { get; set; }
+
+    public List<string> Symbols { get; set; } = [];
+
+    public int Size { get; set; }
+
+    public AvroLogicalType? Logical { get; set; }
+
+    public bool IsRecord => kind is "record" or "error";
+}

@@ -1,0 +1,144 @@
+using Ottla.Schemas.Text;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>Reads a FileDescriptorProto, which is how all of Confluent's serializers except Java's register a schema.</summary>
+/// <remarks>The numbers are those of descriptor.proto. The result is not validated: it is printed and parsed like any other text.</remarks>
+internal sealed class DescriptorReader
+{
+    public const int Edition2023 = 1000;
+
+    private readonly ProtoFile _file = new();
+    private readonly ProtoOptionCodec _options;
+
+    private DescriptorReader(ProtoOptionCodec options) => _options = options;
+
+    /// <param name="descriptor">The bytes.</param>
+    /// <param name="options">Knows the custom options of the imported files.</param>
+    /// <exception cref="InvalidDataException">The bytes are not a descriptor.</exception>
+    public static ProtoFile Read(byte[] descriptor, ProtoOptionCodec options) => new DescriptorReader(options).ReadFile(new(descriptor));
+
+    private ProtoFile ReadFile(WireMessage wire)
+    {
+        _file.FullName = wire.Text(2) ?? "";
+        _file.Syntax = wire.Number(14) is >= Edition2023 and var edition ? $"{2023 + edition - Edition2023}" : wire.Text(12) is "proto3" ? "proto3" : "proto2";
+        var (publics, weaks) = (wire.Numbers(10).ToHashSet(), wire.Numbers(11).ToHashSet());
+        _file.Imports.AddRange(wire.Texts(3).Select((path, at) => new ProtoImport(path, publics.Contains(at) ? "public" : weaks.Contains(at) ? "weak" : null)));
+        _file.Options.AddRange(_options.Decode("File", wire.Merged(8)));
+        _file.Messages.AddRange(wire.Messages(4).Select(message => ReadMessage(message, 1)));
+        _file.Enums.AddRange(wire.Messages(5).Select(ReadEnum));
+        _file.Services.AddRange(wire.Messages(6).Select(ReadService));
+        _file.Extensions.AddRange(wire.Messages(7).Select(field => ReadField(field, [])));
+        return _file;
+    }
+
+    private ProtoMessage ReadMessage(WireMessage wire, int depth)
+    {
+        if (depth > SchemaLimits.ProtobufDepthMax) throw new InvalidDataException("Messages are nested too deeply.");
+        var message = new ProtoMessage { Name = wire.Name, Options = _options.Decode("Message", wire.Merged(7)) };
+        message.Oneofs.AddRange(wire.Messages(8).Select(oneof => new ProtoOneof { Name = oneof.Name, Options = _options.Decode("Oneof", oneof.Merged(2)) }));
+        message.Fields.AddRange(wire.Messages(2).Select(field => ReadField(field, message.Oneofs)));
+        message.Messages.AddRange(wire.Messages(3).Select(inner => ReadMessage(inner, depth + 1)));
+        message.Enums.AddRange(wire.Messages(4).Select(ReadEnum));
+        message.Extensions.AddRange(wire.Messages(6).Select(field => ReadField(field, [])));
+        message.ExtensionRanges.AddRange(Ranges(wire, 5, endOffset: 1));
+        message.Reserved.Ranges.AddRange(Ranges(wire, 9, endOffset: 1));
+        message.Reserved.Names.AddRange(wire.Texts(10));
+        return message;
+    }
+
+    private ProtoField ReadField(WireMessage wire, List<ProtoOneof> oneofs)
+    {
+        const int group = 10;
+        if (wire.Number(5) == group) throw new InvalidDataException("Groups are not supported.");
+        var scalar = ProtoField.Scalars.ElementAtOrDefault(wire.Number(5) ?? 0);
+        var isProto3Optional = wire.Number(17) == 1;
+        var oneof = isProto3Optional ? null : oneofs.ElementAtOrDefault(wire.Number(9) ?? -1);
+        var options = _options.Decode("Field", wire.Merged(8));
+        if (wire.Text(10) is { Length: > 0 } json && json != ProtoField.CamelCase(wire.Name)) options.Insert(0, new("json_name", ProtoValue.String(json)));
+        if (wire.Text(7) is { } text)
+        {
+            options.Insert(0, new("default", scalar switch
+            {
+                "string" => ProtoValue.String(text),
+                "bytes" => new ProtoTokens($"\"{text}\"").String(),
+                _ => ProtoValue.Word(text),
+            }));
+        }
+
+        return new()
+        {
+            Name = wire.Name, Number = wire.Number(3) ?? 0, Oneof = oneof, Options = options,
+            Type = new(scalar ?? wire.Text(6) ?? ""),
+            Extendee = wire.Text(2) is { Length: > 0 } extendee ? new(extendee) : null,
+            Label = wire.Number(4) switch
+            {
+                3 => "repeated",
+                2 when !_file.IsEdition => "required",
+                _ => isProto3Optional || (_file.Syntax == "proto2" && oneof is null) ? "optional" : null,
+            },
+        };
+    }
+
+    private ProtoEnum ReadEnum(WireMessage wire)
+    {
+        var type = new ProtoEnum { Name = wire.Name, Options = _options.Decode("Enum", wire.Merged(3)) };
+        type.Values.AddRange(wire.Messages(2).Select(value =>
+            new ProtoEnumValue { Name = value.Name, Number = value.Number(2) ?? 0, Options = _options.Decode("EnumValue", value.Merged(3)) }));
+        type.Reserved.Ranges.AddRange(Ranges(wire, 4, endOffset: 0));
+        type.Reserved.Names.AddRange(wire.Texts(5));
+        return type;
+    }
+
+    private ProtoService ReadService(WireMessage wire)
+    {
+        var service = new ProtoService { Name = wire.Name, Options = _options.Decode("Service", wire.Merged(3)) };
+        service.Methods.AddRange(wire.Messages(2).Select(method => new ProtoMethod
+        {
+            Name = method.Name,
+            Input = (new(method.Text(2) ?? ""), method.Number(5) == 1),
+            Output = (new(method.Text(3) ?? ""), method.Number(6) == 1),
+            Options = _options.Decode("Method", method.Merged(4)),
+        }));
+        return service;
+    }
+
+    private static IEnumerable<(int, int)> Ranges(WireMessage wire, int number, int endOffset) =>
+        wire.Messages(number).Select(range => (range.Number(1) ?? 0, (range.Number(2) ?? 0) - endOffset));
+
+    /// <summary>The varint and length-delimited fields of one message.</summary>
+    private sealed class WireMessage
+    {
+        private readonly List<(int Field, int Value)> _numbers = [];
+        private readonly List<(int Field, byte[] Value)> _bytes = [];
+
+        public WireMessage(byte[] bytes)
+        {
+            var cursor = new BinaryCursor(bytes);
+            while (!cursor.IsAtEnd)
+            {
+                var (number, wireType) = ProtobufDecoder.ReadTag(ref cursor);
+                if (wireType == 0) _numbers.Add((number, (int)cursor.Varint()));
+                else if (wireType == BinaryOutput.Delimited) _bytes.Add((number, cursor.Take((long)cursor.Varint()).ToArray()));
+                else ProtobufDecoder.Skip(ref cursor, wireType);
+            }
+        }
+
+        public string Name => Text(1) ?? "";
+
+        public IEnumerable<int> Numbers(int field) => _numbers.Where(entry => entry.Field == field).Select(entry => entry.Value);
+
+        public int? Number(int field) => Numbers(field).Select(number => (int?)number).LastOrDefault();
+
+        public IEnumerable<string> Texts(int field) => Bytes(field).Select(bytes => JsonValues.Utf8Text(bytes));
+
+        public string? Text(int field) => Texts(field).LastOrDefault();
+
+        public IEnumerable<WireMessage> Messages(int field) => Bytes(field).Select(bytes => new WireMessage(bytes));
+
+        public byte[] Merged(int field) => [.. Bytes(field).SelectMany(bytes => bytes)];
+
+        private IEnumerable<byte[]> Bytes(int field) => _bytes.Where(entry => entry.Field == field).Select(entry => entry.Value);
+    }
+}

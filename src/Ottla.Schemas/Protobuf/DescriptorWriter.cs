@@ -1,0 +1,110 @@
+using System.Globalization;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>Writes a linked file as a FileDescriptorProto, for `format=serialized`. The numbers are those of descriptor.proto.</summary>
+internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
+{
+    public byte[] Write()
+    {
+        // A stored schema has no file name, and Confluent's clients expect this one.
+        var output = new BinaryOutput().Field(1, "default").Field(2, file.FullName.Length > 0 ? file.FullName : null);
+        foreach (var import in file.Imports) output.Field(3, import.Path);
+        foreach (var message in file.Messages) output.Field(4, Message(message).Written);
+        foreach (var type in file.Enums) output.Field(5, Enum(type).Written);
+        foreach (var service in file.Services) output.Field(6, Service(service).Written);
+        foreach (var field in file.Extensions) output.Field(7, Field(field, file, null).Written);
+        AddOptions(output, 8, "File", file, file);
+        foreach (var (index, import) in file.Imports.Index())
+        {
+            if (import.Modifier is not null) output.Field(import.Modifier == "public" ? 10 : 11, index);
+        }
+
+        output.Field(12, file.IsEdition ? "editions" : file.Syntax);
+        if (file.IsEdition) output.Field(14, DescriptorReader.Edition2023 + int.Parse(file.Syntax, CultureInfo.InvariantCulture) - 2023);
+        return output.ToArray();
+    }
+
+    private BinaryOutput Message(ProtoMessage message)
+    {
+        var output = new BinaryOutput().Field(1, message.Name);
+
+        // Each optional field of proto3 has a oneof of its own, after the real ones.
+        var oneofs = message.Oneofs.ToList();
+        var indexes = oneofs.Index().ToDictionary(oneof => oneof.Item, oneof => oneof.Index);
+        foreach (var field in message.Fields)
+        {
+            if (IsProto3Optional(field)) oneofs.Add(new() { Name = "_" + field.Name });
+            output.Field(2, Field(field, message, IsProto3Optional(field) ? oneofs.Count - 1 : field.Oneof is null ? null : indexes[field.Oneof]).Written);
+        }
+
+        foreach (var inner in message.Messages) output.Field(3, Message(inner).Written);
+        foreach (var type in message.Enums) output.Field(4, Enum(type).Written);
+        AddRanges(output, 5, message.ExtensionRanges, endOffset: 1);
+        foreach (var field in message.Extensions) output.Field(6, Field(field, message, null).Written);
+        AddOptions(output, 7, "Message", message, message);
+        foreach (var oneof in oneofs) output.Field(8, AddOptions(new BinaryOutput().Field(1, oneof.Name), 2, "Oneof", oneof, message).Written);
+        AddRanges(output, 9, message.Reserved.Ranges, endOffset: 1);
+        foreach (var name in message.Reserved.Names) output.Field(10, name);
+        return output;
+    }
+
+    private BinaryOutput Field(ProtoField field, ProtoScope scope, int? oneofIndex)
+    {
+        var fallback = field.Option("default");
+        var output = new BinaryOutput()
+            .Field(1, field.Name)
+            .Field(2, field.Extendee?.FullName)
+            .Field(3, field.Number)
+            .Field(4, field.Label switch { "repeated" => 3, "required" => 2, _ => 1 })
+            .Field(5, field.Kind switch { "message" => 11, "enum" => 14, var scalar => ProtoField.Scalars.IndexOf(scalar) })
+            .Field(6, field.Type.Target is null ? null : field.Type.FullName)
+            .Field(7, fallback is null ? null : field.Kind switch
+            {
+                "bytes" => ProtoPrinter.Escape(fallback.ToBytes(), keepsUnicode: false),
+                "string" => fallback.ToUtf8(),
+                _ => ProtoTokens.ParseInteger(fallback.Text)?.ToString(CultureInfo.InvariantCulture) ?? fallback.Text,
+            });
+        return AddOptions(output, 8, "Field", field, scope)
+            .Field(9, oneofIndex)
+            .Field(10, field.Option("json_name")?.ToUtf8() ?? ProtoField.CamelCase(field.Name))
+            .Field(17, IsProto3Optional(field) ? 1 : (long?)null);
+    }
+
+    private BinaryOutput Enum(ProtoEnum type)
+    {
+        var output = new BinaryOutput().Field(1, type.Name);
+        foreach (var value in type.Values)
+            output.Field(2, AddOptions(new BinaryOutput().Field(1, value.Name).Field(2, value.Number), 3, "EnumValue", value, type).Written);
+        AddOptions(output, 3, "Enum", type, type);
+        AddRanges(output, 4, type.Reserved.Ranges, endOffset: 0);
+        foreach (var name in type.Reserved.Names) output.Field(5, name);
+        return output;
+    }
+
+    private BinaryOutput Service(ProtoService service)
+    {
+        var output = new BinaryOutput().Field(1, service.Name);
+        foreach (var method in service.Methods)
+        {
+            var one = new BinaryOutput().Field(1, method.Name).Field(2, method.Input.Type.FullName).Field(3, method.Output.Type.FullName);
+            AddOptions(one, 4, "Method", method, file);
+            if (method.Input.IsStream) one.Field(5, 1);
+            if (method.Output.IsStream) one.Field(6, 1);
+            output.Field(2, one.Written);
+        }
+
+        return AddOptions(output, 3, "Service", service, file);
+    }
+
+    private bool IsProto3Optional(ProtoField field) => file.Syntax == "proto3" && field.Label == "optional";
+
+    private BinaryOutput AddOptions(BinaryOutput output, int number, string kind, ProtoElement element, ProtoElement scope) =>
+        options.Encode(kind, element.Options, scope.FullName).Written is { IsEmpty: false } bytes ? output.Field(number, bytes) : output;
+
+    private static void AddRanges(BinaryOutput output, int number, List<(int From, int To)> ranges, int endOffset)
+    {
+        foreach (var (from, to) in ranges) output.Field(number, new BinaryOutput().Field(1, from).Field(2, to + endOffset).Written);
+    }
+}

@@ -1,0 +1,201 @@
+using System.Text;
+
+namespace Ottla.Schemas.Protobuf;
+
+// The syntax tree of a .proto file. Only the parser, the descriptor reader and the linker modify it.
+
+internal enum ProtoValueKind
+{
+    /// <summary>A number or an identifier.</summary>
+    Word,
+    String,
+    Message,
+    List,
+}
+
+/// <param name="Kind">Which of the other members is set.</param>
+/// <param name="Text">A word, or the bytes of a string with one character for each.</param>
+/// <param name="Parts">The fields of a message, or the nameless items of a list.</param>
+internal sealed record ProtoValue(ProtoValueKind Kind, string Text, List<ProtoOption> Parts)
+{
+    public static ProtoValue Word(string text) => new(ProtoValueKind.Word, text, []);
+
+    public static ProtoValue Bytes(ReadOnlySpan<byte> bytes) => new(ProtoValueKind.String, Encoding.Latin1.GetString(bytes), []);
+
+    public static ProtoValue String(string text) => Bytes(Encoding.UTF8.GetBytes(text));
+
+    public byte[] ToBytes() => Encoding.Latin1.GetBytes(Text);
+
+    public string ToUtf8() => Encoding.UTF8.GetString(ToBytes());
+}
+
+internal sealed record ProtoOption(string Name, ProtoValue Value);
+
+internal abstract class ProtoElement
+{
+    public string Name { get; set; } = "";
+
+    /// <summary>With the package and the enclosing messages, without a leading dot.</summary>
+    public string FullName { get; set; } = "";
+
+    /// <summary>The offset of its definition in the text.</summary>
+    public int Position { get; init; }
+
+    public List<ProtoOption> Options { get; init; } = [];
+
+    public ProtoValue? Option(string name) => Options.Find(option => option.Name == name)?.Value;
+}
+
+/// <summary>The name of a type as it was written, and what it was resolved to.</summary>
+internal sealed class ProtoTypeName(string text, int position = 0)
+{
+    public string Text => text;
+
+    public int Position => position;
+
+    /// <summary>A message or an enum; null for a scalar.</summary>
+    public ProtoElement? Target { get; set; }
+
+    public string FullName => Target is null ? text : "." + Target.FullName;
+}
+
+internal sealed class ProtoField : ProtoElement
+{
+    public const int NumberMax = (1 << 29) - 1;
+
+    /// <summary>`optional`, `required`, `repeated` or null. A map is a repeated field of its entry type.</summary>
+    public string? Label { get; init; }
+
+    public required ProtoTypeName Type { get; init; }
+
+    public int Number { get; init; }
+
+    public ProtoOneof? Oneof { get; init; }
+
+    /// <summary>The message that it extends; null for an ordinary field.</summary>
+    public ProtoTypeName? Extendee { get; init; }
+
+    /// <summary>A missing scalar or enum means its default value, not "unset".</summary>
+    public bool IsImplicit { get; set; }
+
+    public bool IsPacked { get; set; }
+
+    public bool IsRepeated => Label == "repeated";
+
+    public bool IsMap => IsRepeated && Message is { IsMapEntry: true };
+
+    public bool IsRequired => Label == "required" || Option("features.field_presence")?.Text == "LEGACY_REQUIRED";
+
+    public ProtoMessage? Message => Type.Target as ProtoMessage;
+
+    public ProtoEnum? Enum => Type.Target as ProtoEnum;
+
+    /// <summary>The scalar type, `message` or `enum`.</summary>
+    public string Kind => Type.Target switch { null => Type.Text, ProtoMessage => "message", _ => "enum" };
+
+    public int WireType => Kind switch
+    {
+        "fixed64" or "sfixed64" or "double" => 1,
+        "fixed32" or "sfixed32" or "float" => 5,
+        "string" or "bytes" or "message" => 2,
+        _ => 0,
+    };
+
+    /// <summary>The scalar types at their numbers in a descriptor. The gaps are group, message and enum.</summary>
+    public static List<string?> Scalars { get; } =
+    [
+        null, "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", null, null, "bytes", "uint32", null,
+        "sfixed32", "sfixed64", "sint32", "sint64",
+    ];
+
+    /// <summary>`order_id` becomes `orderId`: the default name in JSON.</summary>
+    public static string CamelCase(string name) =>
+        string.Concat(name.Split('_').Select((word, at) => at == 0 || word.Length == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..]));
+
+    public static string EntryNameOf(string mapField) => CamelCase("_" + mapField) + "Entry";
+}
+
+internal sealed class ProtoOneof : ProtoElement;
+
+internal sealed class ProtoReserved
+{
+    /// <summary>Both ends are included.</summary>
+    public List<(int From, int To)> Ranges { get; } = [];
+
+    public List<string> Names { get; } = [];
+}
+
+internal abstract class ProtoScope : ProtoElement
+{
+    /// <summary>In the order that message indexes count them, with the entry types of maps.</summary>
+    public List<ProtoMessage> Messages { get; } = [];
+
+    public List<ProtoEnum> Enums { get; } = [];
+
+    public List<ProtoField> Extensions { get; } = [];
+
+    public IEnumerable<ProtoMessage> AllMessages => Messages.SelectMany(message => message.AllMessages.Prepend(message));
+}
+
+internal sealed class ProtoMessage : ProtoScope
+{
+    public List<ProtoField> Fields { get; } = [];
+
+    public Dictionary<int, ProtoField> ByNumber { get; } = [];
+
+    public List<ProtoOneof> Oneofs { get; } = [];
+
+    public ProtoReserved Reserved { get; } = new();
+
+    public List<(int From, int To)> ExtensionRanges { get; } = [];
+
+    public bool IsMapEntry => Options.Count > 0 && Option("map_entry")?.Text == "true";
+}
+
+internal sealed class ProtoEnumValue : ProtoElement
+{
+    public int Number { get; init; }
+}
+
+internal sealed class ProtoEnum : ProtoElement
+{
+    public List<ProtoEnumValue> Values { get; } = [];
+
+    public ProtoReserved Reserved { get; } = new();
+
+    /// <summary>An unknown number is returned as text.</summary>
+    public string NameOf(int number) => Values.Find(value => value.Number == number)?.Name ?? $"{number}";
+}
+
+internal sealed class ProtoMethod : ProtoElement
+{
+    public required (ProtoTypeName Type, bool IsStream) Input { get; init; }
+
+    public required (ProtoTypeName Type, bool IsStream) Output { get; init; }
+}
+
+internal sealed class ProtoService : ProtoElement
+{
+    public List<ProtoMethod> Methods { get; } = [];
+}
+
+/// <param name="Path">The name of the file.</param>
+/// <param name="Modifier">`public`, `weak` or null.</param>
+/// <param name="Position">The offset in the text.</param>
+internal sealed record ProtoImport(string Path, string? Modifier, int Position = 0);
+
+/// <summary>Its full name is the package.</summary>
+internal sealed class ProtoFile : ProtoScope
+{
+    /// <summary>`proto2`, `proto3` or the year of an edition.</summary>
+    public string Syntax { get; set; } = "proto2";
+
+    public bool IsEdition => Syntax is not ("proto2" or "proto3");
+
+    public List<ProtoImport> Imports { get; } = [];
+
+    public List<ProtoService> Services { get; } = [];
+
+    /// <summary>The messages, enums and extensions that it defines, by full name.</summary>
+    public Dictionary<string, ProtoElement> Symbols { get; } = [];
+}

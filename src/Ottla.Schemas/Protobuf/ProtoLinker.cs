@@ -1,0 +1,129 @@
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>The symbols that a file can use: its own, and those of the files that it imports directly or indirectly.</summary>
+internal sealed class ProtoSymbols
+{
+    private readonly Dictionary<string, ProtoElement> _all = [];
+
+    public ProtoSymbols(IEnumerable<ProtoFile> files)
+    {
+        foreach (var (name, element) in files.SelectMany(file => file.Symbols)) _all.TryAdd(name, element);
+    }
+
+    public IEnumerable<ProtoField> Extensions => _all.Values.OfType<ProtoField>();
+
+    /// <summary>Searches from the innermost scope outwards.</summary>
+    public ProtoElement? Find(string name, string scope, Func<ProtoElement, bool> isWanted)
+    {
+        if (name[0] == '.') (name, scope) = (name[1..], "");
+        for (; ; scope = scope[..Math.Max(0, scope.LastIndexOf('.'))])
+        {
+            if (_all.TryGetValue(Qualify(scope, name), out var found) && isWanted(found)) return found;
+            if (scope.Length == 0) return null;
+        }
+    }
+
+    public static string Qualify(string scope, string name) => scope.Length == 0 ? name : $"{scope}.{name}";
+}
+
+/// <summary>Resolves the type names of parsed files, and checks their names and numbers.</summary>
+/// <param name="tokens">For the positions of errors.</param>
+/// <param name="advice">What to do about an unknown type.</param>
+internal sealed class ProtoLinker(ProtoTokens tokens, string advice)
+{
+    /// <summary>A name is searched once in each enclosing scope, so long names would take quadratic time.</summary>
+    private const int FullNameLengthMax = 2_000;
+
+    /// <summary>Each field is compared with each range.</summary>
+    private const int ReservedMax = 5_000;
+
+    /// <exception cref="SchemaException">A file is invalid.</exception>
+    public ProtoSymbols Link(List<ProtoFile> files, IEnumerable<ProtoFile> imported)
+    {
+        foreach (var file in files) Declare(file, file);
+        var symbols = new ProtoSymbols(files.Concat(imported));
+        foreach (var file in files)
+        {
+            foreach (var scope in file.AllMessages.Prepend<ProtoScope>(file)) Link(file, scope, symbols);
+            foreach (var method in file.Services.SelectMany(service => service.Methods))
+            {
+                Resolve(method.Input.Type, file, symbols);
+                Resolve(method.Output.Type, file, symbols);
+            }
+        }
+
+        return symbols;
+    }
+
+    private void Declare(ProtoFile file, ProtoScope scope)
+    {
+        if (scope.FullName.Length > FullNameLengthMax) throw tokens.Error(scope.Position, $"the full name has more than {FullNameLengthMax} characters");
+        foreach (var element in (ProtoElement[])[.. scope.Messages, .. scope.Enums, .. scope.Extensions])
+        {
+            element.FullName = ProtoSymbols.Qualify(scope.FullName, element.Name);
+            if (!file.Symbols.TryAdd(element.FullName, element)) throw tokens.Error(element.Position, $"{element.FullName} is defined twice");
+            if (element is ProtoMessage message) Declare(file, message);
+        }
+    }
+
+    private void Link(ProtoFile file, ProtoScope scope, ProtoSymbols symbols)
+    {
+        var message = scope as ProtoMessage;
+        foreach (var field in scope.Extensions.Concat(message?.Fields ?? []))
+        {
+            if (field.Number is < 1 or > ProtoField.NumberMax or (>= 19_000 and <= 19_999))
+                throw tokens.Error(field.Position, $"the number of {field.Name} must be from 1 to {ProtoField.NumberMax}, and not from 19000 to 19999");
+            if (!ProtoField.Scalars.Contains(field.Type.Text)) Resolve(field.Type, scope, symbols);
+            if (field.Extendee is not null) Resolve(field.Extendee, scope, symbols);
+            var presence = Feature(field, "field_presence") ?? (file.Syntax == "proto3" ? "IMPLICIT" : "EXPLICIT");
+            field.IsImplicit = message is { IsMapEntry: true } || (presence == "IMPLICIT" && field is { Label: null, Oneof: null, Extendee: null });
+            field.IsPacked = field is { IsRepeated: true, WireType: not 2 } && Feature(field, "repeated_field_encoding") != "EXPANDED"
+                && (field.Option("packed") is { } packed ? packed.Text == "true" : file.Syntax != "proto2");
+        }
+
+        foreach (var type in scope.Enums) CheckEnum(file, type);
+        if (message is not null) CheckFields(message);
+
+        string? Feature(ProtoField field, string name) => file.IsEdition ? (field.Option($"features.{name}") ?? file.Option($"features.{name}"))?.Text : null;
+    }
+
+    private void CheckFields(ProtoMessage message)
+    {
+        var names = new HashSet<string>();
+        foreach (var field in message.Fields)
+        {
+            if (!names.Add(field.Name)) throw tokens.Error(field.Position, $"{message.Name} has two fields named {field.Name}");
+            if (!message.ByNumber.TryAdd(field.Number, field)) throw tokens.Error(field.Position, $"{message.Name} has two fields with the number {field.Number}");
+            CheckReserved(message.Reserved, field, field.Number);
+        }
+
+        if (message.IsMapEntry && (message.Fields.Count != 2 || message.Fields[0] is not { Number: 1, Name: "key" } || message.Fields[1] is not { Number: 2, Name: "value" }))
+            throw tokens.Error(message.Position, "a map entry must have the fields key = 1 and value = 2");
+    }
+
+    private void CheckEnum(ProtoFile file, ProtoEnum type)
+    {
+        if (type.Values.Count == 0) throw tokens.Error(type.Position, $"the enum {type.Name} has no value");
+        if (file.Syntax == "proto3" && type.Values[0].Number != 0) throw tokens.Error(type.Values[0].Position, "the first value of a proto3 enum must be 0");
+        var (names, numbers, allowsAliases) = (new HashSet<string>(), new HashSet<int>(), type.Option("allow_alias")?.Text == "true");
+        foreach (var value in type.Values)
+        {
+            if (!names.Add(value.Name)) throw tokens.Error(value.Position, $"{type.Name} has two values named {value.Name}");
+            if (!numbers.Add(value.Number) && !allowsAliases) throw tokens.Error(value.Position, $"{type.Name} uses {value.Number} twice without allow_alias");
+            CheckReserved(type.Reserved, value, value.Number);
+        }
+    }
+
+    private void CheckReserved(ProtoReserved reserved, ProtoElement element, int number)
+    {
+        if (reserved.Names.Count + reserved.Ranges.Count > ReservedMax) throw tokens.Error(element.Position, $"the type has more than {ReservedMax} reservations");
+        if (reserved.Names.Contains(element.Name) || reserved.Ranges.Exists(range => range.From <= number && number <= range.To))
+            throw tokens.Error(element.Position, $"the name or the number of {element.Name} is reserved");
+    }
+
+    private void Resolve(ProtoTypeName type, ProtoScope scope, ProtoSymbols symbols) =>
+        type.Target = symbols.Find(type.Text, scope.FullName, found => found is ProtoMessage or ProtoEnum)
+            ?? throw tokens.Error(type.Position, $"unknown type {SchemaException.Excerpt(type.Text)}. {advice}");
+}

@@ -1,0 +1,297 @@
+using System.Text;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>Parses the grammar of proto2, proto3 and editions. Names are resolved afterwards, by the linker.</summary>
+/// <param name="tokens">The text.</param>
+/// <param name="isPasted">The text may be several files, one below the other, and proto2 fields need no label.</param>
+internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
+{
+    private ProtoFile _file = new();
+
+    /// <exception cref="SchemaException">The text is invalid.</exception>
+    public List<ProtoFile> Parse()
+    {
+        List<ProtoFile> files = [_file];
+        for (var isFirst = true; tokens.Current.Length > 0; isFirst = false)
+        {
+            var position = tokens.Position;
+            var isSyntax = tokens.Current is "syntax" or "edition";
+            if ((isSyntax && !isFirst) || (tokens.Current == "package" && _file.FullName.Length > 0))
+            {
+                if (!isPasted) throw tokens.Error(position, isSyntax ? $"{tokens.Current} must be the first statement" : "the file has two packages");
+                files.Add(_file = new() { Syntax = _file.Syntax });
+            }
+
+            if (isSyntax) ReadSyntax();
+            else if (tokens.Take("package")) _file.FullName = Ended(tokens.DottedName());
+            else if (tokens.Take("import")) _file.Imports.Add(ReadImport(position));
+            else if (tokens.Take("service")) _file.Services.Add(ReadService());
+            else if (!TakeMember(_file, 0)) throw tokens.Unexpected("message, enum, service, import, package or option");
+        }
+
+        return files;
+    }
+
+    private void ReadSyntax()
+    {
+        var isEdition = tokens.Next() == "edition";
+        tokens.Expect("=");
+        var position = tokens.Position;
+        _file.Syntax = Ended(tokens.String().ToUtf8());
+        if (isEdition ? _file.Syntax is not ("2023" or "2024") : _file.IsEdition)
+            throw tokens.Error(position, isEdition ? "the edition must be 2023 or 2024" : "the syntax must be proto2 or proto3");
+    }
+
+    private ProtoImport ReadImport(int position)
+    {
+        var modifier = tokens.Current is "public" or "weak" ? tokens.Next() : null;
+        return new(Ended(tokens.String().ToUtf8()), modifier, position);
+    }
+
+    /// <summary>What both a file and a message can contain.</summary>
+    private bool TakeMember(ProtoScope scope, int depth)
+    {
+        if (tokens.Take("message"))
+        {
+            scope.Messages.Add(ReadMessage(depth + 1));
+        }
+        else if (tokens.Take("enum"))
+        {
+            scope.Enums.Add(ReadEnum());
+        }
+        else if (tokens.Take("extend"))
+        {
+            var extendee = TypeName();
+            ReadBlock(new ProtoOneof(), () => scope.Extensions.Add(ReadField(scope, extendee: extendee)));
+        }
+        else
+        {
+            return TakeOption(scope);
+        }
+
+        return true;
+    }
+
+    private ProtoMessage ReadMessage(int depth)
+    {
+        RequireDepth(depth);
+        var message = new ProtoMessage { Position = tokens.Position, Name = tokens.Identifier() };
+        ReadBlock(message, () =>
+        {
+            if (TakeMember(message, depth)) return;
+            if (tokens.Take("reserved"))
+            {
+                ReadReserved(message.Reserved, ProtoField.NumberMax);
+            }
+            else if (tokens.Take("extensions"))
+            {
+                ReadRanges(message.ExtensionRanges, ProtoField.NumberMax);
+                Ended(ReadOptionList());
+            }
+            else if (tokens.Take("oneof"))
+            {
+                var oneof = new ProtoOneof { Position = tokens.Position, Name = tokens.Identifier() };
+                message.Oneofs.Add(oneof);
+                var before = message.Fields.Count;
+                ReadBlock(oneof, () => message.Fields.Add(ReadField(message, oneof)));
+                if (message.Fields.Count == before) throw tokens.Error(oneof.Position, $"the oneof {oneof.Name} has no field");
+            }
+            else
+            {
+                message.Fields.Add(ReadField(message));
+            }
+        });
+        return message;
+    }
+
+    private ProtoField ReadField(ProtoScope scope, ProtoOneof? oneof = null, ProtoTypeName? extendee = null)
+    {
+        var position = tokens.Position;
+        var label = tokens.Current is "optional" or "required" or "repeated" ? tokens.Next() : null;
+        var type = TypeName();
+        var entry = type.Text == "map" && tokens.Current == "<" ? ReadMapEntry(position) : null;
+        var problem = type.Text == "group" && label is not null && _file.Syntax == "proto2" ? "groups are not supported; use a nested message"
+            : entry is not null && (label ?? oneof?.Name ?? extendee?.Text) is not null ? "a map cannot have a label, be in a oneof or be an extension"
+            : oneof is not null && label is not null ? "a field of a oneof cannot have a label"
+            : label == "required" && _file.Syntax != "proto2" ? "only proto2 has required fields"
+            : (label ?? oneof?.Name) is null && entry is null && _file.Syntax == "proto2" && !isPasted && !IsMapEntry(scope)
+                ? "a proto2 field must be optional, required or repeated. For proto3, start the file with syntax = \"proto3\";"
+            : null;
+        if (problem is not null) throw tokens.Error(position, problem);
+
+        var name = tokens.Identifier();
+        if (entry is not null)
+        {
+            scope.Messages.Add(entry);
+            (label, type) = ("repeated", new(entry.Name = ProtoField.EntryNameOf(name), position));
+        }
+
+        tokens.Expect("=");
+        return new()
+        {
+            Position = position, Label = label, Type = type, Name = name, Oneof = oneof, Extendee = extendee,
+            Number = tokens.Integer(), Options = Ended(ReadOptionList()),
+        };
+
+        static bool IsMapEntry(ProtoScope scope) => scope is ProtoMessage { IsMapEntry: true };
+    }
+
+    private ProtoMessage ReadMapEntry(int position)
+    {
+        var entry = new ProtoMessage { Position = position, Options = [new("map_entry", ProtoValue.Word("true"))] };
+        tokens.Expect("<");
+        var key = TypeName();
+        if (!ProtoField.Scalars.Contains(key.Text) || key.Text is "float" or "double" or "bytes")
+            throw tokens.Error(key.Position, $"{key.Text} cannot be the key type of a map");
+        tokens.Expect(",");
+        entry.Fields.Add(new() { Name = "key", Number = 1, Type = key });
+        entry.Fields.Add(new() { Name = "value", Number = 2, Type = TypeName() });
+        tokens.Expect(">");
+        return entry;
+    }
+
+    private ProtoEnum ReadEnum()
+    {
+        var type = new ProtoEnum { Position = tokens.Position, Name = tokens.Identifier() };
+        ReadBlock(type, () =>
+        {
+            if (tokens.Take("reserved"))
+            {
+                ReadReserved(type.Reserved, int.MaxValue);
+                return;
+            }
+
+            var (position, name) = (tokens.Position, tokens.Identifier());
+            tokens.Expect("=");
+            type.Values.Add(new() { Position = position, Name = name, Number = tokens.Integer(), Options = Ended(ReadOptionList()) });
+        });
+        return type;
+    }
+
+    private ProtoService ReadService()
+    {
+        var service = new ProtoService { Position = tokens.Position, Name = tokens.Identifier() };
+        ReadBlock(service, () =>
+        {
+            tokens.Expect("rpc");
+            var (name, input) = (tokens.Identifier(), ReadArgument());
+            tokens.Expect("returns");
+            var method = new ProtoMethod { Name = name, Input = input, Output = ReadArgument() };
+            service.Methods.Add(method);
+            if (!tokens.Take(";")) ReadBlock(method, () => throw tokens.Unexpected("an option"));
+        });
+        return service;
+
+        (ProtoTypeName, bool) ReadArgument()
+        {
+            tokens.Expect("(");
+            var (isStream, type) = (tokens.Take("stream"), TypeName());
+            tokens.Expect(")");
+            return (type, isStream);
+        }
+    }
+
+    private void ReadReserved(ProtoReserved reserved, int max)
+    {
+        if (tokens.Current is ['-' or (>= '0' and <= '9'), ..])
+        {
+            ReadRanges(reserved.Ranges, max);
+        }
+        else
+        {
+            do reserved.Names.Add(tokens.IsAtString ? tokens.String().ToUtf8() : tokens.Identifier());
+            while (tokens.Take(","));
+        }
+
+        tokens.Expect(";");
+    }
+
+    private void ReadRanges(List<(int From, int To)> ranges, int max)
+    {
+        do
+        {
+            var from = tokens.Integer();
+            ranges.Add((from, !tokens.Take("to") ? from : tokens.Take("max") ? max : tokens.Integer()));
+        }
+        while (tokens.Take(","));
+    }
+
+    private void ReadBlock(ProtoElement owner, Action readMember)
+    {
+        tokens.Expect("{");
+        while (!tokens.Take("}"))
+        {
+            if (!TakeOption(owner)) readMember();
+        }
+    }
+
+    /// <summary>Also takes an empty statement.</summary>
+    private bool TakeOption(ProtoElement owner)
+    {
+        if (!tokens.Take("option")) return tokens.Take(";");
+        owner.Options.Add(Ended(ReadOption()));
+        return true;
+    }
+
+    private List<ProtoOption> ReadOptionList()
+    {
+        List<ProtoOption> options = [];
+        if (!tokens.Take("[")) return options;
+        do options.Add(ReadOption());
+        while (tokens.Take(","));
+        tokens.Expect("]");
+        return options;
+    }
+
+    private ProtoOption ReadOption()
+    {
+        var name = new StringBuilder();
+        do name.Append(name.Length > 0 ? "." : "").Append(tokens.Take("(") ? $"({Ended(tokens.DottedName(), ")")})" : tokens.Identifier());
+        while (tokens.Take("."));
+        tokens.Expect("=");
+        return new(name.ToString(), ReadValue(1));
+    }
+
+    /// <summary>A constant, or a message in the text format.</summary>
+    private ProtoValue ReadValue(int depth)
+    {
+        RequireDepth(depth);
+        if (tokens.IsAtString) return tokens.String();
+        List<ProtoOption> parts = [];
+        if (tokens.Current is not ("[" or "{" or "<"))
+        {
+            var sign = tokens.Current is "-" or "+" ? tokens.Next().Trim('+') : "";
+            return ProtoValue.Word(sign + (tokens.Current is [>= '0' and <= '9', ..] or ['.', _, ..] ? tokens.Next() : tokens.DottedName()));
+        }
+
+        var close = tokens.Next() switch { "[" => "]", "{" => "}", _ => ">" };
+        while (!tokens.Take(close))
+        {
+            var name = close == "]" ? "" : tokens.Take("[") ? $"[{Ended(tokens.DottedName(), "]")}]" : tokens.Identifier();
+            tokens.Take(":");
+            parts.Add(new(name, ReadValue(depth + 1)));
+            _ = tokens.Take(",") || tokens.Take(";");
+        }
+
+        return new(close == "]" ? ProtoValueKind.List : ProtoValueKind.Message, "", parts);
+    }
+
+    private ProtoTypeName TypeName()
+    {
+        var position = tokens.Position;
+        return new(tokens.DottedName(), position);
+    }
+
+    private T Ended<T>(T value, string end = ";")
+    {
+        tokens.Expect(end);
+        return value;
+    }
+
+    private void RequireDepth(int depth)
+    {
+        if (depth > SchemaLimits.ProtobufDepthMax) throw tokens.Error(tokens.Position, $"the nesting is too deep (more than {SchemaLimits.ProtobufDepthMax} levels)");
+    }
+}

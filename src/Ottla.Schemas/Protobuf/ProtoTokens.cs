@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Text;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>The tokens of a .proto file, read one at a time. Comments are skipped.</summary>
+internal sealed class ProtoTokens
+{
+    private readonly string _text;
+    private int _end;
+
+    public ProtoTokens(string text)
+    {
+        _text = text;
+        Advance();
+    }
+
+    /// <summary>A word, a string with its quotes, or a symbol. Empty at the end.</summary>
+    public string Current { get; private set; } = "";
+
+    /// <summary>The offset of the current token.</summary>
+    public int Position { get; private set; }
+
+    public bool IsAtString => Current is ['"' or '\'', ..];
+
+    public SchemaException Error(int position, string problem) => SchemaException.At("Protobuf", _text.AsSpan(0, position), problem);
+
+    public SchemaException Unexpected(string wanted) =>
+        Error(Position, $"expected {wanted} but found {(Current.Length == 0 ? "the end of the text" : $"'{SchemaException.Excerpt(Current)}'")}");
+
+    public string Next()
+    {
+        var token = Current;
+        Advance();
+        return token;
+    }
+
+    public bool Take(string token)
+    {
+        if (Current != token) return false;
+        Advance();
+        return true;
+    }
+
+    public void Expect(string token)
+    {
+        if (!Take(token)) throw Unexpected($"'{token}'");
+    }
+
+    public string Identifier() => Current is [var first, ..] && (char.IsAsciiLetter(first) || first == '_') ? Next() : throw Unexpected("a name");
+
+    /// <summary>Identifiers with dots between them, and perhaps one in front.</summary>
+    public string DottedName()
+    {
+        var name = new StringBuilder(Take(".") ? "." : "").Append(Identifier());
+        while (Take(".")) name.Append('.').Append(Identifier());
+        return name.ToString();
+    }
+
+    public int Integer()
+    {
+        var sign = Take("-") ? "-" : "";
+        if (ParseInteger(sign + Current) is not { } number || number < int.MinValue || number > int.MaxValue) throw Unexpected("a number");
+        Advance();
+        return (int)number;
+    }
+
+    /// <summary>Decimal, hexadecimal or octal; null if the word is none of these.</summary>
+    public static Int128? ParseInteger(string word)
+    {
+        var digits = word.TrimStart('-');
+        var radix = digits is ['0', 'x' or 'X', _, ..] ? 16 : digits is ['0', ..] ? 8 : 10;
+        if (digits.Length is 0 or > 24) return null;
+        Int128 number = 0;
+        foreach (var digit in digits[(radix == 16 ? 2 : 0)..])
+        {
+            if (DigitOf(digit) is var value && value >= radix) return null;
+            number = (number * radix) + value;
+        }
+
+        return word[0] == '-' ? -number : number;
+    }
+
+    /// <summary>Adjacent strings are one.</summary>
+    public ProtoValue String()
+    {
+        if (!IsAtString) throw Unexpected("a string");
+        var bytes = new List<byte>();
+        for (; IsAtString; Advance()) Unescape(Encoding.UTF8.GetBytes(Current[1..^1]), bytes);
+        return ProtoValue.Bytes([.. bytes]);
+    }
+
+    private void Unescape(byte[] text, List<byte> bytes)
+    {
+        for (var at = 0; at < text.Length;)
+        {
+            var letter = (char)text[at++];
+            if (letter != '\\') bytes.Add((byte)letter);
+            else if (text[at] is >= (byte)'0' and <= (byte)'7') bytes.Add((byte)Digits(8, 3));
+            else if ((letter = (char)text[at++]) is 'x' or 'X') bytes.Add((byte)Digits(16, 2));
+            else if (letter is 'u' or 'U') bytes.AddRange(Utf8Of(Digits(16, letter == 'u' ? 4 : 8)));
+            else bytes.Add((byte)("abfnrtv".IndexOf(letter, StringComparison.Ordinal) is >= 0 and var known ? "\a\b\f\n\r\t\v"[known] : letter));
+
+            int Digits(int radix, int countMax)
+            {
+                var (start, value) = (at, 0);
+                while (at < text.Length && at - start < countMax && DigitOf((char)text[at]) < radix) value = (value * radix) + DigitOf((char)text[at++]);
+                return at > start ? value : throw Error(Position, "the string has an invalid escape sequence");
+            }
+        }
+    }
+
+    private static byte[] Utf8Of(int codePoint) => Encoding.UTF8.GetBytes($"{(Rune.TryCreate(codePoint, out var rune) ? rune : Rune.ReplacementChar)}");
+
+    private static int DigitOf(char digit) => char.IsAsciiHexDigit(digit) ? int.Parse([digit], NumberStyles.HexNumber, CultureInfo.InvariantCulture) : int.MaxValue;
+
+    private void Advance()
+    {
+        SkipSpace();
+        Position = _end;
+        if (_end < _text.Length)
+        {
+            var first = _text[_end++];
+            if (first is '"' or '\'') SkipString(first);
+            else if (char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Peek()))) SkipNumber();
+            else if (IsWordPart(first)) while (IsWordPart(Peek())) _end++;
+            else if (char.IsLowSurrogate(Peek())) _end++;
+        }
+
+        Current = _text[Position.._end];
+    }
+
+    private void SkipNumber()
+    {
+        while (IsWordPart(Peek()) || Peek() == '.' || (Peek() is '+' or '-' && _text[_end - 1] is 'e' or 'E')) _end++;
+    }
+
+    private void SkipString(char quote)
+    {
+        for (; Peek() != quote; _end += Peek() == '\\' ? 2 : 1)
+        {
+            if (_end >= _text.Length || Peek() == '\n') throw Error(Position, "the string is not closed");
+        }
+
+        _end++;
+    }
+
+    private void SkipSpace()
+    {
+        while (true)
+        {
+            while (char.IsWhiteSpace(Peek())) _end++;
+            var rest = _text.AsSpan(_end);
+            if (rest.StartsWith("//")) _end += rest.IndexOf('\n') is >= 0 and var line ? line : rest.Length;
+            else if (rest.StartsWith("/*")) _end += rest[2..].IndexOf("*/") is >= 0 and var close ? close + 4 : throw Error(_end, "the comment is not closed");
+            else return;
+        }
+    }
+
+    private char Peek() => _end < _text.Length ? _text[_end] : '\0';
+
+    private static bool IsWordPart(char letter) => char.IsAsciiLetterOrDigit(letter) || letter == '_';
+}

@@ -1,0 +1,88 @@
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>The rules that Confluent publishes for Protobuf, which follow "Updating A Message Type" in Protobuf's language guide.</summary>
+internal sealed class ProtobufCompatibility(Comparison comparison)
+{
+    public void Compare(ProtoFile reader, ProtoFile writer)
+    {
+        if (reader.FullName != writer.FullName) Differs("PACKAGE_CHANGED", "package", "package", $"'{reader.FullName}'", $"'{writer.FullName}'");
+        else CompareScopes(reader, writer);
+    }
+
+    private void CompareScopes(ProtoScope reader, ProtoScope writer)
+    {
+        var readable = reader.Messages.ToDictionary(message => message.Name);
+        foreach (var written in writer.Messages.Where(message => !message.IsMapEntry))
+        {
+            if (readable.TryGetValue(written.Name, out var read))
+            {
+                CompareMessages(read, written);
+                CompareScopes(read, written);
+            }
+            else
+            {
+                comparison.Report("MESSAGE_REMOVED", written.FullName, $"the message of {comparison.Writer} is missing in {comparison.Reader}");
+            }
+        }
+    }
+
+    private void CompareMessages(ProtoMessage reader, ProtoMessage writer) => comparison.Visit(reader, writer, () =>
+    {
+        foreach (var field in reader.Fields)
+        {
+            var written = writer.ByNumber.GetValueOrDefault(field.Number);
+            if (field.IsRequired && written is not { IsRequired: true })
+                comparison.Report("REQUIRED_FIELD_ADDED", PathOf(reader, field), $"field {field.Number} is required in {comparison.Reader} but not in {comparison.Writer}");
+            if (written is not null) CompareFields(field, written, PathOf(reader, field));
+        }
+
+        var oneofs = reader.Oneofs.Select(oneof => oneof.Name).ToHashSet();
+        foreach (var field in writer.Fields.Where(field => !reader.ByNumber.ContainsKey(field.Number)))
+        {
+            var code = field.IsRequired ? "REQUIRED_FIELD_REMOVED" : field.Oneof is not null && oneofs.Contains(field.Oneof.Name) ? "ONEOF_FIELD_REMOVED" : null;
+            if (code is not null) comparison.Report(code, PathOf(writer, field), $"field {field.Number} of {comparison.Writer} is missing in {comparison.Reader}");
+        }
+
+        foreach (var oneof in reader.Fields.Where(field => field.Oneof is not null).GroupBy(field => field.Oneof!)) CompareOneof(oneof, reader, writer);
+    });
+
+    /// <summary>The reader keeps only one field of a oneof, so the writer must not be able to set two.</summary>
+    private void CompareOneof(IGrouping<ProtoOneof, ProtoField> oneof, ProtoMessage reader, ProtoMessage writer)
+    {
+        var written = oneof.Select(field => writer.ByNumber.GetValueOrDefault(field.Number)).OfType<ProtoField>().ToList();
+        var existed = writer.Oneofs.Exists(known => known.Name == oneof.Key.Name);
+        var moved = written.FindAll(field => field.Oneof?.Name != oneof.Key.Name);
+        if (existed ? moved.Count == 0 : written.Select(field => field.Oneof ?? (ProtoElement)field).Distinct().Count() < 2) return;
+        comparison.Report(existed ? "FIELD_MOVED_TO_EXISTING_ONEOF" : "MULTIPLE_FIELDS_MOVED_TO_ONEOF", PathOf(reader, oneof.Key),
+            $"{SchemaException.Excerpt(string.Join(", ", moved.Select(field => field.Name)))} must be set alone in {comparison.Reader} but not in {comparison.Writer}");
+    }
+
+    private void CompareFields(ProtoField reader, ProtoField writer, string path)
+    {
+        if (EncodingOf(reader) != EncodingOf(writer))
+            Differs((reader.Message ?? writer.Message) is null ? "FIELD_SCALAR_KIND_CHANGED" : "FIELD_KIND_CHANGED", path, "type", reader.Type.Text, writer.Type.Text);
+        else if (reader.IsRepeated != writer.IsRepeated && reader.WireType != 2)
+            Differs("FIELD_NUMERIC_LABEL_CHANGED", path, "field", reader.IsRepeated ? "repeated" : "singular", writer.IsRepeated ? "repeated" : "singular");
+        else if (reader.Message is not null && !reader.IsMap && !writer.IsMap && reader.Type.FullName != writer.Type.FullName)
+            Differs("FIELD_NAMED_TYPE_CHANGED", path, "type", reader.Message.FullName, writer.Message!.FullName);
+        else if (reader.Message is not null)
+            CompareMessages(reader.Message, writer.Message!);
+    }
+
+    private void Differs(string code, string path, string what, string read, string written) =>
+        comparison.Report(code, path, $"the {what} is {read} in {comparison.Reader} but {written} in {comparison.Writer}");
+
+    private static string PathOf(ProtoMessage message, ProtoElement member) => $"{message.FullName}.{member.Name}";
+
+    /// <summary>Types with the same result can replace each other.</summary>
+    private static string EncodingOf(ProtoField field) => field.Kind switch
+    {
+        "int32" or "uint32" or "int64" or "uint64" or "bool" or "enum" => "varint",
+        "sint32" or "sint64" => "zigzag",
+        "sfixed32" or "sfixed64" => field.Kind[1..],
+        "string" => "bytes",
+        var kind => kind,
+    };
+}

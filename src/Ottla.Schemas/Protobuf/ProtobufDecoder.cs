@@ -1,0 +1,180 @@
+using System.Text.Json.Nodes;
+using Ottla.Schemas.Values;
+using static Ottla.Schemas.Values.JsonValues;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>Converts one value in Protobuf's wire format to JSON. Fields have the names of the file, and unknown ones are left out.</summary>
+/// <param name="addsDefaults">Adds the values that the wire format omits.</param>
+internal sealed class ProtobufDecoder(bool addsDefaults = true)
+{
+    /// <summary>Each candidate may cost one pass over the value.</summary>
+    public const int CandidatesMax = 16;
+
+    /// <summary>Declared fields of all messages in one value. Default values take memory but no bytes on the wire.</summary>
+    private const int DeclaredFieldsMax = 5 * ItemsMax;
+
+    private int _items;
+    private int _declaredFields;
+    private int _unknownFields;
+
+    /// <exception cref="InvalidDataException">The value does not match the type.</exception>
+    public JsonObject Decode(ProtoMessage message, ReadOnlySpan<byte> value) => Decode(message, value, 0, []);
+
+    /// <summary>Uses the first candidate with the fewest unknown fields.</summary>
+    public static JsonObject DecodeBestFit(List<ProtoMessage> candidates, ReadOnlySpan<byte> value)
+    {
+        JsonObject? best = null;
+        var fewestUnknown = int.MaxValue;
+        foreach (var candidate in candidates)
+        {
+            try
+            {
+                var decoder = new ProtobufDecoder();
+                var decoded = decoder.Decode(candidate, value);
+                if (decoder._unknownFields == 0) return decoded;
+                // With no known field, the result would be nothing but default values.
+                if (decoder._items > 1 && decoder._unknownFields < fewestUnknown) (best, fewestUnknown) = (decoded, decoder._unknownFields);
+            }
+            catch (InvalidDataException)
+            {
+                // Try the next candidate.
+            }
+        }
+
+        return best ?? throw new InvalidDataException("No message type matches the value.");
+    }
+
+    /// <summary>Struct, ListValue and Value have one field, which is the JSON that they represent.</summary>
+    public static bool IsPlainJson(ProtoMessage message) => message.FullName is "google.protobuf.Struct" or "google.protobuf.ListValue" or "google.protobuf.Value";
+
+    public static (int Number, int WireType) ReadTag(ref BinaryCursor cursor)
+    {
+        var tag = cursor.Varint();
+        return tag >> 3 is 0 or > int.MaxValue ? throw new InvalidDataException("There is no such field.") : ((int)(tag >> 3), (int)(tag & 7));
+    }
+
+    public static void Skip(ref BinaryCursor cursor, int wire)
+    {
+        switch (wire)
+        {
+            case 0: cursor.Varint(); break;
+            case 1: cursor.Take(8); break;
+            case 2: cursor.Take((long)cursor.Varint()); break;
+            case 5: cursor.Take(4); break;
+            default: throw new InvalidDataException("The value is not Protobuf.");
+        }
+    }
+
+    /// <summary>Merges the fields into <paramref name="result"/>: an embedded message may come in several parts.</summary>
+    private JsonObject Decode(ProtoMessage message, ReadOnlySpan<byte> bytes, int depth, JsonObject result)
+    {
+        if (depth > DepthMax) throw new InvalidDataException("The value is too deep.");
+        Count();
+        var cursor = new BinaryCursor(bytes);
+        Dictionary<ProtoOneof, string>? oneofs = null;
+        while (!cursor.IsAtEnd)
+        {
+            var (number, wire) = ReadTag(ref cursor);
+            if (!message.ByNumber.TryGetValue(number, out var field))
+            {
+                _unknownFields++;
+                Skip(ref cursor, wire);
+            }
+            else if (field.IsMap && addsDefaults)
+            {
+                var entry = (JsonObject)Value(field, wire, ref cursor, depth)!;
+                if (result[field.Name] is not JsonObject map) result[field.Name] = map = [];
+                var value = entry["value"];
+                entry.Remove("value");
+                map[entry["key"]?.ToString() ?? ""] = value;
+            }
+            else if (!field.IsRepeated)
+            {
+                if (field.Oneof is not null)
+                {
+                    oneofs ??= [];
+                    if (oneofs.TryGetValue(field.Oneof, out var previous) && previous != field.Name) result.Remove(previous);
+                    oneofs[field.Oneof] = field.Name;
+                }
+
+                var value = Value(field, wire, ref cursor, depth, result[field.Name] as JsonObject);
+                if (value?.Parent is null) result[field.Name] = value;
+            }
+            else
+            {
+                if (result[field.Name] is not JsonArray list) result[field.Name] = list = [];
+                if (wire != 2 || field.WireType == 2) list.Add(Value(field, wire, ref cursor, depth));
+                else
+                {
+                    var packed = new BinaryCursor(cursor.Take((long)cursor.Varint()));
+                    while (!packed.IsAtEnd) list.Add(Value(field, field.WireType, ref packed, depth));
+                }
+            }
+        }
+
+        return addsDefaults ? AddDefaults(message, result) : result;
+    }
+
+    /// <summary>Also puts the fields in declaration order.</summary>
+    private JsonObject AddDefaults(ProtoMessage message, JsonObject result)
+    {
+        _declaredFields += message.Fields.Count;
+        if (_declaredFields > DeclaredFieldsMax) throw new InvalidDataException("The value has too many fields.");
+        var present = result.ToDictionary();
+        result.Clear();
+        foreach (var field in message.Fields)
+        {
+            if (present.Remove(field.Name, out var value)) result[field.Name] = value;
+            else if (field.IsMap) result[field.Name] = new JsonObject();
+            else if (field.IsRepeated) result[field.Name] = new JsonArray();
+            else if (field.IsImplicit && field.Message is null) result[field.Name] = Default(field);
+        }
+
+        return result;
+    }
+
+    private static JsonValue Default(ProtoField field) => field.Kind switch
+    {
+        "string" or "bytes" => JsonValue.Create(""),
+        "bool" => JsonValue.Create(false),
+        "enum" => JsonValue.Create(field.Enum!.NameOf(0)),
+        _ => JsonValue.Create(0),
+    };
+
+    private JsonNode? Value(ProtoField field, int wire, ref BinaryCursor cursor, int depth, JsonObject? earlier = null)
+    {
+        if (wire != field.WireType) throw new InvalidDataException($"The field {field.Name} is not of type {field.Type.Text}.");
+        Count();
+        switch (field.Kind)
+        {
+            case "int32": return JsonValue.Create((int)cursor.Varint());
+            case "uint32": return JsonValue.Create((uint)cursor.Varint());
+            case "int64": return JsonValue.Create((long)cursor.Varint());
+            case "uint64": return JsonValue.Create(cursor.Varint());
+            case "sint32" or "sint64": return JsonValue.Create(cursor.ZigZag());
+            case "bool": return JsonValue.Create(cursor.Varint() != 0);
+            case "fixed32": return JsonValue.Create(cursor.Fixed32());
+            case "sfixed32": return JsonValue.Create((int)cursor.Fixed32());
+            case "fixed64": return JsonValue.Create(cursor.Fixed64());
+            case "sfixed64": return JsonValue.Create((long)cursor.Fixed64());
+            case "float": return Number(BitConverter.UInt32BitsToSingle(cursor.Fixed32()));
+            case "double": return Number(BitConverter.UInt64BitsToDouble(cursor.Fixed64()));
+            case "string": return JsonValue.Create(Utf8Text(cursor.Take((long)cursor.Varint())));
+            case "bytes": return JsonValue.Create(Convert.ToBase64String(cursor.Take((long)cursor.Varint())));
+            case "enum": return JsonValue.Create(field.Enum!.NameOf((int)cursor.Varint()));
+        }
+
+        var bytes = cursor.Take((long)cursor.Varint());
+        if (!addsDefaults || !IsPlainJson(field.Message!)) return Decode(field.Message!, bytes, depth + 1, earlier ?? []);
+        var wrapper = Decode(field.Message!, bytes, depth + 1, []);
+        var (name, value) = wrapper.FirstOrDefault();
+        wrapper.Clear();
+        return name == "null_value" ? null : value;
+    }
+
+    private void Count()
+    {
+        if (++_items > ItemsMax) throw new InvalidDataException("The value has too many items.");
+    }
+}

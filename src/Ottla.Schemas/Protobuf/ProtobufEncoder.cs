@@ -1,0 +1,111 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Ottla.Schemas.Values;
+using static Ottla.Schemas.Values.JsonValues;
+
+namespace Ottla.Schemas.Protobuf;
+
+/// <summary>Converts JSON to Protobuf's wire format. It takes what the decoder returns, and also camel-case names and quoted integers.</summary>
+internal static class ProtobufEncoder
+{
+    /// <exception cref="InvalidDataException">The value does not match the type.</exception>
+    public static BinaryOutput Encode(ProtoMessage message, JsonElement value, string path = "$")
+    {
+        if (value.ValueKind != JsonValueKind.Object) throw new InvalidDataException(Expected(path, message.FullName, value));
+        var output = new BinaryOutput();
+        var given = new HashSet<ProtoElement>();
+        foreach (var member in value.EnumerateObject())
+        {
+            var name = member.Name;
+            var field = message.Fields.Find(field => field.Name == name)
+                ?? message.Fields.Find(field => (field.Option("json_name")?.ToUtf8() ?? ProtoField.CamelCase(field.Name)) == name)
+                ?? throw new InvalidDataException($"{path}.{name}: {message.FullName} has no such field.");
+            if (member.Value.ValueKind == JsonValueKind.Null && (field.IsRepeated || field.Message?.FullName != "google.protobuf.Value")) continue;
+            if (!given.Add(field) || (field.Oneof is { } oneof && !given.Add(oneof)))
+                throw new InvalidDataException($"{path}.{name}: the field, or another field of its oneof, is already set.");
+            WriteField(output, field, member.Value, $"{path}.{name}");
+        }
+
+        return message.Fields.Find(field => field.IsRequired && !given.Contains(field)) is { } missing
+            ? throw new InvalidDataException($"{path}.{missing.Name}: the field is required.")
+            : output;
+    }
+
+    public static void WriteField(BinaryOutput output, ProtoField field, JsonElement value, string path)
+    {
+        if (field.IsMap && value.ValueKind == JsonValueKind.Object)
+        {
+            var (key, item) = (field.Message!.Fields[0], field.Message.Fields[1]);
+            foreach (var member in value.EnumerateObject())
+            {
+                var entry = new BinaryOutput();
+                var keyJson = JsonElement.Parse(key.Kind == "bool" && member.Name is "true" or "false" ? member.Name : $"\"{JsonEncodedText.Encode(member.Name)}\"");
+                WriteField(entry, key, keyJson, path);
+                WriteField(entry, item, member.Value, $"{path}.{member.Name}");
+                output.Field(field.Number, entry.Written);
+            }
+        }
+        else if (!field.IsRepeated)
+        {
+            WriteValue(output.Tag(field.Number, field.WireType), field, value, path);
+        }
+        else
+        {
+            if (value.ValueKind != JsonValueKind.Array) throw new InvalidDataException(Expected(path, field.IsMap ? "an object" : "an array", value));
+            var packed = field.IsPacked ? new BinaryOutput() : null;
+            foreach (var (index, item) in value.EnumerateArray().Index()) WriteValue(packed ?? output.Tag(field.Number, field.WireType), field, item, $"{path}[{index}]");
+            if (packed is { Written.Length: > 0 }) output.Field(field.Number, packed.Written);
+        }
+    }
+
+    private static void WriteValue(BinaryOutput output, ProtoField field, JsonElement value, string path)
+    {
+        var text = value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+        _ = field.Kind switch
+        {
+            "message" => Delimited(output, Message(field.Message!, value, path).Written),
+            "string" when text is not null => Delimited(output, Encoding.UTF8.GetBytes(text)),
+            "bytes" when text is not null && Base64.IsValid(text) => Delimited(output, Convert.FromBase64String(text)),
+            "bool" when value.ValueKind is JsonValueKind.True or JsonValueKind.False => output.Varint(value.GetBoolean() ? 1UL : 0),
+            "float" when RealOf(value) is { } real => output.Fixed32(BitConverter.SingleToUInt32Bits((float)real)),
+            "double" when RealOf(value) is { } real => output.Fixed64(BitConverter.DoubleToUInt64Bits(real)),
+            "enum" when field.Enum!.Values.Find(known => known.Name == text) is { } known => output.Varint((ulong)known.Number),
+            "sint32" or "sint64" when Integer(field.Kind, value) is { } number => output.ZigZag((long)number),
+            "fixed32" or "sfixed32" when Integer(field.Kind, value) is { } number => output.Fixed32((uint)number),
+            "fixed64" or "sfixed64" when Integer(field.Kind, value) is { } number => output.Fixed64((ulong)number),
+            "int32" or "int64" or "uint32" or "uint64" or "enum" when Integer(field.Kind, value) is { } number => output.Varint((ulong)number),
+            _ => throw new InvalidDataException(Expected(path, field.Kind == "bytes" ? "Base64" : field.Type.Text, value)),
+        };
+    }
+
+    private static BinaryOutput Message(ProtoMessage message, JsonElement value, string path)
+    {
+        if (!ProtobufDecoder.IsPlainJson(message)) return Encode(message, value, path);
+        var number = message.Name != "Value" ? 1 : value.ValueKind switch
+        {
+            JsonValueKind.Null => 1,
+            JsonValueKind.Number => 2,
+            JsonValueKind.String => 3,
+            JsonValueKind.Object => 5,
+            JsonValueKind.Array => 6,
+            _ => 4,
+        };
+        var output = new BinaryOutput();
+        if (message.Name == "Value" && number == 1) return output.Field(number, 0);
+        WriteField(output, message.ByNumber.GetValueOrDefault(number) ?? throw new InvalidDataException(Expected(path, message.FullName, value)), value, path);
+        return output;
+    }
+
+    /// <summary>Null unless it is an integer in the range of the type.</summary>
+    private static Int128? Integer(string kind, JsonElement value)
+    {
+        if (!Int128.TryParse(value.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)) return null;
+        var bits = kind.EndsWith("64", StringComparison.Ordinal) ? 64 : 32;
+        var min = kind[0] is 'u' or 'f' ? 0 : -(Int128.One << (bits - 1));
+        return number >= min && number < min + (Int128.One << bits) ? number : null;
+    }
+
+    private static BinaryOutput Delimited(BinaryOutput output, ReadOnlySpan<byte> bytes) => output.Varint((ulong)bytes.Length).Raw(bytes);
+}

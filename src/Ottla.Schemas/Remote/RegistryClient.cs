@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Network;
+using Ottla.Network.Http;
+using Ottla.Security.Tls;
+
+namespace Ottla.Schemas.Remote;
+
+/// <summary>A schema registry refused a request, or cannot be reached. The message is for the user.</summary>
+/// <param name="message">What happened.</param>
+/// <param name="status">The HTTP status; 0 if there was no valid response.</param>
+public sealed class RegistryException(string message, int status = 0) : Exception(message)
+{
+    public int Status => status;
+}
+
+/// <summary>Sends requests to Ottla's registry or any other with Confluent's REST API. Any thread.</summary>
+/// <remarks>Each request has a connection of its own, since callers cache schemas. Redirects are not followed.</remarks>
+public sealed class RegistryClient(RegistryEndpoint endpoint, NetworkPlatform platform)
+{
+    public const string ContentType = "application/vnd.schemaregistry.v1+json";
+
+    private const int ResponseBytesMax = 32 << 20;
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
+
+    public static string PathOf(string subject) => $"/subjects/{Uri.EscapeDataString(subject)}";
+
+    /// <inheritdoc cref="Send"/>
+    public Task<T> Get<T>(string path, Func<JsonElement, T> read, CancellationToken cancellation) => Send("GET", path, null, read, cancellation);
+
+    /// <summary>Returns the schema's ID.</summary>
+    /// <exception cref="RegistryException">The request failed.</exception>
+    public Task<int> Register(string subject, SchemaSource source, CancellationToken cancellation) =>
+        Send("POST", $"{PathOf(subject)}/versions", source.ToJson(), json => json.GetProperty("id").GetInt32(), cancellation);
+
+    /// <summary>Sends a request, and converts the JSON of its response.</summary>
+    /// <exception cref="RegistryException">The request failed, or the response does not have the form that the conversion expects.</exception>
+    public async Task<T> Send<T>(string method, string path, JsonNode? body, Func<JsonElement, T> read, CancellationToken cancellation)
+    {
+        using var late = new CancellationTokenSource(_timeout, platform.Time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
+        var status = 0;
+        try
+        {
+            (status, var bytes) = await Exchange(method, path, Encoding.UTF8.GetBytes(body?.ToJsonString() ?? ""), ending.Token).ConfigureAwait(false);
+            var json = JsonElement.Parse(bytes.Span);
+            return status == 200 ? read(json) : throw new RegistryException($"Schema registry: {json.GetProperty("message")}", status);
+        }
+        catch (Exception failure) when (failure is IOException or OperationCanceledException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var why = late.IsCancellationRequested ? $"no response within {_timeout.TotalSeconds:0} s" : failure.Message.TrimEnd('.');
+            throw new RegistryException($"Cannot reach the schema registry at {endpoint}: {why}.");
+        }
+        catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        {
+            throw new RegistryException($"The response from {endpoint} (status {status}) is not that of a schema registry. Check the URL and the credentials.");
+        }
+    }
+
+    private async Task<(int Status, ReadOnlyMemory<byte> Body)> Exchange(string method, string path, byte[] body, CancellationToken cancellation)
+    {
+        var url = endpoint.Url;
+        var plain = await platform.Transport.Connect(url.DnsSafeHost, url.Port, cancellation).ConfigureAwait(false);
+        using var stream = endpoint.Tls is null ? plain : new TlsStream(plain);
+        await using var hangUp = cancellation.Register(stream.Close).ConfigureAwait(false);
+        if (stream is TlsStream secured) await secured.AuthenticateAsClient(endpoint.Tls!(), url.DnsSafeHost).ConfigureAwait(false);
+        var authorization = endpoint.Authorization is { } value ? $"Authorization: {value.ReplaceLineEndings("")}\r\n" : "";
+        var head = $"{method} {url.AbsolutePath.TrimEnd('/')}{path} HTTP/1.1\r\nHost: {url.Authority}\r\n{authorization}Accept: {ContentType}\r\n"
+            + $"Content-Type: {ContentType}\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n";
+        await stream.Send((byte[])[.. Encoding.UTF8.GetBytes(head), .. body]).ConfigureAwait(false);
+        var reader = new HttpReader(stream);
+        var response = await reader.ReadHead().ConfigureAwait(false) ?? throw new IOException("the connection was closed");
+        var bytes = await reader.ReadBody(response, ResponseBytesMax, isResponse: true).ConfigureAwait(false);
+
+        // The caller parses schemas, which must not happen on a thread that polls sockets.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return (int.TryParse(response.StartLine[1], CultureInfo.InvariantCulture, out var status) ? status : 0, bytes);
+    }
+}

@@ -1,0 +1,106 @@
+using System.Text.Json;
+using Ottla.Protocol.Batches;
+using Ottla.Schemas.Text;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Schemas.Remote;
+
+/// <summary>A key or a value that starts with a schema ID, or has one in a header.</summary>
+/// <param name="Id">The ID.</param>
+/// <param name="Payload">The bytes without it.</param>
+/// <param name="IsKey">Or it is a value.</param>
+public readonly record struct FramedField(SchemaId Id, ReadOnlyMemory<byte> Payload, bool IsKey)
+{
+    /// <summary>Null if the field names no schema.</summary>
+    public static FramedField? Of(ReadOnlyMemory<byte> bytes, RecordHeader[] headers, bool isKey)
+    {
+        var name = isKey ? SchemaId.KeyHeader : SchemaId.ValueHeader;
+        if (Array.FindLast(headers, header => header.Key == name).Value is { } header && SchemaId.Read(header) is { } inHeader)
+            return new(inHeader, header.Length == inHeader.Length ? bytes : (byte[])[.. header.AsSpan(inHeader.Length), .. bytes.Span], isKey);
+        return SchemaId.Read(bytes.Span) is { } prefix ? new(prefix, bytes[prefix.Length..], isKey) : null;
+    }
+}
+
+/// <summary>Fetches and parses the schemas of a registry, and remembers them. It belongs to one search or one tool, and is not thread-safe.</summary>
+public sealed class RegistrySchemas(RegistryClient client)
+{
+    /// <summary>More than one topic uses. When it is reached, the cache starts again.</summary>
+    private const int CachedMax = 1_000;
+
+    /// <summary>Binary data, such as keys that are longs, can look like any number of different IDs.</summary>
+    private const int MissesMax = 100;
+
+    private readonly Dictionary<SchemaId, Schema?> _byId = [];
+    private int _keyMisses;
+    private int _valueMisses;
+
+    /// <summary>The field as JSON. Null if the registry does not have its schema, or if it does not match that schema.</summary>
+    /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
+    public async ValueTask<ReadOnlyMemory<byte>?> Decode(FramedField field, CancellationToken cancellation)
+    {
+        var id = field.Id;
+        if (!_byId.TryGetValue(id, out var schema) && (field.IsKey ? _keyMisses : _valueMisses) < MissesMax)
+        {
+            try
+            {
+                var source = await client.Get(id.Id is null ? $"/schemas/guids/{id.Guid}" : $"/schemas/ids/{id.Id}", SourceOf, cancellation).ConfigureAwait(false);
+                schema = await Load(source, cancellation).ConfigureAwait(false);
+            }
+            catch (RegistryException missing) when (missing.Status == 404)
+            {
+                _ = field.IsKey ? ++_keyMisses : ++_valueMisses;
+            }
+
+            if (_byId.Count == CachedMax) _byId.Clear();
+            _byId[id] = schema;
+        }
+
+        return schema?.TryToJson(field.Payload.Span, isRegistered: true);
+    }
+
+    /// <summary>Registers a schema, unless the subject has it already.</summary>
+    /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
+    public async Task<(int Id, Schema Schema)> Register(string subject, SchemaSource source, CancellationToken cancellation) =>
+        (await client.Register(subject, source, cancellation).ConfigureAwait(false), await Load(source, cancellation).ConfigureAwait(false));
+
+    /// <summary>The latest version of a subject.</summary>
+    /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
+    public async Task<(int Id, Schema Schema)> Latest(string subject, CancellationToken cancellation)
+    {
+        var path = $"{RegistryClient.PathOf(subject)}/versions/latest";
+        var (id, source) = await client.Get(path, json => (json.GetProperty("id").GetInt32(), SourceOf(json)), cancellation).ConfigureAwait(false);
+        return (id, await Load(source, cancellation).ConfigureAwait(false));
+    }
+
+    /// <summary>Reads `schemaType`, `schema` and `references` of a response.</summary>
+    public static SchemaSource SourceOf(JsonElement json) => new(
+        (json.TryGetProperty("schemaType", out var format) ? format.GetString() : null) ?? Schema.AvroFormat,
+        json.GetProperty("schema").GetString() ?? "",
+        SchemaReference.ListOf(json.TryGetProperty("references", out var references) ? references : default));
+
+    private async Task<Schema> Load(SchemaSource source, CancellationToken cancellation)
+    {
+        var fetched = new Dictionary<(string, int), SchemaSource>();
+        var pending = new Queue<SchemaReference>(source.References);
+        var characters = 0;
+
+        // Beyond a limit, the loader reports it.
+        while (fetched.Count <= SchemaLimits.ReferencesMax && characters <= SchemaLimits.TotalCharactersMax && pending.TryDequeue(out var next))
+        {
+            if (fetched.ContainsKey((next.Subject, next.Version))) continue;
+            var path = $"{RegistryClient.PathOf(next.Subject)}/versions/{next.Version}?deleted=true";
+            var found = fetched[(next.Subject, next.Version)] = await client.Get(path, SourceOf, cancellation).ConfigureAwait(false);
+            characters += found.Text.Length;
+            foreach (var reference in found.References) pending.Enqueue(reference);
+        }
+
+        try
+        {
+            return SchemaLoader.Load(source, reference => fetched.GetValueOrDefault((reference.Subject, reference.Version)));
+        }
+        catch (SchemaException invalid)
+        {
+            throw new RegistryException($"A schema from the registry cannot be used. {invalid.Message}");
+        }
+    }
+}

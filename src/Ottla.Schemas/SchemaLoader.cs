@@ -1,0 +1,110 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Schemas.Avro;
+using Ottla.Schemas.Json;
+using Ottla.Schemas.Protobuf;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas;
+
+/// <summary>A version of a subject that a schema uses.</summary>
+/// <param name="Name">The full name of an Avro type, the path of a Protobuf import, or the URL in a `$ref`.</param>
+/// <param name="Subject">The subject.</param>
+/// <param name="Version">Its version.</param>
+public sealed record SchemaReference(string Name, string Subject, int Version)
+{
+    /// <summary>Reads the `references` of a request, a response or a record. A missing or null element is an empty list.</summary>
+    /// <exception cref="FormatException">The JSON has another form.</exception>
+    public static SchemaReference[] ListOf(JsonElement json)
+    {
+        try
+        {
+            return json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? [] : [.. json.EnumerateArray().Select(item => new SchemaReference(
+                item.GetProperty("name").GetString() ?? "", item.GetProperty("subject").GetString() ?? "", item.GetProperty("version").GetInt32()))];
+        }
+        catch (Exception invalid) when (invalid is InvalidOperationException or KeyNotFoundException or FormatException)
+        {
+            throw new FormatException("'references' must be an array of objects with a name, a subject and a version.", invalid);
+        }
+    }
+}
+
+/// <summary>A schema as a registry stores it.</summary>
+public sealed record SchemaSource(string Format, string Text, IReadOnlyList<SchemaReference> References)
+{
+    /// <summary>As the body of a request.</summary>
+    public JsonObject ToJson() => new()
+    {
+        ["schemaType"] = Format,
+        ["schema"] = Text,
+        ["references"] = new JsonArray([.. References.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]),
+    };
+}
+
+/// <summary>Parses one schema together with its references, within <see cref="SchemaLimits"/>.</summary>
+public sealed class SchemaLoader
+{
+    private readonly Func<SchemaReference, SchemaSource?> _find;
+
+    /// <summary>Null while a reference is being loaded.</summary>
+    private readonly Dictionary<(string Subject, int Version), Loaded?> _loaded = [];
+    private int _characters;
+
+    private SchemaLoader(Func<SchemaReference, SchemaSource?> find) => _find = find;
+
+    /// <param name="source">The schema.</param>
+    /// <param name="find">Returns null for a reference that does not exist.</param>
+    /// <exception cref="SchemaException">The schema or a reference is invalid, missing or cyclic, or exceeds a limit.</exception>
+    public static Schema Load(SchemaSource source, Func<SchemaReference, SchemaSource?> find) => new SchemaLoader(find).Load(source, 0).Schema;
+
+    /// <summary>Parses what a user pasted: Avro if it is JSON, and otherwise one or more .proto files.</summary>
+    /// <exception cref="SchemaException">The schema is invalid.</exception>
+    public static Schema LoadPasted(string text) =>
+        Clean(text).TrimStart()[0] is '{' or '[' or '"' ? new AvroSchema(Clean(text), []) : ProtobufSchema.ParsePasted(Clean(text));
+
+    private Loaded Load(SchemaSource source, int depth)
+    {
+        var text = Clean(source.Text);
+        if ((_characters += text.Length) > SchemaLimits.TotalCharactersMax)
+            throw new SchemaException($"A schema and its references can have at most {SchemaLimits.TotalCharactersMax} characters together.");
+        var direct = source.References.Select(reference => (reference.Name, Loaded: Load(reference, source.Format, depth + 1))).ToList();
+        var all = new Dictionary<string, Schema>();
+        foreach (var (name, loaded) in direct)
+        {
+            if (!all.TryAdd(name, loaded.Schema) && all[name] != loaded.Schema) throw new SchemaException($"Two references have the name {name}.");
+        }
+
+        foreach (var (name, schema) in direct.SelectMany(reference => reference.Loaded.References)) all.TryAdd(name, schema);
+        return new(source.Format switch
+        {
+            Schema.AvroFormat => new AvroSchema(text, all.Values.Cast<AvroSchema>()),
+            Schema.ProtobufFormat => ProtobufSchema.Parse(text, all.ToDictionary(entry => entry.Key, entry => (ProtobufSchema)entry.Value)),
+            Schema.JsonFormat => new JsonSchema(text, all.ToDictionary(entry => entry.Key, entry => (JsonSchema)entry.Value)),
+            _ => throw new SchemaException($"Invalid schema type {SchemaException.Excerpt(source.Format)}. Use AVRO, PROTOBUF or JSON."),
+        }, all);
+    }
+
+    private Loaded Load(SchemaReference reference, string format, int depth)
+    {
+        var (key, what) = ((reference.Subject, reference.Version), $"version {reference.Version} of subject {SchemaException.Excerpt(reference.Subject)}");
+        if (_loaded.TryGetValue(key, out var known)) return known ?? throw new SchemaException($"The references are cyclic: {what} refers to itself.");
+        if (depth > SchemaLimits.ReferenceDepthMax || _loaded.Count >= SchemaLimits.ReferencesMax)
+            throw new SchemaException($"A schema can have at most {SchemaLimits.ReferencesMax} references, at most {SchemaLimits.ReferenceDepthMax} levels deep.");
+        var source = _find(reference) ?? throw new SchemaException($"Invalid reference {SchemaException.Excerpt(reference.Name)}: {what} does not exist.");
+        if (source.Format != format) throw new SchemaException($"Invalid reference {SchemaException.Excerpt(reference.Name)}: {what} is {source.Format}, not {format}.");
+        _loaded[key] = null;
+        return (_loaded[key] = Load(source, depth))!;
+    }
+
+    /// <summary>Removes the byte order mark that an editor may have left.</summary>
+    private static string Clean(string text)
+    {
+        if (text.Length > SchemaLimits.CharactersMax) throw new SchemaException($"A schema can have at most {SchemaLimits.CharactersMax} characters.");
+        text = text.TrimStart('\uFEFF');
+        return string.IsNullOrWhiteSpace(text) ? throw new SchemaException("The schema is empty.") : text;
+    }
+
+    /// <param name="Schema">The schema.</param>
+    /// <param name="References">Direct and indirect ones, by name.</param>
+    private sealed record Loaded(Schema Schema, Dictionary<string, Schema> References);
+}

@@ -1,0 +1,68 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+
+namespace Ottla.Schemas.Text;
+
+/// <summary>Writes JSON without spaces, and escapes only what JSON requires.</summary>
+/// <remarks>Record keys and GUIDs depend on the exact bytes that Confluent's registry writes. Utf8JsonWriter escapes more characters.</remarks>
+public static class CompactJson
+{
+    private static readonly SearchValues<char> _escaped = SearchValues.Create([.. Enumerable.Range(0, ' ').Select(code => (char)code), '"', '\\']);
+
+    public static string Of(JsonElement element, bool sortsKeys = false) => new StringBuilder().AppendJson(element, sortsKeys).ToString();
+
+    /// <summary>Whether the bytes are exactly one JSON value.</summary>
+    public static bool IsJson(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(bytes);
+            return reader.Read() && reader.TrySkip() && !reader.Read();
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    public static StringBuilder AppendQuoted(this StringBuilder output, string text)
+    {
+        output.Append('"');
+        var rest = text.AsSpan();
+        for (int at; (at = rest.IndexOfAny(_escaped)) >= 0; rest = rest[(at + 1)..])
+        {
+            var known = "\"\\\b\t\n\f\r".IndexOf(rest[at], StringComparison.Ordinal);
+            output.Append(rest[..at]).Append('\\');
+            if (known >= 0) output.Append("\"\\btnfr"[known]);
+            else output.Append(CultureInfo.InvariantCulture, $"u{(int)rest[at]:X4}");
+        }
+
+        return output.Append(rest).Append('"');
+    }
+
+    internal static StringBuilder AppendJson(this StringBuilder output, JsonElement element, bool sortsKeys) => element.ValueKind switch
+    {
+        JsonValueKind.Object => output.AppendList('{', Members(element, sortsKeys), '}',
+            member => output.AppendQuoted(member.Name).Append(':').AppendJson(member.Value, sortsKeys)),
+        JsonValueKind.Array => output.AppendList('[', element.EnumerateArray(), ']', item => output.AppendJson(item, sortsKeys)),
+        JsonValueKind.String => output.AppendQuoted(element.GetString()!),
+        _ => output.Append(element.GetRawText()),
+    };
+
+    internal static IEnumerable<JsonProperty> Members(JsonElement element, bool sortsKeys) =>
+        sortsKeys ? element.EnumerateObject().OrderBy(member => member.Name, StringComparer.Ordinal) : element.EnumerateObject();
+
+    internal static StringBuilder AppendList<T>(this StringBuilder output, char open, IEnumerable<T> items, char close, Action<T> append)
+    {
+        var start = output.Append(open).Length;
+        foreach (var item in items)
+        {
+            if (output.Length > start) output.Append(',');
+            append(item);
+        }
+
+        return output.Append(close);
+    }
+}

@@ -1,0 +1,59 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+
+namespace Ottla.Schemas.Text;
+
+/// <summary>A schema in JSON, which knows the position of each of its elements.</summary>
+internal sealed class JsonSource
+{
+    private static readonly JsonDocumentOptions _options = new() { MaxDepth = SchemaLimits.JsonDepthMax, CommentHandling = JsonCommentHandling.Skip };
+
+    private readonly string _format;
+    private readonly byte[] _bytes;
+
+    /// <exception cref="SchemaException">The text is not JSON.</exception>
+    public JsonSource(string format, string text)
+    {
+        (_format, _bytes) = (format, Encoding.UTF8.GetBytes(text));
+        try
+        {
+            Root = JsonDocument.Parse(_bytes, _options).RootElement;
+        }
+        catch (JsonException invalid)
+        {
+            var start = 0;
+            for (var line = 0; line < invalid.LineNumber; line++) start += _bytes.AsSpan(start).IndexOf((byte)'\n') + 1;
+            throw ErrorAt(start + (int)(invalid.BytePositionInLine ?? 0), invalid.Message.Split(" LineNumber:")[0].TrimEnd('.'));
+        }
+
+        if (text.Contains("\\u", StringComparison.Ordinal)) RequireValidEscapes();
+    }
+
+    public JsonElement Root { get; }
+
+    /// <summary>Identifies an element.</summary>
+    public int OffsetOf(JsonElement element) => _bytes.AsSpan().Overlaps(JsonMarshal.GetRawUtf8Value(element), out var offset) ? offset : 0;
+
+    public SchemaException Error(JsonElement element, string problem) => ErrorAt(OffsetOf(element), problem);
+
+    private SchemaException ErrorAt(int offset, string problem) =>
+        SchemaException.At(_format, Encoding.UTF8.GetString(_bytes, 0, Math.Min(offset, _bytes.Length)), problem);
+
+    /// <summary>The parser accepts half a surrogate pair, and throws only when the string is read.</summary>
+    private void RequireValidEscapes()
+    {
+        var reader = new Utf8JsonReader(_bytes, new JsonReaderOptions { MaxDepth = _options.MaxDepth, CommentHandling = _options.CommentHandling });
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader.ValueIsEscaped) reader.GetString();
+            }
+        }
+        catch (InvalidOperationException)
+        {
+            throw ErrorAt((int)reader.TokenStartIndex, "the string has an unpaired surrogate");
+        }
+    }
+}

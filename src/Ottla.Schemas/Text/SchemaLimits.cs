@@ -1,0 +1,22 @@
+namespace Ottla.Schemas.Text;
+
+/// <summary>Bounds on the time, memory and stack that one schema can take.</summary>
+public static class SchemaLimits
+{
+    /// <summary>Confluent's registry stores a schema in one record, which has 1 MB by default.</summary>
+    public const int CharactersMax = 2_000_000;
+
+    /// <summary>Of JSON arrays and objects. One level of Avro records takes three or four.</summary>
+    public const int JsonDepthMax = 256;
+
+    /// <summary>Of Protobuf messages and option values. protoc stops at 32.</summary>
+    public const int ProtobufDepthMax = 64;
+
+    /// <summary>Direct and indirect references of one schema.</summary>
+    public const int ReferencesMax = 1_000;
+
+    public const int ReferenceDepthMax = 100;
+
+    /// <summary>Of a schema together with all that it references.</summary>
+    public const int TotalCharactersMax = 10 * CharactersMax;
+}

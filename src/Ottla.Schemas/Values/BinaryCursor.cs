@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+
+namespace Ottla.Schemas.Values;
+
+/// <summary>Goes through a binary value; whatever reaches beyond its end is an <see cref="InvalidDataException"/>.</summary>
+internal ref struct BinaryCursor(ReadOnlySpan<byte> rest)
+{
+    private ReadOnlySpan<byte> _rest = rest;
+
+    public readonly bool IsAtEnd => _rest.IsEmpty;
+
+    public readonly ReadOnlySpan<byte> Rest => _rest;
+
+    public ReadOnlySpan<byte> Take(long count)
+    {
+        if (count < 0 || count > _rest.Length) throw new InvalidDataException("The value ends too early.");
+        var taken = _rest[..(int)count];
+        _rest = _rest[(int)count..];
+        return taken;
+    }
+
+    /// <summary>Seven bits a byte, the lowest first.</summary>
+    public ulong Varint()
+    {
+        var value = 0UL;
+        for (var shift = 0; shift < 70; shift += 7)
+        {
+            var part = Take(1)[0];
+            value |= (ulong)(part & 0x7F) << shift;
+            if (part < 0x80) return value;
+        }
+
+        throw new InvalidDataException("A number has too many bytes.");
+    }
+
+    public long ZigZag() => UnZigZag(Varint());
+
+    public static long UnZigZag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);
+
+    public uint Fixed32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4));
+
+    public ulong Fixed64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8));
+}

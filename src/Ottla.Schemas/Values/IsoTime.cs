@@ -1,0 +1,54 @@
+using System.Globalization;
+
+namespace Ottla.Schemas.Values;
+
+/// <summary>Formats counts since 1970 as ISO 8601. Each method returns null for a value that is out of range (years 1 to 9999).</summary>
+public static class IsoTime
+{
+    private const long SecondsPerDay = 86_400;
+
+    public static string? Date(int days) => Format(days * SecondsPerDay, "yyyy-MM-dd");
+
+    /// <summary>The unit of the count is 10^-digits seconds.</summary>
+    public static string? Timestamp(long count, int digits, string zone)
+    {
+        var (seconds, fraction) = Split(count, digits);
+        return Format(seconds, "yyyy-MM-dd'T'HH:mm:ss") is { } text ? $"{text}.{fraction}{zone}" : null;
+    }
+
+    public static string? TimeOfDay(long count, int digits)
+    {
+        var (seconds, fraction) = Split(count, digits);
+        return seconds is >= 0 and < SecondsPerDay ? $"{Format(seconds, "HH:mm:ss")}.{fraction}" : null;
+    }
+
+    /// <summary>The reverse of the methods above: a date, a time of day or a timestamp as a count. Without a zone it is UTC.</summary>
+    internal static long? Parse(string text, int digits)
+    {
+        // DateTimeOffset has only seven digits, so the fraction is read apart.
+        var dot = text.IndexOf('.', StringComparison.Ordinal);
+        var fraction = dot < 0 ? "" : string.Concat(text.Skip(dot + 1).TakeWhile(char.IsAsciiDigit));
+        var whole = dot < 0 ? text : text.Remove(dot, fraction.Length + 1);
+        if (whole is [_, _, ':', ..]) whole = "1970-01-01T" + whole;
+        string[] formats = ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ssK"];
+        if (fraction.TrimEnd('0').Length > digits
+            || !DateTimeOffset.TryParseExact(whole, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+            return null;
+        var count = (Int128)time.ToUnixTimeSeconds() * (long)Math.Pow(10, digits)
+            + long.Parse("0" + fraction.PadRight(digits, '0')[..digits], CultureInfo.InvariantCulture);
+        return count >= long.MinValue && count <= long.MaxValue ? (long)count : null;
+    }
+
+    private static (long Seconds, string Fraction) Split(long count, int digits)
+    {
+        var perSecond = (long)Math.Pow(10, digits);
+        var (seconds, rest) = Math.DivRem(count, perSecond);
+        if (rest < 0) (seconds, rest) = (seconds - 1, rest + perSecond);
+        return (seconds, rest.ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0'));
+    }
+
+    private static string? Format(long seconds, string format) =>
+        seconds >= DateTimeOffset.MinValue.ToUnixTimeSeconds() && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+            ? DateTimeOffset.FromUnixTimeSeconds(seconds).ToString(format, CultureInfo.InvariantCulture)
+            : null;
+}
