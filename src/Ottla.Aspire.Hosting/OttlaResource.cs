@@ -9,12 +9,19 @@ public sealed class OttlaResource(string name, string command, string workingDir
 {
     internal const string KafkaEndpointName = "tcp";
     internal const string ConsoleEndpointName = "http";
+    internal const string RegistryEndpointName = "registry";
 
     /// <summary>The endpoint that Kafka clients connect to.</summary>
     public EndpointReference PrimaryEndpoint => field ??= new(this, KafkaEndpointName);
 
     /// <summary>The endpoint of the web console, the health checks and the metrics.</summary>
     public EndpointReference ConsoleEndpoint => field ??= new(this, ConsoleEndpointName);
+
+    /// <summary>The endpoint of the schema registry.</summary>
+    public EndpointReference SchemaRegistryEndpoint => field ??= new(this, RegistryEndpointName);
+
+    /// <summary>The URL of the schema registry, for a client's `schema.registry.url`.</summary>
+    public ReferenceExpression SchemaRegistryUrl => ReferenceExpression.Create($"{SchemaRegistryEndpoint.Property(EndpointProperty.Url)}");
 
     /// <summary>The broker's address as `host:port`.</summary>
     public ReferenceExpression ConnectionStringExpression => ReferenceExpression.Create($"{PrimaryEndpoint.Property(EndpointProperty.HostAndPort)}");

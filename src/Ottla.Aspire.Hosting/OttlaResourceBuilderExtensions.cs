@@ -21,6 +21,7 @@ public static class OttlaResourceBuilderExtensions
             .WithArgs("start")
             .WithEndpoint(port: port, scheme: "tcp", name: OttlaResource.KafkaEndpointName)
             .WithHttpEndpoint(name: OttlaResource.ConsoleEndpointName)
+            .WithHttpEndpoint(name: OttlaResource.RegistryEndpointName)
             .WithEnvironment(context => Configure(resource, context.EnvironmentVariables))
             .WithHttpHealthCheck("/health/ready", endpointName: OttlaResource.ConsoleEndpointName)
             .WithUrlForEndpoint(OttlaResource.ConsoleEndpointName, url => url.DisplayText = "Console");
@@ -49,9 +50,11 @@ public static class OttlaResourceBuilderExtensions
     {
         var kafkaPort = resource.PrimaryEndpoint.Property(EndpointProperty.TargetPort);
         var consolePort = resource.ConsoleEndpoint.Property(EndpointProperty.TargetPort);
+        var registryPort = resource.SchemaRegistryEndpoint.Property(EndpointProperty.TargetPort);
         environment["KAFKA_LISTENERS"] = ReferenceExpression.Create($"PLAINTEXT://127.0.0.1:{kafkaPort},CONTROLLER://127.0.0.1:0");
         environment["KAFKA_ADVERTISED_LISTENERS"] = ReferenceExpression.Create($"PLAINTEXT://{resource.ConnectionStringExpression}");
         environment["KAFKA_LOG_DIRS"] = resource.DataDirectory;
         environment["OTTLA_HTTP_LISTENER"] = ReferenceExpression.Create($"127.0.0.1:{consolePort}");
+        environment["OTTLA_REGISTRY_LISTENER"] = ReferenceExpression.Create($"127.0.0.1:{registryPort}");
     }
 }

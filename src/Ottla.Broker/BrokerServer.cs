@@ -87,12 +87,14 @@ public sealed partial class BrokerServer : IAsyncDisposable
         try
         {
             foreach (var listener in node.Listeners) (node.IsControllerListener(listener.Name) ? _forControllers : _forClients).Add(listener);
+            _broker?.Registry.Listen();
         }
-        catch (IOException refused)
+        catch (Exception refused) when (refused is IOException or BrokerStartException)
         {
             // one that could not be had: the others are free again, for whoever mends the configuration and starts anew in this process
             foreach (var listener in _forClients.Concat(_forControllers)) listener.Dispose();
             _securityWiring.Dispose();
+            if (refused is BrokerStartException) throw;
             throw new IOException($"{refused.Message} The node's addresses are set by `listeners`.", refused);
         }
 
@@ -117,6 +119,21 @@ public sealed partial class BrokerServer : IAsyncDisposable
     /// <summary>Where clients reach this node, as it advertises it: `PLAINTEXT://127.0.0.1:9092`. A controller alone: where tools
     /// do.</summary>
     public IReadOnlyList<string> Listeners { get; private set; } = [];
+
+    /// <summary>Where this node serves the schema registry; null if it does not.</summary>
+    /// <remarks>A listener on all addresses has the advertised host if it has TLS, since only that name fits the certificate.</remarks>
+    public string? RegistryUrl
+    {
+        get
+        {
+            var (node, registry) = (_settings.Node, _settings.Node.Registry);
+            if (_broker?.Registry.Port is not { } port) return null;
+            var host = registry.Listener!.Host is not ("" or "0.0.0.0" or "::") ? registry.Listener.Host
+                : registry.UsesTls && node.AdvertisedListeners is [{ Host: { Length: > 0 } advertised }, ..] ? advertised
+                : "localhost";
+            return $"{(registry.UsesTls ? "https" : "http")}://{new HostAndPort(host, port)}";
+        }
+    }
 
     public int PartitionCount => _broker?.Replication.Partitions.Count ?? 0;
 
@@ -191,6 +208,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var told = _broker is null ? addresses.OfController : addresses.OfBroker;
         Listeners = [.. told.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _forClients.Begin();
+        _broker?.Registry.Begin();
     }
 
     /// <exception cref="IOException">The settings of a listener that is added while the node runs are invalid.</exception>

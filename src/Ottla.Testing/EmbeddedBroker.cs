@@ -24,6 +24,9 @@ public sealed class EmbeddedBroker
     /// <summary>The address that clients connect to, as `host:port`.</summary>
     public string Address => $"{ClusterNetwork.Host}:{Port}";
 
+    /// <summary>The URL at which this broker serves the schema registry.</summary>
+    public string SchemaRegistryUrl => $"{(_cluster.Security.UsesTls ? "https" : "http")}://{ClusterNetwork.Host}:{_member.Layout.RegistryPort}";
+
     /// <summary>Whether the broker has started and was neither stopped nor killed. A frozen broker counts as running.</summary>
     public bool IsRunning => Node.Server is not null;
 

@@ -29,10 +29,15 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         Faults = new EmbeddedFaults(cluster, Clients, _topics, _groups);
         Brokers = [.. cluster.Brokers.Select(broker => new EmbeddedBroker(cluster, Clients, broker))];
         BootstrapServers = string.Join(',', Brokers.Select(broker => broker.Address));
+        SchemaRegistryUrl = string.Join(',', Brokers.Select(broker => broker.SchemaRegistryUrl));
     }
 
     /// <summary>The brokers' addresses, for a client's `bootstrap.servers`.</summary>
     public string BootstrapServers { get; }
+
+    /// <summary>The schema registry, for a client's `schema.registry.url`. With several brokers, it is a comma-separated list.</summary>
+    /// <remarks>It has the TLS and the users of <see cref="EmbeddedKafkaOptions.Security"/>.</remarks>
+    public string SchemaRegistryUrl { get; }
 
     /// <summary>The cluster's ID.</summary>
     public string ClusterId => Cluster.ClusterId;

@@ -22,6 +22,7 @@ internal static partial class Banner
             && broker.Listeners is [var first, ..] && first.StartsWith(listener.Name + "://", StringComparison.Ordinal));
         var target = isSecured ? $"{address} --command-config CLIENT.properties" : address;
         LogTalk(log, target);
+        if (broker.RegistryUrl is { } registry) LogRegistry(log, registry);
         if (web is null) return;
         var http = $"{(settings.Node.HttpUsesTls ? "https" : "http")}://{new HostAndPort(web.Host is "" or "0.0.0.0" or "::" ? "localhost" : web.Host, web.Port)}";
         if (hasConsole) LogConsole(log, http);
@@ -39,6 +40,9 @@ internal static partial class Banner
 
     [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "Readiness: {Address}/health/ready. Prometheus metrics: {Address}/metrics")]
     private static partial void LogWeb(ILogger logger, string address);
+
+    [LoggerMessage(EventId = 6, Level = LogLevel.Information, Message = "Schema registry: {Address}")]
+    private static partial void LogRegistry(ILogger logger, string address);
 
     [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "Web console: {Address}")]
     private static partial void LogConsole(ILogger logger, string address);

@@ -26,7 +26,7 @@ internal static class AccessRules
         var rule = hasAuthorizer ? Of(endpoint.Key, atController) : TokenAccess.Of(endpoint.Key);
         var needsAllAcls = !IsBetweenNodes(endpoint.Key, atController) && endpoint.Key != ApiKey.ApiVersions;
         return new Guarded(endpoint, rule ?? throw new InvariantException($"{endpoint.Key} has no access rule"), needsAllAcls);
-    }));
+    }), unlisted: atController ? null : ApiKey.Envelope);
 
     private static bool IsBetweenNodes(ApiKey key, bool atController) => (atController && key == ApiKey.Fetch) || key
         is ApiKey.Vote or ApiKey.BeginQuorumEpoch or ApiKey.EndQuorumEpoch or ApiKey.FetchSnapshot or ApiKey.UpdateRaftVoter or ApiKey.Envelope

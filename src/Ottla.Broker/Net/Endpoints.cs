@@ -12,13 +12,16 @@ internal sealed class Endpoints
 {
     private readonly Endpoint?[] _byKey;
 
-    public Endpoints(IEnumerable<Endpoint> endpoints)
+    /// <param name="endpoints">What is served.</param>
+    /// <param name="unlisted">One of them that is not advertised.</param>
+    public Endpoints(IEnumerable<Endpoint> endpoints, ApiKey? unlisted = null)
     {
         var all = endpoints.ToArray();
         Array.Sort(all, (left, right) => ((int)left.Key).CompareTo((int)right.Key));
         _byKey = new Endpoint?[(int)all[^1].Key + 1];
         foreach (var endpoint in all) _byKey[(int)endpoint.Key] = endpoint;
-        Advertised = Array.ConvertAll(all, e => new AdvertisedApi(e.Key, e.Key == ApiKey.Produce ? e.Versions with { Min = 0 } : e.Versions));
+        Advertised = Array.ConvertAll(
+            Array.FindAll(all, e => e.Key != unlisted), e => new AdvertisedApi(e.Key, e.Key == ApiKey.Produce ? e.Versions with { Min = 0 } : e.Versions));
     }
 
     /// <summary>Key and versions as ApiVersions tells them. Produce is said to begin at 0, as Kafka says, or old librdkafka would not

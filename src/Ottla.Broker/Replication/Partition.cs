@@ -146,8 +146,9 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     /// for.</param>
     /// <param name="origin">Who wrote them.</param>
     /// <param name="believed">The epoch in which they were decided on; null where that does not matter.</param>
+    /// <param name="logEnd">Refused with OFFSET_OUT_OF_RANGE unless the log ends there; null if that does not matter.</param>
     public PartitionAppend Append(
-        Span<PendingBatch> batches, bool wantsAllReplicas, AppendOrigin origin = AppendOrigin.Client, LeaderEpoch? believed = null)
+        Span<PendingBatch> batches, bool wantsAllReplicas, AppendOrigin origin = AppendOrigin.Client, LeaderEpoch? believed = null, Offset? logEnd = null)
     {
         if (_hosted is not { } hosted)
             return PartitionAppend.Refused(CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError);
@@ -158,6 +159,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
             if (wantsAllReplicas && IsUnderMinIsr) return Refuse(batches, ErrorCode.NotEnoughReplicas);
+            if (logEnd is { } expected && expected != log.LogEndOffset) return PartitionAppend.Refused(ErrorCode.OffsetOutOfRange);
             _refused?.Mark(batches, context.NowMs);
             try
             {

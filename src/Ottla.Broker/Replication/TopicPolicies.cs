@@ -12,12 +12,22 @@ internal sealed class TopicPolicies(DynamicSettings settings, MemoryBudget memor
 {
     private BrokerSettings? _defaultOf;
     private TopicPolicy? _default;
+    private volatile bool _hasValidatedSchemas;
+
+    /// <summary>Whether any topic has had schema validation since the start. Any thread.</summary>
+    public bool HasValidatedSchemas => _hasValidatedSchemas;
 
     public TopicPolicy For(string topic, MetadataImage image)
     {
         var own = image.Configs.Of(ConfigResource.Topic(topic));
         var current = settings.Current;
-        if (own.Count > 0) return new TopicPolicy(current.ForTopic(own), current.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes);
+        if (own.Count > 0)
+        {
+            var policy = new TopicPolicy(current.ForTopic(own), current.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes);
+            if (policy.ValidatesSchemas) _hasValidatedSchemas = true;
+            return policy;
+        }
+
         if (_default is null || !ReferenceEquals(_defaultOf, current))
             (_defaultOf, _default) = (current, new TopicPolicy(current.TopicDefaults, current.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes));
         return _default;

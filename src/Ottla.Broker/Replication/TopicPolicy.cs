@@ -37,6 +37,7 @@ internal sealed class TopicPolicy
         MinInsyncReplicas = settings.MinInsyncReplicas;
         ThrottledLeaders = ThrottledReplicas.Of(settings.LeaderThrottledReplicas);
         ThrottledFollowers = ThrottledReplicas.Of(settings.FollowerThrottledReplicas);
+        (ValidatesKeySchemas, ValidatesValueSchemas) = (settings.ValidatesKeySchemas, settings.ValidatesValueSchemas);
         IsCompactedOnly = settings.IsCompacted && !settings.IsDeleted;
         Log = new Ottla.Log.LogSettings
         {
@@ -81,6 +82,12 @@ internal sealed class TopicPolicy
 
     /// <summary>Records of such a topic can't be deleted by offset.</summary>
     public bool IsCompactedOnly { get; }
+
+    public bool ValidatesKeySchemas { get; }
+
+    public bool ValidatesValueSchemas { get; }
+
+    public bool ValidatesSchemas => ValidatesKeySchemas || ValidatesValueSchemas;
 
     public Ottla.Log.LogSettings Log { get; }
 }

@@ -55,6 +55,11 @@ internal sealed partial class NodeSecurity : IDisposable
 
     public CertificateWatch Certificates { get; }
 
+    public SecurityLog Log => _log;
+
+    /// <summary>Null unless the schema registry's listener has TLS.</summary>
+    public ListenerSecurity? RegistryTls { get; private set; }
+
     /// <summary>For connections to the inter-broker listener of other brokers.</summary>
     public NetworkPlatform ToBrokers { get; private set; }
 
@@ -153,6 +158,13 @@ internal sealed partial class NodeSecurity : IDisposable
         if (TokenSecret is not null) PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
         foreach (var listener in node.Listeners) Of(listener);
         if (node.HttpUsesTls) Certificates.Watch(OwnConfig.HttpListenerName, new(PropertiesOf(OwnConfig.HttpListenerName, _config)));
+        if (node.Registry.UsesTls)
+        {
+            const string name = RegistrySettings.ListenerName;
+            RegistryTls = new(name, SecurityProtocol.Ssl, PropertiesOf(name, _config), _saslParts, _log);
+            Certificates.Watch(name, RegistryTls.Tls!);
+        }
+
         if (node.ControllerListenerNames is [var ofControllers, ..])
             ToControllers = ToControllers with { Security = ClientOf(ofControllers, node.ControllerProtocol, "sasl.mechanism.controller.protocol") };
         if (node.IsBroker && node.Listeners.FirstOrDefault(listener => listener.Name == node.InterBrokerListenerName) is { } ofBrokers)
@@ -200,8 +212,12 @@ internal sealed partial class NodeSecurity : IDisposable
     private SecurityProperties PropertiesOf(string listener, EffectiveConfig config) => new(
         name => config.Broker.GetValueOrDefault(name) ?? config.Cluster.GetValueOrDefault(name) ?? config.Static[name], _environment, PrefixOf(listener));
 
-    private static string PrefixOf(string listener) =>
-        listener == OwnConfig.HttpListenerName ? OwnConfig.HttpSslPrefix : $"{ListenerConfigs.Prefix}{listener.ToLowerInvariant()}.";
+    private static string PrefixOf(string listener) => listener switch
+    {
+        OwnConfig.HttpListenerName => OwnConfig.HttpSslPrefix,
+        RegistrySettings.ListenerName => RegistrySettings.SslPrefix,
+        _ => $"{ListenerConfigs.Prefix}{listener.ToLowerInvariant()}.",
+    };
 
     private static bool IsTlsSetting(string name, string listener) =>
         name.StartsWith("ssl.", StringComparison.Ordinal) || name.StartsWith(PrefixOf(listener) + "ssl.", StringComparison.Ordinal);

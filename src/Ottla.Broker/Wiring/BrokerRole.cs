@@ -27,7 +27,8 @@ internal sealed class BrokerRole
         Topics = Add(new TopicFeature(node, link));
         var groups = Add(new GroupFeature(node, Replication, Topics));
         var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
-        Add(new RecordsFeature(node, Replication, transactions.Gate));
+        Registry = Add(new RegistryFeature(node, Replication, groups, Topics));
+        Add(new RecordsFeature(node, Replication, transactions.Gate, Registry));
         Add(new ShareFeature(node, Replication, groups, Topics));
         Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
@@ -58,6 +59,8 @@ internal sealed class BrokerRole
     public ReplicationFeature Replication { get; }
 
     public TopicFeature Topics { get; }
+
+    public RegistryFeature Registry { get; }
 
     /// <summary>To be called once.</summary>
     public IEnumerable<IMetricSource> MetricSources() => _features.SelectMany(feature => feature.MetricSources());

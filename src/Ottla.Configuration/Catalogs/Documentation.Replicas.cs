@@ -65,5 +65,7 @@ internal static partial class Documentation
         ottla.share.retry.backoff.ms Delay before a share group's record is delivered a second time. It doubles with each delivery; 0 disables it.
         ottla.share.retry.backoff.max.ms Maximum delay before a share group's record is delivered again.
         errors.deadletterqueue.group.enable Whether groups may use this topic as a dead letter queue.
+        confluent.key.schema.validation Whether the broker rejects keys without the ID of a schema in the subject TOPIC-key.
+        confluent.value.schema.validation Whether the broker rejects values without the ID of a schema in the subject TOPIC-value.
         """;
 }

@@ -130,5 +130,6 @@ public static class Obeyed
         message.timestamp.type message.timestamp.before.max.ms message.timestamp.after.max.ms
         min.insync.replicas unclean.leader.election.enable file.delete.delay.ms
         leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable
+        confluent.key.schema.validation confluent.value.schema.validation
         """;
 }

@@ -29,6 +29,15 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
         new(ConsoleSettings.UsersName, null,
             "Console users: comma-separated entries from ottla console password. If not set, only local connections are allowed; * allows anyone."),
         new(ConsoleSettings.ReadOnlyName, "false", "Whether the console is read-only."),
+        new(ConsoleSettings.RegistryUrlName, null,
+            "The URL of an external schema registry for the console, optionally with USER:PASSWORD@. Defaults to the node's own registry."),
+        new(RegistrySettings.ListenerName, null, "HOST:PORT for the schema registry. Defaults to 127.0.0.1:8081 when there is no properties file. "
+            + "With https://HOST:PORT it uses the node's ssl.* settings, each of which can be overridden as ottla.registry.ssl.*."),
+        new(RegistrySettings.SaslListenerName, null, "The SASL listener whose users can log in to the schema registry. Defaults to the first one for clients."),
+        new(RegistrySettings.AllowAnonymousName, "false",
+            "Whether the schema registry serves clients without credentials, as User:ANONYMOUS, although a broker listener authenticates its clients."),
+        new(RegistrySettings.GroupIdName, new RegistrySettings().GroupId,
+            "The group of another schema registry on this cluster. While it has members, the built-in registry refuses changes."),
         new(AuthenticationTimeoutName, "30000", "Time that a connection has for its TLS handshake and its SASL login."),
         new(UnsignedTokensName, "false", "Whether an OAUTHBEARER listener without a JWKS URL accepts unsigned tokens, which anyone can forge. For development only."),
         new("ottla.log.dir", null, "Directory for the node's server.log, which is written in addition to standard output."),
@@ -38,7 +47,9 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
     ];
 
     public static bool IsKnown(string name) => All.Any(config => config.Name == name)
-        || (name.StartsWith(HttpSslPrefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[HttpSslPrefix.Length..]));
+        || IsSslOverride(name, HttpSslPrefix) || IsSslOverride(name, RegistrySettings.SslPrefix);
+
+    private static bool IsSslOverride(string name, string prefix) => name.StartsWith(prefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[prefix.Length..]);
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

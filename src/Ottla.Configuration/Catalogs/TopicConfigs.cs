@@ -95,5 +95,9 @@ public static class TopicConfigs
 
         # dead letters
         errors.deadletterqueue.group.enable bool     false       *              mid
+
+        # schema validation; Apache Kafka does not have these, so they are described only if they are set
+        confluent.key.schema.validation   bool     false       *              mid   internal
+        confluent.value.schema.validation bool     false       *              mid   internal
         """;
 }

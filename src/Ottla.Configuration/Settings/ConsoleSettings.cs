@@ -9,6 +9,7 @@ public sealed record ConsoleSettings
     public const string UsersName = "ottla.console.users";
     public const string ListenerName = "ottla.console.listener";
     public const string ClientConfigName = "ottla.console.client.config";
+    public const string RegistryUrlName = "ottla.console.registry.url";
 
     /// <summary>In the place of all users.</summary>
     private const string Anybody = "*";

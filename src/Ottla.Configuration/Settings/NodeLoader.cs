@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Sources;
 using Ottla.Protocol.Primitives;
@@ -33,7 +34,9 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         if (voters.Count == 0 && servers.Count == 0 && findings.Errors.Count == 0)
             findings.Refuse("controller.quorum.voters", "set it or controller.quorum.bootstrap.servers so that the node can find the controllers");
         var directories = LoadDirectories();
-        var http = LoadHttpListener(listeners?.All);
+        var ports = listeners?.All.Select(listener => ($"listener {listener.Name}", listener.Port)).ToList() ?? [];
+        var http = LoadHttpListener(OwnConfig.HttpListenerName, ports);
+        var registry = isBroker && listeners is not null ? LoadRegistry(listeners.All, listeners.ControllerNames, listeners.InterBrokerName) : new();
         var metrics = MetricsSettings.Load(config.Static, findings);
         var console = ConsoleSettings.Load(config.Static, findings);
         if (findings.Errors.Count > 0 || listeners is null) return null;
@@ -54,12 +57,23 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
             LogDirs = directories,
             MetadataLogDir = _reader.Text("metadata.log.dir") ?? directories[0],
             HttpListener = http,
-            HttpUsesTls = http is not null && config.Static["ottla.http.listener"]!.TrimStart().StartsWith(Https, StringComparison.OrdinalIgnoreCase),
-            NeedsHttpListener = http is not null && config.Static.OriginOf("ottla.http.listener")!.Kind != OriginKind.BuiltIn,
+            HttpUsesTls = http is not null && IsHttps(OwnConfig.HttpListenerName),
+            NeedsHttpListener = http is not null && IsGiven(OwnConfig.HttpListenerName),
             Metrics = metrics,
             Console = console,
+            Registry = registry,
             OwnLogDir = config.Static["ottla.log.dir"] is { Length: > 0 } directory ? directory : null,
         };
+
+        RegistrySettings LoadRegistry(IReadOnlyList<ListenerAddress> all, IReadOnlyList<string> ofControllers, string ofBrokers)
+        {
+            const string name = RegistrySettings.ListenerName;
+            var candidates = all.Where(listener => !ofControllers.Contains(listener.Name)).OrderBy(listener => listener.Name == ofBrokers);
+            var settings = RegistrySettings.Load(config.Static, findings, candidates);
+            return LoadHttpListener(name, [.. ports, (OwnConfig.HttpListenerName, http?.Port ?? 0)]) is { } address
+                ? settings with { Listener = address, UsesTls = IsHttps(name), IsRequired = IsGiven(name) }
+                : settings;
+        }
     }
 
     private List<StaticVoter> LoadVoters(BrokerId self, bool isController)
@@ -104,26 +118,28 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
     // the first of several names for one directory holds: Kafka counts an item of a list once
     private IReadOnlyList<string> LoadDirectories() => _reader.List(config.Static["log.dirs"] is null ? "log.dir" : "log.dirs");
 
-    private HostAndPort? LoadHttpListener(IReadOnlyList<ListenerAddress>? listeners)
+    private HostAndPort? LoadHttpListener(string name, List<(string User, int Port)> taken)
     {
-        const string name = "ottla.http.listener";
         if (config.Static[name]?.Trim() is not { Length: > 0 } text) return null;
-        if (ParseAddress(text.StartsWith(Https, StringComparison.OrdinalIgnoreCase) ? text[Https.Length..] : text) is not { } address)
+        if (ParseAddress(IsHttps(name) ? text[Https.Length..] : text) is not { } address)
         {
             findings.Refuse(name, "HOST:PORT, https://HOST:PORT, or empty to disable it");
             return null;
         }
 
-        var isGiven = config.Static.OriginOf(name)!.Kind != OriginKind.BuiltIn;
-        foreach (var listener in listeners ?? [])
+        foreach (var (user, port) in taken)
         {
-            if (listener.Port != address.Port || address.Port == 0) continue;
-            if (!isGiven) return null;
-            findings.Refuse(name, $"listener {listener.Name} already uses port {address.Port}");
+            if (port != address.Port || address.Port == 0) continue;
+            if (!IsGiven(name)) return null;
+            findings.Refuse(name, $"{user} already uses port {address.Port}");
         }
 
         return address;
     }
+
+    private bool IsHttps(string name) => config.Static[name]!.TrimStart().StartsWith(Https, StringComparison.OrdinalIgnoreCase);
+
+    private bool IsGiven(string name) => config.Static.OriginOf(name)!.Kind != OriginKind.BuiltIn;
 
     private static HostAndPort? ParseAddress(string text) =>
         ListenerParser.ParseEndpoint("X://" + text) is var (_, host, port) ? new HostAndPort(host, port) : null;

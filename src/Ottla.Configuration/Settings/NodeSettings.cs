@@ -64,6 +64,8 @@ public sealed record NodeSettings
 
     public ConsoleSettings Console { get; init; } = new();
 
+    public RegistrySettings Registry { get; init; } = new();
+
     /// <summary>`ottla.log.dir`: where the node's own log files go; null is standard output alone.</summary>
     public string? OwnLogDir { get; init; }
 

@@ -11,7 +11,7 @@ internal static class SecurityNameCheck
 
     public static void Judge(EffectiveConfig config, NodeSettings node, Findings findings)
     {
-        var isSecured = AuthorizerCheck.IsConfigured(config.Static) || node.HttpUsesTls || node.ControllerProtocol != SecurityProtocol.Plaintext
+        var isSecured = AuthorizerCheck.IsConfigured(config.Static) || node.HttpUsesTls || node.Registry.UsesTls || node.ControllerProtocol != SecurityProtocol.Plaintext
             || node.Listeners.Any(listener => listener.Protocol != SecurityProtocol.Plaintext);
         foreach (var name in config.Static.Values.Keys)
         {
@@ -33,7 +33,8 @@ internal static class SecurityNameCheck
     private static bool IsSecurity(string name) => _prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static bool IsOfHttpSecurity(string name) =>
-        name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal) || name.StartsWith("ottla.http.metrics.", StringComparison.Ordinal);
+        name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal) || name.StartsWith("ottla.http.metrics.", StringComparison.Ordinal)
+        || name.StartsWith(RegistrySettings.SslPrefix + "ssl.", StringComparison.Ordinal);
 
     /// <summary>A file that several roles share may configure listeners that are only in the protocol map.</summary>
     private static void CheckListener(string name, EffectiveConfig config, NodeSettings node, Findings findings)

@@ -36,6 +36,8 @@ public sealed class TopicSettings
         MaxCompactionLagMs = reader.Long("max.compaction.lag.ms");
         LeaderThrottledReplicas = reader.List("leader.replication.throttled.replicas");
         FollowerThrottledReplicas = reader.List("follower.replication.throttled.replicas");
+        ValidatesKeySchemas = reader.Bool("confluent.key.schema.validation");
+        ValidatesValueSchemas = reader.Bool("confluent.value.schema.validation");
     }
 
     internal static TopicSettings Of(EffectiveConfig config, IReadOnlyDictionary<string, string> ofTopic) =>
@@ -105,6 +107,10 @@ public sealed class TopicSettings
     public long MinCompactionLagMs { get; }
 
     public long MaxCompactionLagMs { get; }
+
+    public bool ValidatesKeySchemas { get; }
+
+    public bool ValidatesValueSchemas { get; }
 
     private readonly struct TopicReader(EffectiveConfig config, IReadOnlyDictionary<string, string> ofTopic)
     {

@@ -13,6 +13,7 @@ public static class EmbeddedDefaults
     public const int ClientPort = 9092;
     public const int ControllerPort = 9093;
     public const int HttpPort = 8080;
+    public const int RegistryPort = 8081;
     public const string DataDirectory = "./data";
 
     private const string ControllerListener = "CONTROLLER";
@@ -35,6 +36,7 @@ public static class EmbeddedDefaults
         if (!isOneOfSeveral) SizeInternalTopics(values, Math.Max(brokersMin, BrokersExpected(values)));
         Give(values, "group.initial.rebalance.delay.ms", "0");
         Give(values, "ottla.http.listener", $"{Host}:{HttpPort}");
+        Give(values, "ottla.registry.listener", $"{Host}:{RegistryPort}");
     }
 
     /// <summary>Whether somebody named other nodes: more than one voter, or a role that needs another node beside it.</summary>

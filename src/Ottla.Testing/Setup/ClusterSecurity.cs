@@ -5,7 +5,7 @@ using Ottla.Security.Jaas;
 namespace Ottla.Testing;
 
 /// <summary>Turns the security options into the matching settings of brokers and clients. Immutable.</summary>
-/// <remarks>Only the clients' listener is secured. Nodes and helpers are anonymous on the others, which is why that user is a super user.</remarks>
+/// <remarks>Only the clients' listener and the registry are secured. Nodes and helpers are anonymous on the others, which is why that user is a super user.</remarks>
 internal sealed class ClusterSecurity
 {
     public const string Admin = "admin";
@@ -33,6 +33,8 @@ internal sealed class ClusterSecurity
 
     public bool UsesSasl => _kind is EmbeddedSecurity.SaslPlaintext or EmbeddedSecurity.SaslSsl;
 
+    public bool UsesTls => _authority is not null;
+
     public string? AuthorityPem => _authority?.CertificatePem;
 
     public string Protocol => (UsesSasl ? "SASL_" : "") + (_authority is null ? "PLAINTEXT" : "SSL");
@@ -58,6 +60,8 @@ internal sealed class ClusterSecurity
             config["ssl.principal.mapping.rules"] = "RULE:^CN=(.*)$/$1/,DEFAULT";
         }
 
+        foreach (var (name, value) in config.Where(entry => entry.Key.StartsWith(Prefix + "ssl.", StringComparison.Ordinal)).ToList())
+            config[RegistrySettings.SslPrefix + name[Prefix.Length..]] = value;
         if (UsesSasl)
         {
             config[Prefix + "sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";

@@ -73,7 +73,7 @@ internal sealed class EmbeddedCluster
         var controllerPort = Network.Reserve(controllerId);
         if (options.Brokers > 1) Add(options, new NodeLayout(controllerId, DirectoryOf(controllerId), 0, 0, controllerId, controllerPort));
         for (var id = 1; id <= options.Brokers; id++)
-            Add(options, new NodeLayout(id, DirectoryOf(id), Network.Reserve(id), Network.Reserve(id), controllerId, controllerPort));
+            Add(options, new(id, DirectoryOf(id), Network.Reserve(id), Network.Reserve(id), controllerId, controllerPort) { RegistryPort = Network.Reserve(id) });
         Brokers = _nodes.FindAll(node => node.Layout.IsBroker);
 
         await Health.Run("start the embedded cluster", async attempt =>

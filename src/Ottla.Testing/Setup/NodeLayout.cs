@@ -14,6 +14,9 @@ internal sealed record NodeLayout(int Id, string Directory, int ClientPort, int 
     private const string ClientListener = ClusterSecurity.Listener;
     private const string Host = ClusterNetwork.Host;
 
+    /// <summary>The port of the schema registry, on a broker.</summary>
+    public int RegistryPort { get; init; }
+
     public bool IsBroker => ClientPort != 0;
 
     public bool IsController => Id == ControllerId;
@@ -26,6 +29,7 @@ internal sealed record NodeLayout(int Id, string Directory, int ClientPort, int 
     public BrokerSettings Settings(int brokers, ClusterSecurity security, IDictionary<string, string> overrides)
     {
         var own = Identity(security.Protocol);
+        if (IsBroker) own[RegistrySettings.ListenerName] = $"{(security.UsesTls ? "https://" : "")}{Host}:{RegistryPort}";
         foreach (var (name, value) in overrides)
         {
             if (value is null) throw new ArgumentException($"The broker config {name} is null.");

@@ -16,6 +16,8 @@ public sealed class TestNode : IAsyncLifetime
 
     public string Address { get; private set; } = "";
 
+    public string RegistryUrl => _kafka?.SchemaRegistryUrl ?? "";
+
     /// <summary>Each client has a chance of its own: members of a group take their ids from it.</summary>
     public NetworkPlatform Platform => new(_transport, TimeProvider.System, new Random(Interlocked.Increment(ref _clients)));
 

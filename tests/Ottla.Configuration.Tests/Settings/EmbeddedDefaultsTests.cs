@@ -45,6 +45,16 @@ public sealed class EmbeddedDefaultsTests
     }
 
     [Fact]
+    public void The_default_address_of_the_registry_yields_to_other_listeners_and_is_not_required()
+    {
+        Assert.Equal(new RegistrySettings { Listener = new("127.0.0.1", 8081) }, Loaded().Node.Registry);
+        Assert.Null(Loaded("ottla.registry.listener=").Node.Registry.Listener);
+        Assert.Null(Loaded("ottla.http.listener=127.0.0.1:8081").Node.Registry.Listener);
+        Assert.Null(Loaded("listeners=PLAINTEXT://127.0.0.1:8081").Node.Registry.Listener);
+        Assert.True(Loaded("ottla.registry.listener=https://h:1").Node.Registry is { UsesTls: true, IsRequired: true });
+    }
+
+    [Fact]
     public void What_is_given_stays()
     {
         var settings = Loaded("log.dir=/d", "offsets.topic.replication.factor=3", "broker.id=4");

@@ -11,7 +11,7 @@ using Ottla.Protocol.Messages;
 namespace Ottla.Broker.Wiring.Features;
 
 /// <summary>Producing and fetching records, and looking up and deleting them by offset.</summary>
-internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replication, TransactionGate transactions) : BrokerFeature
+internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replication, TransactionGate transactions, RegistryFeature registry) : BrokerFeature
 {
     private readonly FetchSessions _sessions = new(node.Settings.Requests.FetchSessionCacheSlots, node.Host.Time, node.Host.Random);
     private readonly Expirations _expirations = new();
@@ -19,7 +19,9 @@ internal sealed class RecordsFeature(NodeParts node, ReplicationFeature replicat
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [
-        Serve.With<ProduceRequest, ProduceResponse, Produce>(new(replication.Finder, transactions, _backPressure, node.Host.Time) { Expirations = _expirations }),
+        Serve.With<ProduceRequest, ProduceResponse, ProduceValidated>(new(
+            new(replication.Finder, transactions, _backPressure, node.Host.Time) { Expirations = _expirations },
+            replication.Finder, replication.Policies, registry.Service, node.Host.Time)),
         Serve.With<FetchRequest, FetchResponse, Fetch>(
             new(replication.Finder, _sessions, node.Host.Time, () => node.Dynamic.Current.Requests.FetchMaxBytes) { Expirations = _expirations }),
         Serve.With<ListOffsetsRequest, ListOffsetsResponse, ListOffsets>(new(replication.Finder)),

@@ -62,6 +62,8 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public PartitionFinder Finder { get; }
 
+    public TopicPolicies Policies => _policies;
+
     public IsrMoves IsrMoves { get; }
 
     /// <summary>One of the coordinators' topics, as its coordinator reads and writes it.</summary>

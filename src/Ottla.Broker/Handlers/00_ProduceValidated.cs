@@ -1,0 +1,84 @@
+using Ottla.Broker.Net;
+using Ottla.Broker.Replication;
+using Ottla.Broker.SchemaRegistry;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Registry;
+using Ottla.Registry.Store;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Broker.Handlers;
+
+/// <summary>Produce for brokers that may have topics with schema validation. Batches that fail it are taken out, and the rest go on.</summary>
+/// <remarks>
+/// Until a topic turns validation on, this costs one read of a flag. The check runs on the connection's thread against this node's copy of
+/// the registry. An ID that is not in the copy makes the request wait for one read of `_schemas`, so a schema works as soon as it is registered.
+/// </remarks>
+internal sealed class ProduceValidated(Produce produce, PartitionFinder finder, TopicPolicies policies, Func<RegistryService> registry, TimeProvider time)
+    : IHandler<ProduceRequest, ProduceResponse>
+{
+    public static VersionRange Versions => Produce.Versions;
+
+    public ValueTask<ProduceResponse?> Handle(ProduceRequest request, RequestContext context) =>
+        policies.HasValidatedSchemas && Check(request, context) is { } failures ? Refuse(failures, request, context) : produce.Handle(request, context);
+
+    private List<Failure>? Check(ProduceRequest request, RequestContext context)
+    {
+        List<Failure>? failures = null;
+        foreach (var topic in request.TopicData)
+        {
+            var hosted = finder.FindTopic(topic.Name, topic.TopicId, byId: context.ApiVersion >= 13);
+            if (hosted?.Policy.ValidatesSchemas != true || !context.Allows(Operation.Write, ResourceType.Topic, hosted.Name)) continue;
+            foreach (var data in topic.PartitionData)
+            {
+                if (SchemaValidation.Check(data.Records.Memory.Span, hosted, registry(), time.GetUtcNow().ToUnixTimeMilliseconds()) is { } violation)
+                    (failures ??= []).Add(new(hosted, topic, data, violation));
+            }
+        }
+
+        return failures;
+    }
+
+    private async ValueTask<ProduceResponse?> Refuse(List<Failure> failures, ProduceRequest request, RequestContext context)
+    {
+        string? outage = null;
+        if (failures.Exists(failure => failure.Violation.IsUnknownId))
+        {
+            try
+            {
+                await registry().CatchUp().WaitAsync(context.Ending).ConfigureAwait(false);
+            }
+            catch (StoreException unavailable)
+            {
+                outage = $"The schema ID cannot be validated now: {unavailable.Message}";
+            }
+
+            failures = Check(request, context) ?? [];
+        }
+
+        var refusals = failures.ConvertAll(failure => (failure.Topic, Response: Refusal(failure, outage)));
+        foreach (var failure in failures) failure.Topic.PartitionData.Remove(failure.Data);
+        var response = await produce.Handle(request, context).ConfigureAwait(false);
+        if (refusals.Count > 0 && request.Acks == 0)
+            throw new MalformedMessageException($"records with acks=0 that fail schema validation ({failures[0].Violation.Message})");
+        foreach (var (topic, refusal) in refusals) response?.Responses[request.TopicData.IndexOf(topic)].PartitionResponses.Add(refusal);
+        return response;
+    }
+
+    private static ProduceResponse.PartitionProduceResponse Refusal(Failure failure, string? outage)
+    {
+        var (index, message, isUnknownId) = failure.Violation;
+
+        // NOT_ENOUGH_REPLICAS is retriable, and tells the producer that nothing was written.
+        var refusal = outage is not null && isUnknownId
+            ? new ProduceResponse.PartitionProduceResponse { ErrorCode = ErrorCode.NotEnoughReplicas, ErrorMessage = outage }
+            : new() { ErrorCode = ErrorCode.InvalidRecord, ErrorMessage = message, RecordErrors = [new() { BatchIndex = index, BatchIndexErrorMessage = message }] };
+        (refusal.Index, refusal.BaseOffset) = (failure.Data.Index, -1);
+        failure.Hosted.Traffic.Produced();
+        failure.Hosted.Traffic.ProduceFailed(refusal.ErrorCode, failure.Data.Records.Length);
+        return refusal;
+    }
+
+    private sealed record Failure(HostedTopic Hosted, ProduceRequest.TopicProduceData Topic, ProduceRequest.PartitionProduceData Data, SchemaViolation Violation);
+}

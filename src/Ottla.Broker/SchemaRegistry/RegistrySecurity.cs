@@ -1,0 +1,119 @@
+using System.Buffers.Text;
+using System.Formats.Asn1;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Ottla.Broker.Security;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+using Ottla.Registry.Rest;
+using Ottla.Registry.Serving;
+using Ottla.Runtime.Network;
+using Ottla.Security;
+using Ottla.Security.Principals;
+using Ottla.Security.Sasl;
+using Ottla.Security.Tls;
+
+namespace Ottla.Broker.SchemaRegistry;
+
+/// <summary>Makes HTTP clients Kafka principals. Credentials go through the SASL mechanisms of a listener, so the same users are valid.</summary>
+/// <remarks>If any broker listener authenticates its clients, a login is required: the registry must not be a way around that. Any thread.</remarks>
+internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security, TimeProvider time) : IRegistrySecurity
+{
+    private const string Listener = RegistrySettings.ListenerName;
+
+    /// <summary>A deleted user keeps an open connection for at most this long.</summary>
+    private static readonly TimeSpan _loginLifetime = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan _failureDelay = TimeSpan.FromMilliseconds(100);
+
+    public bool RequiresLogin => !node.Registry.AllowsAnonymous && (security.RegistryTls is { ClientAuth: not ClientAuth.None }
+        || security.Listeners.Exists(listener => !node.IsControllerListener(listener.Name) && (listener.Mechanisms.Count > 0 || listener.ClientAuth == ClientAuth.Required)));
+
+    public async Task<(IByteStream Stream, X509Certificate2? Certificate)> Handshake(IByteStream plain)
+    {
+        if (security.RegistryTls is not { } listener) return (plain, null);
+        var stream = new TlsStream(plain);
+        try
+        {
+            await stream.AuthenticateAsServer(listener.Tls!.Current, listener.ClientAuth).ConfigureAwait(false);
+            return (stream, stream.PeerCertificate);
+        }
+        catch (IOException failure)
+        {
+            if (failure is TlsException) security.Log.LoginFailed(null, plain.RemoteHost, Listener, "TLS", failure.Message);
+            stream.Dispose();
+            throw;
+        }
+    }
+
+    public async Task<RegistryLogin?> LogIn(string? authorization, X509Certificate2? certificate, string host)
+    {
+        var sasl = node.Registry.SaslListener is { } address ? security.Of(address) : null;
+        try
+        {
+            // A node without users ignores credentials, so a client that is set up for production also works in development.
+            var step = authorization is not null && sasl is not null ? await Verify(sasl, authorization).ConfigureAwait(false)
+                : new([], certificate is not null ? PrincipalOf(certificate) : RequiresLogin ? null : Principal.Anonymous);
+            if (step.Principal is null) return null;
+            var lifetimeMs = Math.Min(_loginLifetime.TotalMilliseconds, (step.ExpiresAtMs - sasl?.Environment.UnixMs) ?? long.MaxValue);
+            return new(AccessOf(step.Principal, host), TimeSpan.FromMilliseconds(lifetimeMs));
+        }
+        catch (SaslException failure)
+        {
+            security.Log.LoginFailed(failure.User, host, Listener, "HTTP", failure.Detail ?? failure.Message);
+            await Task.Delay(sasl?.FailureDelay ?? _failureDelay, time).ConfigureAwait(false);
+            return null;
+        }
+    }
+
+    private AccessCheck? AccessOf(Principal principal, string host) => security.Authorizer?.AccessOf(principal, host) is not { } access ? null
+        : (operation, type, name, isAudited) => isAudited ? access.Authorize(operation, type, name, ApiKey.Envelope) : access.Allows(operation, type, name);
+
+    private Principal PrincipalOf(X509Certificate2 certificate)
+    {
+        try
+        {
+            var subject = DistinguishedName.Format(certificate.SubjectName);
+            return Principal.User(security.RegistryTls!.PrincipalRules!.Map(subject) ?? throw new SaslException($"no rule in {SslPrincipalRules.Name} matches") { User = subject });
+        }
+        catch (AsnContentException)
+        {
+            throw new SaslException("the subject of the certificate is invalid");
+        }
+    }
+
+    /// <exception cref="SaslException">The credentials are invalid for every mechanism.</exception>
+    private static async Task<SaslStep> Verify(ListenerSecurity listener, string authorization)
+    {
+        var (scheme, value) = authorization.Split(' ', 2, StringSplitOptions.TrimEntries) is [var first, var second] ? (first.ToUpperInvariant(), second) : ("", "");
+        if (scheme == "BEARER" && listener.Mechanisms.FirstOrDefault(mechanism => mechanism.Name == "OAUTHBEARER") is { } oauth)
+        {
+            using var server = oauth.Begin();
+            var step = await server.Evaluate(Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {value}\u0001\u0001")).ConfigureAwait(false);
+
+            // The reason for an invalid token is thrown when the client acknowledges the error.
+            return step.Principal is not null ? step : await server.Evaluate([1]).ConfigureAwait(false);
+        }
+
+        var failure = new SaslException($"listener {listener.Name} enables no mechanism for this Authorization header");
+        if (scheme != "BASIC" || !Base64.IsValid(value) || Encoding.UTF8.GetString(Convert.FromBase64String(value)).Split(':', 2) is not [var user, var password]) throw failure;
+        foreach (var mechanism in listener.Mechanisms.Where(mechanism => mechanism.Name is "PLAIN" or "SCRAM-SHA-256" or "SCRAM-SHA-512"))
+        {
+            try
+            {
+                await listener.Environment.Workers;
+                using var server = mechanism.Begin();
+                SaslStep step = default;
+                await SaslMechanisms.CreatePasswordClient(mechanism.Name, user, password, listener.Environment)
+                    .Authenticate("", async message => (step = await server.Evaluate(message).ConfigureAwait(false)).Challenge).ConfigureAwait(false);
+                return step;
+            }
+            catch (SaslException refused)
+            {
+                failure = refused;
+            }
+        }
+
+        throw failure;
+    }
+}

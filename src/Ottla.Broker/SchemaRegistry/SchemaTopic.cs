@@ -1,0 +1,107 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Replication;
+using Ottla.Log;
+using Ottla.Metadata.Image;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Registry.Store;
+
+namespace Ottla.Broker.SchemaRegistry;
+
+/// <summary>Gives the registry `_schemas-0`: the local partition on its leader, and the way to the leader on other brokers. Any thread.</summary>
+/// <remarks>
+/// Messages to the leader go in an Envelope over the inter-broker listener. They have its TLS and SASL and need ClusterAction, and the
+/// leader needs no registry listener of its own.
+/// </remarks>
+/// <param name="cluster">For the leader.</param>
+/// <param name="partitions">This broker's.</param>
+/// <param name="links">For reads and for writes.</param>
+/// <param name="create">Asks the controller for the topic.</param>
+/// <param name="otherRegistry">Knows whether another registry is running.</param>
+internal sealed class SchemaTopic(
+    PublishedMetadata cluster, Partitions partitions, (BrokerLinks Reads, BrokerLinks Writes) links,
+    Func<Task<CreateTopicsResponse.CreatableTopicResult>> create, OtherRegistry otherRegistry) : ISchemaTopic
+{
+    private const string Name = ISchemaTopic.Name;
+    private const int ReadBytesMax = 1 << 20;
+
+    /// <summary>A hung leader is replaced within this time, and the request is then sent to the new one.</summary>
+    private const int TimeoutMs = 10_000;
+
+    /// <summary>A new partition replicates before its metadata is published, so an acknowledged schema can be here already.</summary>
+    public TopicPlace Place => Local is { IsLeader: true } ? TopicPlace.LedHere
+        : Local is null && Registration is null ? TopicPlace.Missing
+        : TopicPlace.LedElsewhere;
+
+    public int BatchBytesMax => Leading.Topic.Policy.Rules.MessageBytesMax;
+
+    private Partition? Local => partitions.Find(Name)?.Find(0);
+
+    private Partition Leading => Local is { IsLeader: true } partition ? partition : throw Failed(ErrorCode.NotLeaderOrFollower);
+
+    private PartitionRegistration? Registration => cluster.Image.Topics.Find(Name)?.Partition(0);
+
+    public async Task Create(CancellationToken cancellation)
+    {
+        var result = await create().WaitAsync(cancellation).ConfigureAwait(false);
+        if (result.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
+            throw new StoreException($"the topic {Name} cannot be created ({result.ErrorCode.ProtocolName()}): {result.ErrorMessage?.TrimEnd('.')}");
+    }
+
+    public TopicChunk Read(long from)
+    {
+        var partition = Leading;
+        if (partition.Log is not { } log) throw Failed(ErrorCode.KafkaStorageError);
+
+        // A new leader's high watermark can be below what the former one has acknowledged.
+        if (!partition.KnowsHighWatermark) throw Failed(ErrorCode.OffsetNotAvailable);
+        var committed = partition.HighWatermark;
+        var (start, end) = (Math.Max(from, log.LogStartOffset.Value), committed.Value.Value);
+        if (start >= end) return new(partition.Topic.Id, default, Math.Min(start, log.LogEndOffset.Value), end);
+        try
+        {
+            var slice = log.Read(new Offset(start), ReadBytesMax, committed, atLeastOneBatch: true);
+            using var range = slice.Records;
+            var bytes = new byte[slice.Length];
+            if (slice.Error != ErrorCode.None) throw Failed(slice.Error);
+            if (slice.NextOffset.Value <= start || (range?.ReadInto(bytes) ?? 0) != bytes.Length) throw Failed(ErrorCode.OffsetNotAvailable);
+            return new(partition.Topic.Id, bytes, slice.NextOffset.Value, end);
+        }
+        catch (IOException fault)
+        {
+            throw Failed(partition.Failed(log, fault, "reading"));
+        }
+    }
+
+    public async Task Append(Uuid topicId, long logEnd, ReadOnlyMemory<byte> batch, CancellationToken cancellation)
+    {
+        var partition = Leading;
+        if (partition.Topic.Id != topicId) throw Failed(ErrorCode.InconsistentTopicId);
+        Invariant.That(BatchHeader.TryRead(batch.Span, out var header));
+        var pending = new PendingBatch(batch.ToArray(), header);
+        var appended = partition.Append(new Span<PendingBatch>(ref pending), wantsAllReplicas: true, AppendOrigin.Coordinator, logEnd: new Offset(logEnd));
+        if (appended.Error == ErrorCode.OffsetOutOfRange) throw new StoreException($"{Name}-0 has records that are not replicated yet");
+        if ((appended.Error == ErrorCode.None ? pending.Error : appended.Error) is not ErrorCode.None and var refusal) throw Failed(refusal);
+        if (await appended.Committed.WaitAsync(cancellation).ConfigureAwait(false) is not ErrorCode.None and var error) throw Failed(error, mayHaveWritten: true);
+    }
+
+    public async Task<string?> WhyReadOnly(CancellationToken cancellation) => Leading.Topic.Policy.IsCompactedOnly
+        ? await otherRegistry.WhyActive(cancellation).ConfigureAwait(false)
+        : $"Retention would delete schemas from the topic {Name}. Set cleanup.policy=compact on it.";
+
+    public async Task<ReadOnlyMemory<byte>> SendToLeader(byte[] message, bool isWrite, CancellationToken cancellation)
+    {
+        if (Registration is not { HasLeader: true, Leader: var leader } || leader == cluster.Self.Value
+            || (isWrite ? links.Writes : links.Reads).To(new BrokerId(leader)) is not { } link)
+            throw Failed(ErrorCode.LeaderNotAvailable);
+        using var answer = await link.Send(NodeApis.RegistryEnvelope, new EnvelopeRequest { RequestData = message }, TimeoutMs, cancellation).ConfigureAwait(false);
+        var problem = $"broker {leader}, the leader of {Name}-0, ";
+        if (!answer.HasMessage) throw new StoreException($"{problem}is unreachable or is not an Ottla node: {answer.Error.Text}", isWrite && !answer.Error.NeverSent);
+        return answer.Message is { ErrorCode: ErrorCode.None, ResponseData: { } reply } ? reply.ToArray()
+            : throw new StoreException($"{problem}responded with {answer.Message.ErrorCode.ProtocolName()}");
+    }
+
+    private static StoreException Failed(ErrorCode error, bool mayHaveWritten = false) => new($"{Name}-0 reports {error.ProtocolName()}", mayHaveWritten);
+}

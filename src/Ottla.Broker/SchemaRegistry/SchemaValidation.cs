@@ -1,0 +1,61 @@
+using System.Text;
+using Ottla.Broker.Replication;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Wire;
+using Ottla.Registry;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Broker.SchemaRegistry;
+
+/// <summary>A record that names no schema of its topic.</summary>
+/// <param name="Index">In its batch.</param>
+/// <param name="Message">For the producer.</param>
+/// <param name="IsUnknownId">It has an ID, which may have been registered since this node last read `_schemas`.</param>
+internal sealed record SchemaViolation(int Index, string Message, bool IsUnknownId);
+
+/// <summary>Checks that keys and values have the ID of a schema in the subject `TOPIC-key` or `TOPIC-value`. Payloads are not parsed.</summary>
+internal static class SchemaValidation
+{
+    private static readonly byte[] _keyHeader = Encoding.UTF8.GetBytes(SchemaId.KeyHeader);
+    private static readonly byte[] _valueHeader = Encoding.UTF8.GetBytes(SchemaId.ValueHeader);
+
+    /// <summary>The first violation. Null if there is none, or if the batch is malformed: Produce refuses that for its own reason.</summary>
+    public static SchemaViolation? Check(ReadOnlySpan<byte> batch, HostedTopic topic, RegistryService registry, long nowMs)
+    {
+        var policy = topic.Policy;
+        if (!BatchValidator.Validate(batch, policy.Rules, nowMs).IsValid) return null;
+        var keys = policy.ValidatesKeySchemas ? new Part(topic.Name, "key", _keyHeader, registry) : null;
+        var values = policy.ValidatesValueSchemas ? new Part(topic.Name, "value", _valueHeader, registry) : null;
+        using var records = BatchRecords.Open(batch, policy.Rules.DecompressedBytesMax);
+        var index = 0;
+        foreach (var record in records)
+        {
+            if ((keys?.Check(record.Key, record.Headers, index) ?? values?.Check(record.Value, record.Headers, index)) is { } violation) return violation;
+            index++;
+        }
+
+        return null;
+    }
+
+    /// <summary>The keys or the values of one batch. They mostly have one ID, which is looked up once.</summary>
+    private sealed class Part(string topic, string name, byte[] headerName, RegistryService registry)
+    {
+        private readonly string _subject = $"{topic}-{name}";
+        private SchemaId? _lastValid;
+
+        public SchemaViolation? Check(NullableBytes field, RecordHeaders headers, int index)
+        {
+            if (field.IsNull) return null;
+            var found = SchemaId.Read(field.Span);
+            foreach (var header in headers)
+            {
+                if (header.KeyUtf8.SequenceEqual(headerName) && !header.Value.IsNull) found = SchemaId.Read(header.Value.Span);
+            }
+
+            if (found is not { } id) return new(index, $"The {name} has no schema ID, which confluent.{name}.schema.validation of topic {topic} requires", false);
+            if (id != _lastValid && !registry.IsRegistered(_subject, id)) return new(index, $"The {name} has schema {id}, which is not in subject {_subject}", true);
+            _lastValid = id;
+            return null;
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Net;
+using Ottla.Broker.SchemaRegistry;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Registry;
+using Ottla.Registry.Serving;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>The schema registry. Until a client, another node or a validated topic needs it, it is one listening socket.</summary>
+internal sealed partial class RegistryFeature(NodeParts node, ReplicationFeature replication, GroupFeature groups, TopicFeature topics) : BrokerFeature
+{
+    private const int Backlog = 128;
+
+    private readonly Lock _gate = new();
+    private readonly List<BrokerLinks> _links = [];
+    private volatile RegistryService? _service;
+    private RegistryListener? _listener;
+
+    /// <summary>The port of the REST API; null if this node does not serve it.</summary>
+    public int? Port => _listener?.Port;
+
+    /// <summary>A test's clock can jump, which must not time out requests.</summary>
+    private TimeProvider Time => node.Host.MembershipTime ?? node.Host.Time;
+
+    private ILogger Log => node.Logger("SchemaRegistry");
+
+    public RegistryService Service()
+    {
+        if (_service is { } started) return started;
+        lock (_gate)
+        {
+            if (_service is not null) return _service;
+            _links.AddRange([node.LinksFor("registry-reads"), node.LinksFor("registry-writes")]);
+            var other = new OtherRegistry(node.Settings.Node.Registry.GroupId, node.Cluster, groups.Coordinator, topics.LeaderLinks);
+            var topic = new SchemaTopic(node.Cluster, replication.Partitions, (_links[0], _links[1]), topics.Creation.CreateSchemas, other);
+            return _service = new(topic, Time, Log, node.Stopping);
+        }
+    }
+
+    /// <summary>Binds the listener. Clients wait in the system's queue until <see cref="Begin"/>.</summary>
+    /// <exception cref="BrokerStartException">The user set the address, and it cannot be bound.</exception>
+    public void Listen()
+    {
+        var settings = node.Settings.Node;
+        if (settings.Registry.Listener is not { } address) return;
+        try
+        {
+            var security = new RegistrySecurity(settings, node.Security, Time);
+            _listener = new(node.Host.Transport.Listen(address.Host, address.Port, Backlog), address.Host, Service, security, Time, Log);
+        }
+        catch (IOException refused)
+        {
+            if (settings.Registry.IsRequired) throw new BrokerStartException($"{RegistrySettings.ListenerName}={address}: {refused.Message}", refused);
+            LogDisabled(Log, address.ToString());
+        }
+    }
+
+    public void Begin() => _listener?.Begin();
+
+    public override IEnumerable<Endpoint> Endpoints() => [Serve.With<EnvelopeRequest, EnvelopeResponse, RegistryEnvelope>(new(Service))];
+
+    public override Task ReleaseRequests() => _listener?.Stop() ?? Task.CompletedTask;
+
+    public override Task Close()
+    {
+        lock (_gate) _links.ForEach(links => links.Dispose());
+        return Task.CompletedTask;
+    }
+
+    [LoggerMessage(EventId = 2100, Level = LogLevel.Warning,
+        Message = "The schema registry is disabled: {Address} is in use. Set ottla.registry.listener=HOST:PORT to use another address")]
+    private static partial void LogDisabled(ILogger logger, string address);
+}

@@ -1,0 +1,28 @@
+using Ottla.Protocol.Messages;
+using Ottla.Registry.Store;
+
+namespace Ottla.Broker.Wiring;
+
+/// <content>The topic of the schema registry.</content>
+internal sealed partial class TopicCreation
+{
+    /// <summary>It has as many replicas as the offsets topic. Records that name a lost ID are unreadable, so every write is also flushed.</summary>
+    public Task<CreateTopicsResponse.CreatableTopicResult> CreateSchemas()
+    {
+        var replicas = (short)Math.Min(ReplicationFactor(OffsetsFactor, settings.Current.Offsets.TopicReplicationFactor), cluster.Image.Cluster.Brokers.Count);
+        return Create(new()
+        {
+            Name = ISchemaTopic.Name,
+            NumPartitions = 1,
+            ReplicationFactor = replicas,
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "compact" },
+                new() { Name = "unclean.leader.election.enable", Value = "false" },
+                new() { Name = "min.insync.replicas", Value = replicas >= 3 ? "2" : "1" },
+                new() { Name = "flush.messages", Value = "1" },
+                new() { Name = "max.message.bytes", Value = $"{16 << 20}" },
+            ],
+        }, client: null);
+    }
+}

@@ -1,0 +1,45 @@
+using Ottla.Configuration.Sources;
+
+namespace Ottla.Configuration.Settings;
+
+/// <summary>The schema registry of a broker.</summary>
+public sealed record RegistrySettings
+{
+    public const string ListenerName = "ottla.registry.listener";
+    public const string SslPrefix = "ottla.registry.";
+    public const string SaslListenerName = "ottla.registry.sasl.listener";
+    public const string AllowAnonymousName = "ottla.registry.allow.anonymous";
+    public const string GroupIdName = "ottla.registry.group.id";
+
+    /// <summary>Null if this node does not serve the REST API. It can still be the writer for other nodes, and validate records.</summary>
+    public HostAndPort? Listener { get; init; }
+
+    public bool UsesTls { get; init; }
+
+    /// <summary>The user set the address, so the node does not start without it.</summary>
+    public bool IsRequired { get; init; }
+
+    /// <summary>The listener whose users can log in; null if there is none.</summary>
+    public ListenerAddress? SaslListener { get; init; }
+
+    public bool AllowsAnonymous { get; init; }
+
+    /// <summary>The group in which the instances of Confluent's registry elect their writer.</summary>
+    public string GroupId { get; init; } = "schema-registry";
+
+    /// <param name="config">The node's.</param>
+    /// <param name="findings">Receives errors.</param>
+    /// <param name="listeners">Those of the broker, with the inter-broker listener last.</param>
+    internal static RegistrySettings Load(StaticConfig config, Findings findings, IEnumerable<ListenerAddress> listeners)
+    {
+        var wanted = Text(SaslListenerName)?.ToUpperInvariant();
+        var sasl = listeners.FirstOrDefault(listener =>
+            listener.Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl && (wanted is null || listener.Name == wanted));
+        if (wanted is not null && sasl is null) findings.Refuse(SaslListenerName, "the name of a broker listener with SASL");
+        if (!bool.TryParse(Text(AllowAnonymousName) ?? "false", out var allowsAnonymous)) findings.Refuse(AllowAnonymousName, "true or false");
+        var settings = new RegistrySettings { SaslListener = sasl, AllowsAnonymous = allowsAnonymous };
+        return Text(GroupIdName) is { } group ? settings with { GroupId = group } : settings;
+
+        string? Text(string name) => config[name]?.Trim() is { Length: > 0 } text ? text : null;
+    }
+}

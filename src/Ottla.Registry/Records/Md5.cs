@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+using System.Numerics;
+
+namespace Ottla.Registry.Records;
+
+/// <summary>MD5 (RFC 1321), from which Confluent's registry derives the GUID of a schema. It is an identifier and protects nothing.</summary>
+/// <remarks>.NET's MD5 needs OpenSSL, which a node without TLS does not load and may not have.</remarks>
+internal static class Md5
+{
+    private const int BlockBytes = 64;
+
+    private static readonly uint[] _sines = [.. Enumerable.Range(1, 64).Select(step => (uint)(Math.Abs(Math.Sin(step)) * (1L << 32)))];
+
+    private static ReadOnlySpan<byte> Shifts => [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21];
+
+    public static Guid Of(ReadOnlySpan<byte> bytes)
+    {
+        Span<uint> state = [0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476];
+        var rest = bytes.Length % BlockBytes;
+        Span<byte> tail = stackalloc byte[rest < BlockBytes - sizeof(long) ? BlockBytes : 2 * BlockBytes];
+        bytes[^rest..].CopyTo(tail);
+        tail[rest] = 0x80;
+        BinaryPrimitives.WriteInt64LittleEndian(tail[^sizeof(long)..], 8L * bytes.Length);
+        Mix(state, bytes[..^rest]);
+        Mix(state, tail);
+        for (var at = 0; at < state.Length; at++) BinaryPrimitives.WriteUInt32LittleEndian(tail[(4 * at)..], state[at]);
+        return new(tail[..16], bigEndian: true);
+    }
+
+    private static void Mix(Span<uint> state, ReadOnlySpan<byte> blocks)
+    {
+        for (var sines = _sines; !blocks.IsEmpty; blocks = blocks[BlockBytes..])
+        {
+            var (a, b, c, d) = (state[0], state[1], state[2], state[3]);
+            for (var step = 0; step < sines.Length; step++)
+            {
+                var (mixed, word) = (step >> 4) switch
+                {
+                    0 => ((b & c) | (~b & d), step),
+                    1 => ((d & b) | (~d & c), (5 * step) + 1),
+                    2 => (b ^ c ^ d, (3 * step) + 5),
+                    _ => (c ^ (b | ~d), 7 * step),
+                };
+                var sum = a + mixed + sines[step] + BinaryPrimitives.ReadUInt32LittleEndian(blocks[(4 * (word & 15))..]);
+                (a, d, c, b) = (d, c, b, b + BitOperations.RotateLeft(sum, Shifts[((step >> 4) << 2) | (step & 3)]));
+            }
+
+            (state[0], state[1], state[2], state[3]) = (state[0] + a, state[1] + b, state[2] + c, state[3] + d);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using System.Buffers;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Ottla.Registry.Records;
+
+/// <summary>Writes the JSON of record values and responses.</summary>
+internal static class RegistryJson
+{
+    private static readonly JsonWriterOptions _options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public static byte[] Of(Action<Utf8JsonWriter> write)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(bytes, _options)) write(writer);
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    public static byte[] Of(JsonNode node) => Of(writer => node.WriteTo(writer));
+
+    /// <summary>Writes a member whose value is JSON already, unless it is empty.</summary>
+    public static void WriteRaw(this Utf8JsonWriter writer, string name, ReadOnlyMemory<byte> json)
+    {
+        if (json.IsEmpty) return;
+        writer.WritePropertyName(name);
+        writer.WriteRawValue(json.Span, skipInputValidation: true);
+    }
+}

@@ -1,0 +1,76 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Json;
+using Ottla.Schemas;
+
+namespace Ottla.Registry.Records;
+
+/// <summary>What an ID stands for. Immutable.</summary>
+/// <remarks>The parts stay JSON in UTF-8, as slices of their record: they take half the memory of strings, and go into a response as they are.</remarks>
+/// <param name="Format">The `schemaType`.</param>
+/// <param name="TextJson">The schema as a JSON string, with its quotes.</param>
+/// <param name="References">Its references.</param>
+/// <param name="Metadata">Of a data contract; empty if there is none.</param>
+/// <param name="RuleSet">Likewise. Serializers run the rules; the registry only stores them.</param>
+internal sealed record SchemaContent(
+    string Format, ReadOnlyMemory<byte> TextJson, SchemaReference[] References, ReadOnlyMemory<byte> Metadata, ReadOnlyMemory<byte> RuleSet)
+{
+    public string Text => JsonElement.Parse(TextJson.Span).GetString()!;
+
+    public SchemaContent WithText(string text) => this with { TextJson = RegistryJson.Of(writer => writer.WriteStringValue(text)) };
+
+    /// <summary>Its references have the full names of their subjects.</summary>
+    public SchemaSource ToSource(string subject) =>
+        new(Format, Text, Array.ConvertAll(References, reference => reference with { Subject = SubjectNames.Resolve(reference.Subject, subject) }));
+
+    public bool IsSameAs(SchemaContent other) => Format == other.Format && References.SequenceEqual(other.References) && Text == other.Text
+        && AreEqual(Metadata, other.Metadata) && AreEqual(RuleSet, other.RuleSet);
+
+    /// <summary>Whether two optional JSON values are equal, whatever the order of their members.</summary>
+    public static bool AreEqual(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other) => one.IsEmpty || other.IsEmpty ? one.Length == other.Length
+        : JsonElement.DeepEquals(JsonElement.Parse(one.Span), JsonElement.Parse(other.Span));
+
+    /// <summary>The same as Confluent's for a schema without metadata and rules.</summary>
+    public Guid ComputeGuid()
+    {
+        var rented = ArrayPool<byte>.Shared.Rent(TextJson.Length);
+        var reader = new Utf8JsonReader(TextJson.Span);
+        reader.Read();
+        var text = rented.AsSpan(0, reader.CopyString(rented));
+        var guid = References.Length + Metadata.Length + RuleSet.Length == 0 ? Md5.Of(text)
+            : Md5.Of([.. text, .. References.SelectMany(BytesOf), .. Metadata.Span, .. RuleSet.Span]);
+        ArrayPool<byte>.Shared.Return(rented);
+        return guid;
+    }
+
+    /// <summary>Writes the members that follow `schemaType`, in Confluent's order.</summary>
+    public void WriteTo(Utf8JsonWriter writer)
+    {
+        if (References.Length > 0)
+        {
+            writer.WriteStartArray("references");
+            foreach (var reference in References)
+            {
+                writer.WriteStartObject();
+                writer.WriteString("name", reference.Name);
+                writer.WriteString("subject", reference.Subject);
+                writer.WriteNumber("version", reference.Version);
+                writer.WriteEndObject();
+            }
+
+            writer.WriteEndArray();
+        }
+
+        writer.WriteRaw("metadata", Metadata);
+        writer.WriteRaw("ruleSet", RuleSet);
+        writer.WriteRaw("schema", TextJson);
+    }
+
+    private static byte[] BytesOf(SchemaReference reference)
+    {
+        byte[] bytes = [.. Encoding.UTF8.GetBytes(reference.Name + reference.Subject), 0, 0, 0, 0];
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(^sizeof(int)), reference.Version);
+        return bytes;
+    }
+}

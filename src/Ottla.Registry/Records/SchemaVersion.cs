@@ -1,0 +1,89 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using Ottla.Schemas;
+
+namespace Ottla.Registry.Records;
+
+/// <summary>One version of a subject: the value of a SCHEMA record.</summary>
+/// <param name="Subject">With its context.</param>
+/// <param name="Version">From 1.</param>
+/// <param name="Id">Of its content.</param>
+/// <param name="Content">The schema.</param>
+/// <param name="IsDeleted">It is soft-deleted: its ID still resolves.</param>
+/// <param name="Value">The whole value, so that a soft delete keeps the members that are unknown here.</param>
+internal sealed record SchemaVersion(string Subject, int Version, int Id, SchemaContent Content, bool IsDeleted, byte[] Value)
+{
+    /// <summary>Boxed, so that any thread may set it.</summary>
+    private object? _guid;
+
+    /// <summary>Of its content. It is computed at first use: hashing every schema would take longer than the rest of loading.</summary>
+    public Guid Guid => (Guid)(_guid ??= Content.ComputeGuid());
+
+    /// <summary>A cache, which any thread may fill.</summary>
+    public Fingerprints? Fingerprints { get; set; }
+
+    /// <exception cref="JsonException">The value is invalid; also other exceptions of the JSON reader.</exception>
+    public static SchemaVersion Read(string subject, int version, byte[] value)
+    {
+        var (id, guid, isDeleted, format) = ((int?)null, (Guid?)null, false, Schema.AvroFormat);
+        ReadOnlyMemory<byte> text = default, metadata = default, ruleSet = default;
+        SchemaReference[] references = [];
+        var reader = new Utf8JsonReader(value);
+        var origin = 0;
+        reader.Read();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var name = reader.ValueSpan;
+            var start = origin + (int)reader.BytesConsumed;
+            if (name.SequenceEqual("schema"u8))
+            {
+                // The reader is slow for a string with many escapes, so it gets an empty one instead and continues behind the real one.
+                start = value.Length - value.AsSpan(start).TrimStart(" \t\r\n"u8).Length;
+                text = value.AsMemory(start, LengthOfString(value.AsSpan(start)));
+                reader = new("\"\""u8, isFinalBlock: false, reader.CurrentState);
+                reader.Read();
+                reader = new(value.AsSpan(origin = start + text.Length), isFinalBlock: true, reader.CurrentState);
+                continue;
+            }
+
+            reader.Read();
+            start = origin + (int)reader.TokenStartIndex;
+            reader.Skip();
+            var json = value.AsMemory(start..(origin + (int)reader.BytesConsumed));
+            if (reader.TokenType == JsonTokenType.Null) continue;
+            if (name.SequenceEqual("id"u8)) id = reader.GetInt32();
+            else if (name.SequenceEqual("deleted"u8)) isDeleted = reader.GetBoolean();
+            else if (name.SequenceEqual("schemaType"u8)) format = reader.GetString()!;
+            else if (name.SequenceEqual("references"u8)) references = SchemaReference.ListOf(JsonElement.Parse(json.Span));
+            else if (name.SequenceEqual("metadata"u8)) metadata = json;
+            else if (name.SequenceEqual("ruleSet"u8)) ruleSet = json;
+            else if (name.SequenceEqual("guid"u8) && reader.TryGetGuid(out var stored)) guid = stored;
+            else if (name.SequenceEqual("md5"u8) && reader.TryGetBytesFromBase64(out var md5) && md5.Length == 16) guid ??= new(md5, bigEndian: true);
+        }
+
+        if (id is null || text.IsEmpty) throw new JsonException("the value has no id or no schema");
+        return new(subject, version, id.Value, new(format, text, references, metadata, ruleSet), isDeleted, value) { _guid = guid };
+    }
+
+    /// <summary>The length of the JSON string at the start, with its quotes.</summary>
+    /// <exception cref="JsonException">There is no valid string; also other exceptions of the JSON reader.</exception>
+    private static int LengthOfString(ReadOnlySpan<byte> json)
+    {
+        for (var at = 1; json is [(byte)'"', ..] && at < json.Length && json[at] >= ' '; at++)
+        {
+            if (json[at] == '"' && Utf8.IsValid(json[..at])) return at + 1;
+            if (json[at] == '"' || (json[at] == '\\' && (++at == json.Length || json[at] is not ((byte)'"' or (byte)'\\' or (byte)'n')))) break;
+        }
+
+        // Rare escapes and errors are left to the reader.
+        var reader = new Utf8JsonReader(json, isFinalBlock: false, default);
+        return reader.Read() && reader.GetString() is not null ? (int)reader.BytesConsumed : throw new JsonException("the schema is not a string");
+    }
+}
+
+/// <summary>Hashes of a schema and its references as this registry prints them. Another registry may have stored another spelling.</summary>
+internal sealed record Fingerprints(Guid Canonical, Guid Normalized)
+{
+    /// <summary>Of a stored schema that cannot be parsed. It matches no request.</summary>
+    public static Fingerprints None { get; } = new(Guid.Empty, Guid.Empty);
+}

@@ -1,0 +1,167 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Wire;
+using Ottla.Registry.Rest;
+using Ottla.Registry.Store;
+using Ottla.Schemas.Values;
+
+namespace Ottla.Registry;
+
+/// <summary>The schema registry of one broker. Every node answers from its own copy, and the leader of `_schemas-0` writes. Any thread.</summary>
+/// <remarks>
+/// The leader decides on the committed records below an offset, and appends only if its log still ends there. So no decision rests on a
+/// state that a former leader, an uncommitted write or a producer has changed, and the response waits for the commit.
+/// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphores hold nothing of the system.")]
+public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogger log, CancellationToken stopping)
+{
+    /// <summary>Longer than a failover by session timeout, and shorter than the 30 s that Confluent's clients wait.</summary>
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(25);
+
+    private readonly SchemaReader _reader = new(topic, time, log, stopping);
+    private readonly SemaphoreSlim _writing = new(1);
+
+    /// <summary>Parsing and comparing can take a second, and must leave threads for the broker.</summary>
+    private readonly SemaphoreSlim _deciding = new(2);
+
+    /// <summary>Whether a subject has a schema, by this node's copy. It never waits. If not, ask again after <see cref="CatchUp"/>.</summary>
+    public bool IsRegistered(string subject, SchemaId id)
+    {
+        _reader.RefreshIfStale();
+        return _reader.Current?.State.IsRegistered(subject, id) == true;
+    }
+
+    /// <summary>Reads everything that was committed before this call.</summary>
+    /// <exception cref="StoreException">The leader cannot be read now.</exception>
+    public Task CatchUp() => _reader.CatchUp();
+
+    /// <summary>Serves a message from another node, which has authenticated and authorized its client.</summary>
+    /// <exception cref="MalformedMessageException">It is not a message of the registry.</exception>
+    public async Task<byte[]> ServePeer(ReadOnlyMemory<byte> message, CancellationToken cancellation)
+    {
+        var (from, write) = PeerMessages.ParseRequest(message);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            return write is null ? PeerMessages.Reply(topic.Read(from)) : PeerMessages.Reply(await Write(write, cancellation).ConfigureAwait(false));
+        }
+        catch (StoreException failure)
+        {
+            return PeerMessages.Reply(failure);
+        }
+    }
+
+    /// <exception cref="OperationCanceledException">The node stops.</exception>
+    internal async Task<RestResponse> Serve(RestRequest request, SubjectAccess access)
+    {
+        if (RestRoutes.WhyNoRoute(request) is { } unknown) return unknown;
+        if (RestRoutes.IsImmutable(request) && _reader.Current is { } known)
+        {
+            _reader.RefreshIfStale();
+            var cached = request.Text("format") is null ? RestRoutes.Decide(known.State, request, access) : await Decide(known, request, access, stopping).ConfigureAwait(false);
+            if (cached.Response.Status == 200) return cached.Response;
+        }
+
+        using var late = new CancellationTokenSource(_timeout, time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
+        var problem = $"no response from the leader of {ISchemaTopic.Name}-0";
+        try
+        {
+            for (; ; await Task.Delay(_retryPause, time, ending.Token).ConfigureAwait(false))
+            {
+                try
+                {
+                    return await Attempt(request, access, ending.Token).ConfigureAwait(false);
+                }
+                catch (StoreException failure)
+                {
+                    // A registration or a setting can be repeated, but a second delete would report an error or delete the next version.
+                    problem = failure.Message;
+                    if (failure.MayHaveWritten && request.Method == "DELETE") return RestResponse.Error(RestException.StoreError, Unknown());
+                }
+            }
+        }
+        catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
+        {
+            return RestResponse.Error(RestException.Timeout, request.Method == "GET" ? $"The registry is unavailable: {problem}." : Unknown());
+        }
+
+        string Unknown() => $"The request did not complete: {problem}. A change may or may not have been stored.";
+    }
+
+    private async Task<RestResponse> Attempt(RestRequest request, SubjectAccess access, CancellationToken cancellation)
+    {
+        LoadedState loaded;
+        try
+        {
+            loaded = await _reader.CatchUp().WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (StoreException) when (_reader.Current is { } stale && request.Method != "DELETE")
+        {
+            // Without a leader, what this node has is served. What it lacks may exist, so that is not reported as missing.
+            if (await Decide(stale, request, access, cancellation).ConfigureAwait(false) is { Response.Status: 200, Records.Count: 0 } found) return found.Response;
+            throw;
+        }
+
+        // This also authorizes the request, so a client without rights creates no topic.
+        var decision = await Decide(loaded, request, access, cancellation).ConfigureAwait(false);
+        if (decision.Records.Count == 0) return decision.Response;
+        if (topic.Place == TopicPlace.Missing) await topic.Create(cancellation).ConfigureAwait(false);
+        var response = topic.Place == TopicPlace.LedHere
+            ? await Write(request, cancellation).ConfigureAwait(false)
+            : PeerMessages.ParseResponse(await topic.SendToLeader(PeerMessages.Write(request), isWrite: true, cancellation).ConfigureAwait(false));
+
+        // After a hard delete, this node must not serve the ID from its copy.
+        if (request.Method == "DELETE") await CatchUp().WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return response;
+    }
+
+    private async Task<RestResponse> Write(RestRequest request, CancellationToken cancellation)
+    {
+        await _writing.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            if (topic.Place != TopicPlace.LedHere) throw new StoreException($"the leader of {ISchemaTopic.Name}-0 has changed");
+            var loaded = await _reader.CatchUp().WaitAsync(cancellation).ConfigureAwait(false);
+            var decision = await Decide(loaded, request, SubjectAccess.Unrestricted, cancellation).ConfigureAwait(false);
+            if (decision.Records.Count == 0) return decision.Response;
+            if (await topic.WhyReadOnly(cancellation).ConfigureAwait(false) is { } why) return RestResponse.Error(RestException.NotPermitted, why);
+            var batch = BatchOf(decision);
+            if (batch.Length > topic.BatchBytesMax)
+            {
+                return RestResponse.Error(RestException.SchemaTooLarge,
+                    $"The change takes {batch.Length} bytes, but max.message.bytes of {ISchemaTopic.Name} is {topic.BatchBytesMax}. Raise that config.");
+            }
+
+            await topic.Append(loaded.TopicId, loaded.End, batch, cancellation).ConfigureAwait(false);
+            return decision.Response;
+        }
+        finally
+        {
+            _writing.Release();
+        }
+    }
+
+    private async Task<Decision> Decide(LoadedState loaded, RestRequest request, SubjectAccess access, CancellationToken cancellation)
+    {
+        await _deciding.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return RestRoutes.Decide(loaded.State, request, access);
+        }
+        finally
+        {
+            _deciding.Release();
+        }
+    }
+
+    private byte[] BatchOf(Decision decision)
+    {
+        using var builder = new BatchBuilder(new BatchOptions());
+        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (var (key, value) in decision.Records) builder.Append(now, new NullableBytes(key), value is null ? default : new NullableBytes(value));
+        return builder.Build().ToArray();
+    }
+}

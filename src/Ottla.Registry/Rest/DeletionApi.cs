@@ -1,0 +1,64 @@
+using System.Text.Json.Nodes;
+using Ottla.Registry.Records;
+using Ottla.Registry.State;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Registry.Rest;
+
+/// <summary>Deletes subjects and versions. A soft delete keeps the IDs readable; only then does `permanent=true` remove them.</summary>
+internal sealed class DeletionApi(RegistryState state, RestRequest request, SubjectAccess access)
+{
+    private readonly StoredSchemas _stored = new(state, request);
+    private readonly bool _isPermanent = request.Flag("permanent");
+
+    public Decision DeleteSubject(string subject)
+    {
+        Authorize(subject);
+        var all = _stored.Versions(subject, withDeleted: true);
+        var live = all.FindAll(version => !version.IsDeleted);
+        if (_isPermanent && live.Count > 0)
+            throw new RestException(RestException.SubjectNotSoftDeleted, $"Subject '{subject}' was not deleted first before being permanently deleted.");
+        if (!_isPermanent && live.Count == 0)
+            throw new RestException(RestException.SubjectSoftDeleted, $"Subject '{subject}' was soft deleted. Set permanent=true to delete permanently.");
+        var deleted = _isPermanent ? all : live;
+        foreach (var version in deleted) RequireUnreferenced(version, exceptFrom: subject);
+        return new(
+            RestResponse.List(deleted.Select(version => (JsonNode?)version.Version)),
+            _isPermanent ? HardDelete(all) : [RegistryRecord.SoftDelete(subject, all[^1].Version), .. DeleteSettings(subject)]);
+    }
+
+    public Decision DeleteVersion(string subject, string number)
+    {
+        Authorize(subject);
+        var version = _stored.Version(subject, number, withDeleted: _isPermanent || StoredSchemas.NumberOf(number) is not null);
+        var what = $"Subject '{subject}' Version {version.Version}";
+        if (_isPermanent && !version.IsDeleted)
+            throw new RestException(RestException.VersionNotSoftDeleted, $"{what} was not deleted first before being permanently deleted.");
+        if (!_isPermanent && version.IsDeleted)
+            throw new RestException(RestException.VersionSoftDeleted, $"{what} was soft deleted. Set permanent=true to delete permanently.");
+        RequireUnreferenced(version, exceptFrom: null);
+        var isLast = state.Versions(subject, withDeleted: false).Count == 1;
+        return new(
+            RestResponse.Ok(JsonValue.Create(version.Version)),
+            _isPermanent ? HardDelete([version]) : [RegistryRecord.SoftDelete(version), .. isLast ? DeleteSettings(subject) : []]);
+    }
+
+    private void Authorize(string subject)
+    {
+        access.Require(Operation.Delete, subject);
+        new SettingsApi(state, request, access).RequireWritable(subject);
+    }
+
+    /// <summary>A soft-deleted schema can still be fetched by its ID, so it keeps its references from being removed.</summary>
+    private void RequireUnreferenced(SchemaVersion version, string? exceptFrom)
+    {
+        if (state.Referrers(version).Find(referrer => referrer.Subject != exceptFrom && (_isPermanent || !referrer.IsDeleted)) is not { } found) return;
+        throw new RestException(RestException.ReferenceExists,
+            $"One or more references exist to version {version.Version} of subject {version.Subject}, such as from schema {found.Id}. Delete those first.");
+    }
+
+    private List<RegistryRecord> HardDelete(List<SchemaVersion> versions) => [RegistryRecord.MaxId(state.MaxId), .. versions.Select(RegistryRecord.HardDelete)];
+
+    private IEnumerable<RegistryRecord> DeleteSettings(string subject) =>
+        ((string[])[RecordKey.Mode, RecordKey.Config]).Where(type => state.Setting(type, subject) is not null).Select(type => RegistryRecord.Of(type, subject, null));
+}

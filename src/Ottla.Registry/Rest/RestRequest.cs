@@ -1,0 +1,79 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Registry.Records;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Registry.Rest;
+
+/// <summary>A request of the REST API, without its transport.</summary>
+/// <param name="method">GET, POST, PUT or DELETE.</param>
+/// <param name="target">The path and the query, percent-encoded.</param>
+/// <param name="body">JSON in UTF-8, or nothing.</param>
+internal sealed class RestRequest(string method, string target, ReadOnlyMemory<byte> body)
+{
+    public string Method => method;
+
+    public string Target => target;
+
+    public ReadOnlyMemory<byte> Body => body;
+
+    /// <summary>Decoded after splitting, since the subject of a Protobuf import has slashes.</summary>
+    public string[] Path { get; } = Array.ConvertAll(target.Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries), Uri.UnescapeDataString);
+
+    private ILookup<string, string> Query => field ??= (target.Split('?', 2).ElementAtOrDefault(1) ?? "").Split('&')
+        .Select(pair => pair.Split('=', 2))
+        .ToLookup(pair => pair[0], pair => Uri.UnescapeDataString(pair.ElementAtOrDefault(1)?.Replace('+', ' ') ?? ""));
+
+    public IEnumerable<string> All(string parameter) => Query[parameter];
+
+    public string? Text(string parameter) => All(parameter).FirstOrDefault() is { Length: > 0 } text ? text : null;
+
+    public bool Flag(string parameter) => string.Equals(Text(parameter), "true", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Applies `offset` and `limit`.</summary>
+    public IEnumerable<T> Page<T>(IEnumerable<T> items) => items.Skip(Number("offset") ?? 0).Take(Number("limit") is > 0 and var limit ? limit : int.MaxValue);
+
+    /// <summary>The body, without its null members.</summary>
+    /// <exception cref="RestException">It is not a JSON object.</exception>
+    public Dictionary<string, JsonElement> Json()
+    {
+        try
+        {
+            var json = JsonElement.Parse(body.Span.StartsWith("\uFEFF"u8) ? body.Span[3..] : body.Span);
+
+            // Throws for a string that is not valid Unicode, so no later read does.
+            CompactJson.Of(json);
+            return json.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null)
+                .GroupBy(member => member.Name).ToDictionary(member => member.Key, member => member.Last().Value);
+        }
+        catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)
+        {
+            throw new RestException(400, $"The request body must be a JSON object. {invalid.Message}");
+        }
+    }
+
+    private int? Number(string parameter) => Text(parameter) is not { } text ? null
+        : int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : throw new RestException(400, $"The parameter {parameter} must be an integer.");
+}
+
+/// <summary>An HTTP status and a JSON body.</summary>
+internal sealed record RestResponse(int Status, byte[] Body)
+{
+    public static RestResponse Ok(JsonNode json) => new(200, RegistryJson.Of(json));
+
+    public static RestResponse Ok(Action<Utf8JsonWriter> write) => new(200, RegistryJson.Of(write));
+
+    public static RestResponse List(IEnumerable<JsonNode?> items) => Ok(new JsonArray([.. items]));
+
+    /// <param name="code">An HTTP status, or one with two more digits.</param>
+    /// <param name="message">For the user.</param>
+    public static RestResponse Error(int code, string message) =>
+        new(code < 1000 ? code : code / 100, RegistryJson.Of(new JsonObject { ["error_code"] = code, ["message"] = message }));
+}
+
+/// <summary>The result of a request. The response may be sent only after the records are committed.</summary>
+internal sealed record Decision(RestResponse Response, IReadOnlyList<RegistryRecord> Records)
+{
+    public static implicit operator Decision(RestResponse response) => new(response, []);
+}

@@ -1,0 +1,32 @@
+using Ottla.Security.Authorization;
+
+namespace Ottla.Registry.Rest;
+
+/// <summary>Decides whether the client of a request may do something.</summary>
+/// <param name="operation">What.</param>
+/// <param name="type">A topic or the cluster.</param>
+/// <param name="name">Its name.</param>
+/// <param name="isAudited">False when a list is filtered: the client gets no error then.</param>
+public delegate bool AccessCheck(Operation operation, ResourceType type, string name, bool isAudited);
+
+/// <summary>Applies Kafka's ACLs to subjects. Kafka has no resource type for them, so a subject has the ACLs of its topic.</summary>
+/// <param name="check">Null allows everything.</param>
+internal sealed class SubjectAccess(AccessCheck? check)
+{
+    public static SubjectAccess Unrestricted { get; } = new(null);
+
+    public bool MayRead(string subject) => check?.Invoke(Operation.Describe, ResourceType.Topic, TopicOf(subject), isAudited: false) ?? true;
+
+    /// <param name="operation">What the request needs.</param>
+    /// <param name="subject">Null for the cluster.</param>
+    /// <exception cref="RestException">It is denied.</exception>
+    public void Require(Operation operation, string? subject)
+    {
+        var (type, name) = subject is null ? (ResourceType.Cluster, AclRule.ClusterName) : (ResourceType.Topic, TopicOf(subject));
+        if (check?.Invoke(operation, type, name, isAudited: true) == false)
+            throw new RestException(RestException.Forbidden, $"Not authorized: this request needs {operation} on {(subject is null ? "the cluster" : $"topic {name}")}.");
+    }
+
+    private static string TopicOf(string subject) =>
+        subject.EndsWith("-key", StringComparison.Ordinal) || subject.EndsWith("-value", StringComparison.Ordinal) ? subject[..subject.LastIndexOf('-')] : subject;
+}

@@ -1,0 +1,27 @@
+using System.Security.Cryptography.X509Certificates;
+using Ottla.Registry.Rest;
+using Ottla.Runtime.Network;
+
+namespace Ottla.Registry.Serving;
+
+/// <summary>An authenticated client.</summary>
+/// <param name="Access">Its rights; null if the node has no authorizer.</param>
+/// <param name="Lifetime">How long its connection may use the same credentials without another check.</param>
+public sealed record RegistryLogin(AccessCheck? Access, TimeSpan Lifetime);
+
+/// <summary>The node's TLS, logins and ACLs, for the registry's listener. Any thread that does not poll sockets.</summary>
+public interface IRegistrySecurity
+{
+    /// <summary>False if a client without credentials is the anonymous user.</summary>
+    bool RequiresLogin { get; }
+
+    /// <summary>Runs the TLS handshake if the listener has TLS. The returned stream owns the given one.</summary>
+    /// <exception cref="IOException">The handshake failed.</exception>
+    Task<(IByteStream Stream, X509Certificate2? Certificate)> Handshake(IByteStream plain);
+
+    /// <summary>Null if the credentials are invalid, or missing and required.</summary>
+    /// <param name="authorization">The value of that header.</param>
+    /// <param name="certificate">From the handshake.</param>
+    /// <param name="host">The client's address.</param>
+    Task<RegistryLogin?> LogIn(string? authorization, X509Certificate2? certificate, string host);
+}

@@ -1,0 +1,53 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Registry.Store;
+
+/// <summary>`_schemas-0` cannot be read or written now. A retry may succeed.</summary>
+/// <param name="message">Why, without a period.</param>
+/// <param name="mayHaveWritten">The records of a write can still be committed.</param>
+public sealed class StoreException(string message, bool mayHaveWritten = false) : Exception(message)
+{
+    public bool MayHaveWritten => mayHaveWritten;
+}
+
+/// <summary>Committed batches of `_schemas-0`.</summary>
+/// <param name="TopicId">Zero if the topic does not exist.</param>
+/// <param name="Batches">Whole ones. The first can start before the offset that was requested.</param>
+/// <param name="Next">Where to continue. It is below the requested offset if the log is shorter than that.</param>
+/// <param name="HighWatermark">The end of what was committed at the time of the read.</param>
+public sealed record TopicChunk(Uuid TopicId, ReadOnlyMemory<byte> Batches, long Next, long HighWatermark);
+
+public enum TopicPlace
+{
+    Missing,
+    LedHere,
+    LedElsewhere,
+}
+
+/// <summary>The partition `_schemas-0`, as the broker gives it to the registry. Any thread; every method can throw <see cref="StoreException"/>.</summary>
+public interface ISchemaTopic
+{
+    const string Name = "_schemas";
+
+    TopicPlace Place { get; }
+
+    /// <summary>Of one batch.</summary>
+    int BatchBytesMax { get; }
+
+    Task Create(CancellationToken cancellation);
+
+    /// <summary>Reads this node's log, if it is the leader. It may block on the disk.</summary>
+    TopicChunk Read(long from);
+
+    /// <summary>Appends one batch and waits until it is committed, if this node is the leader and the log ends exactly at the given offset.</summary>
+    Task Append(Uuid topicId, long logEnd, ReadOnlyMemory<byte> batch, CancellationToken cancellation);
+
+    /// <summary>Why nothing may be written, such as another registry on the same topic; null if it may.</summary>
+    Task<string?> WhyReadOnly(CancellationToken cancellation);
+
+    /// <summary>Sends a message to the registry of the leader, and returns its reply.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="isWrite">Reads have a connection of their own, so that they do not wait behind writes.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    Task<ReadOnlyMemory<byte>> SendToLeader(byte[] message, bool isWrite, CancellationToken cancellation);
+}

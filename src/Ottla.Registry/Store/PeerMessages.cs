@@ -1,0 +1,55 @@
+using System.Text;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Registry.Rest;
+
+namespace Ottla.Registry.Store;
+
+/// <summary>What other nodes send to the leader of `_schemas-0`, and its replies.</summary>
+/// <remarks>A message is some words, the first of which is its kind, a zero byte, and raw bytes. A new layout needs a new kind.</remarks>
+internal static class PeerMessages
+{
+    private const string ReadKind = "registry-read";
+    private const string WriteKind = "registry-write";
+    private const string ChunkKind = "chunk";
+    private const string ResponseKind = "response";
+    private const string FailureKind = "failure";
+
+    public static byte[] Read(long from) => Join($"{ReadKind} {from}", default);
+
+    public static byte[] Write(RestRequest request) => Join($"{WriteKind} {request.Method} {request.Target}", request.Body.Span);
+
+    public static byte[] Reply(TopicChunk chunk) => Join($"{ChunkKind} {chunk.TopicId} {chunk.Next} {chunk.HighWatermark}", chunk.Batches.Span);
+
+    public static byte[] Reply(RestResponse response) => Join($"{ResponseKind} {response.Status}", response.Body);
+
+    public static byte[] Reply(StoreException failure) => Join($"{FailureKind} {failure.MayHaveWritten}", Encoding.UTF8.GetBytes(failure.Message));
+
+    /// <summary>The offset of a read, or the request of a write.</summary>
+    /// <exception cref="MalformedMessageException">It is neither.</exception>
+    public static (long From, RestRequest? Write) ParseRequest(ReadOnlyMemory<byte> message) => Split(message) switch
+    {
+        ([ReadKind, var from], _) when long.TryParse(from, out var offset) && offset >= 0 => (offset, null),
+        ([WriteKind, var method, var target], var body) => (0, new RestRequest(method, target, body)),
+        _ => throw new MalformedMessageException("an Envelope that is not for the schema registry; brokers serve no other"),
+    };
+
+    /// <exception cref="StoreException">The leader reports a failure.</exception>
+    public static TopicChunk ParseChunk(ReadOnlyMemory<byte> reply) =>
+        Split(reply) is ([ChunkKind, var id, var next, var end], var batches) && Uuid.TryParse(id, out var topicId)
+            ? new(topicId, batches, long.Parse(next), long.Parse(end))
+            : throw Failure(reply);
+
+    /// <exception cref="StoreException">The leader reports a failure.</exception>
+    public static RestResponse ParseResponse(ReadOnlyMemory<byte> reply) =>
+        Split(reply) is ([ResponseKind, var status], var body) ? new(int.Parse(status), body.ToArray()) : throw Failure(reply);
+
+    private static StoreException Failure(ReadOnlyMemory<byte> reply) => Split(reply) is ([FailureKind, var mayHaveWritten], var text)
+        ? new(Encoding.UTF8.GetString(text.Span), mayHaveWritten == bool.TrueString)
+        : new("the leader's reply is invalid", mayHaveWritten: true);
+
+    private static byte[] Join(string line, ReadOnlySpan<byte> rest) => [.. Encoding.UTF8.GetBytes(line), 0, .. rest];
+
+    private static (string[] Words, ReadOnlyMemory<byte> Bytes) Split(ReadOnlyMemory<byte> message) =>
+        message.Span.IndexOf((byte)0) is >= 0 and var end ? (Encoding.UTF8.GetString(message.Span[..end]).Split(' ', 5), message[(end + 1)..]) : ([], default);
+}

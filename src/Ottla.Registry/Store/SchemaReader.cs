@@ -1,0 +1,120 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Registry.State;
+using Ottla.Runtime.Logging;
+
+namespace Ottla.Registry.Store;
+
+/// <summary>The state with at least the records of a topic below an offset.</summary>
+internal sealed record LoadedState(RegistryState State, Uuid TopicId, long End);
+
+/// <summary>Keeps this node's copy of the registry up with the committed records on the leader. Any thread.</summary>
+/// <remarks>
+/// It reads when a request needs it and has no thread or timer, so an unused registry costs nothing.
+/// Callers that wait together share one read. A state that is being loaded from the start is not shown until it is complete.
+/// </remarks>
+internal sealed partial class SchemaReader(ISchemaTopic topic, TimeProvider time, ILogger log, CancellationToken stopping)
+{
+    private readonly Lock _gate = new();
+    private readonly SparseLog _skipped = new(time, TimeSpan.FromSeconds(10));
+    private Task<LoadedState>? _last;
+    private bool _hasLastStarted = true;
+    private volatile LoadedState? _current;
+    private long _startedAt;
+
+    /// <summary>Null before the first read has succeeded.</summary>
+    public LoadedState? Current => _current;
+
+    /// <summary>Reads everything that was committed before this call.</summary>
+    /// <exception cref="StoreException">The leader cannot be read now.</exception>
+    public Task<LoadedState> CatchUp()
+    {
+        lock (_gate)
+        {
+            if (!_hasLastStarted) return _last!;
+            _hasLastStarted = false;
+            Volatile.Write(ref _startedAt, time.GetTimestamp());
+            return _last = ReadAfter(_last ?? Task.CompletedTask);
+        }
+    }
+
+    /// <summary>For callers that use the state without waiting: within about a second they see a hard delete, too.</summary>
+    public void RefreshIfStale()
+    {
+        if (time.GetElapsedTime(Volatile.Read(ref _startedAt)).TotalSeconds >= 1) _ = Refresh();
+
+        async Task Refresh() => await ((Task)CatchUp()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<LoadedState> ReadAfter(Task previous)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        lock (_gate) _hasLastStarted = true;
+        var loaded = _current ?? new(new(), Uuid.Zero, 0);
+        var isFromStart = loaded.End == 0;
+        while (true)
+        {
+            var chunk = await Read(loaded.End).ConfigureAwait(false);
+            var isSameLog = chunk.TopicId == loaded.TopicId && chunk.Next >= loaded.End;
+            if (loaded.End == 0) loaded = loaded with { State = new() };
+
+            // A gap means that compaction removed records that were not read here, and one of them may have been a tombstone.
+            if ((!isSameLog && loaded.End > 0) || (Replay(loaded, chunk.Batches.Span) != chunk.Next - loaded.End && !isFromStart))
+            {
+                (loaded, isFromStart) = (loaded with { End = 0 }, true);
+                continue;
+            }
+
+            loaded = new(loaded.State, chunk.TopicId, chunk.Next);
+            if (chunk.Next >= chunk.HighWatermark) return _current = loaded;
+            if (!isFromStart) _current = loaded;
+        }
+    }
+
+    private async Task<TopicChunk> Read(long from)
+    {
+        stopping.ThrowIfCancellationRequested();
+        return topic.Place switch
+        {
+            TopicPlace.Missing => new(Uuid.Zero, default, 0, 0),
+            TopicPlace.LedHere => topic.Read(from),
+            _ => PeerMessages.ParseChunk(await topic.SendToLeader(PeerMessages.Read(from), isWrite: false, stopping).ConfigureAwait(false)),
+        };
+    }
+
+    /// <summary>Returns the number of records that were new.</summary>
+    private long Replay(LoadedState loaded, ReadOnlySpan<byte> batches)
+    {
+        var count = 0L;
+        try
+        {
+            while (!batches.IsEmpty)
+            {
+                if (!BatchHeader.TryRead(batches, out var header) || header.SizeInBytes > batches.Length || !header.HasValidCrc(batches[..header.SizeInBytes]))
+                    throw new MalformedMessageException("a batch is incomplete or has an invalid checksum");
+                using var records = BatchRecords.Open(batches[..header.SizeInBytes]);
+                batches = batches[header.SizeInBytes..];
+                foreach (var record in records)
+                {
+                    if (record.Offset.Value < loaded.End) continue;
+                    count++;
+                    if (header.IsControl || loaded.State.Replay(record.Key.Span, record.Value.IsNull ? null : record.Value.Span.ToArray()) is not { } why) continue;
+                    if (_skipped.MaySay(out var suppressed)) LogSkipped(log, record.Offset.Value, why, suppressed);
+                }
+            }
+
+            return count;
+        }
+        catch (MalformedMessageException corrupt)
+        {
+            // Skipping it could assign the IDs in it again.
+            throw new StoreException($"{ISchemaTopic.Name}-0 is corrupt after offset {loaded.End}: {corrupt.Message}");
+        }
+    }
+
+    [LoggerMessage(EventId = 2101, Level = LogLevel.Warning,
+        Message = "_schemas-0: the record at offset {Offset} is invalid and is ignored; it stays in the topic. {Why} ({Suppressed} similar messages suppressed)")]
+    private static partial void LogSkipped(ILogger logger, long offset, string why, int suppressed);
+}
