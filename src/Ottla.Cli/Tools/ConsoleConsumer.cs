@@ -33,6 +33,7 @@ internal sealed class ConsoleConsumer : OptionTool
         var printed = new PrintedRecords(formatter, options.Int(_options.MaxMessages) ?? -1, options.Has(_options.SkipMessageOnError), context)
         {
             CommitsRecords = settings.ContainsKey("group.id") && settings.GetValueOrDefault("enable.auto.commit") != "false",
+            Decoding = _options.Formatter.Decoding(options, settings, context),
         };
         context.Flush();
         try

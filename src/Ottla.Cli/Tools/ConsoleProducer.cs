@@ -33,16 +33,20 @@ internal sealed class ConsoleProducer : OptionTool
             throw new UsageException("Error while validating the bootstrap address: --bootstrap-server is missing");
         var topic = options.Text(_options.Topic)!;
         var lines = new LineRecords(topic, ReaderProperties(options, context));
-        await using var producer = Clients.Producer(Settings(options, context), context);
+        var settings = Settings(options, context);
+        await using var producer = Clients.Producer(settings, context);
+        var encode = await _options.Schemas.Prepare(options, topic, settings, context);
         context.Flush();
         var refusals = new Refusals(topic, context);
-        await Send(producer, lines, refusals, options.Has(_options.Sync), context);
+        await Send(producer, Read, refusals, options.Has(_options.Sync), context);
         return refusals.Count > 0 && options.Has(_options.Strict) ? 1 : 0;
+
+        ProducerRecord? Read(ReadOnlyMemory<byte> line, int number) => lines.Read(line, number) is { } record ? encode?.Invoke(record, number) ?? record : null;
     }
 
-    private static async Task Send(Producer producer, LineRecords lines, Refusals refusals, bool sync, CliContext context)
+    private static async Task Send(Producer producer, Func<ReadOnlyMemory<byte>, int, ProducerRecord?> read, Refusals refusals, bool sync, CliContext context)
     {
-        while (await NextRecord(lines, context) is { } record)
+        while (await NextRecord(read, context) is { } record)
         {
             try
             {
@@ -70,7 +74,7 @@ internal sealed class ConsoleProducer : OptionTool
         await delivery;
     }
 
-    private static async ValueTask<ProducerRecord?> NextRecord(LineRecords lines, CliContext context)
+    private static async ValueTask<ProducerRecord?> NextRecord(Func<ReadOnlyMemory<byte>, int, ProducerRecord?> read, CliContext context)
     {
         var input = context.InputLines;
         try
@@ -85,7 +89,7 @@ internal sealed class ConsoleProducer : OptionTool
 
                 if (await input.ReadBytes(context.Cancelled) is not { } line) return null;
                 if (input is { LineNumber: 1, ConvertedFrom: { } encoding }) InputFile.WarnOfConversion("standard input", encoding, context);
-                if (lines.Read(line, input.LineNumber) is { } record) return record;
+                if (read(line, input.LineNumber) is { } record) return record;
             }
         }
         catch (TextFormatException invalid)

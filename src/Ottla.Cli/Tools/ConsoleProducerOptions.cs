@@ -12,6 +12,8 @@ internal sealed class ConsoleProducerOptions(OptionParser parser)
 
     public Option Strict { get; } = parser.Flag("strict", "Ottla only: exit with status 1 if any record was rejected.");
 
+    public SchemaEncoding Schemas { get; } = new(parser);
+
     public Option Sync { get; } = parser.Flag("sync", "Wait for each record to be acknowledged before sending the next.");
 
     public Option CompressionCodec { get; } =

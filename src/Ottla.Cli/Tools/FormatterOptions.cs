@@ -23,6 +23,13 @@ internal sealed class FormatterOptions(OptionParser parser)
 
     private readonly Option _valueDeserializer = parser.Value("value-deserializer", "String: deserializer for values", "The deserializer for values.");
 
+    private readonly RegistryOption _registry = new(parser, "print the keys and values that have a schema ID as JSON, with the schemas of this registry.");
+
+    /// <summary>Null without a registry.</summary>
+    /// <exception cref="ToolException">Its URL or a property is invalid.</exception>
+    public SchemaDecoding? Decoding(ParsedOptions options, Dictionary<string, string> settings, CliContext context) =>
+        _registry.Client(options, settings, context) is { } client ? new(client, context) : null;
+
     /// <exception cref="UsageException">Options exclude each other.</exception>
     /// <exception cref="ToolException">There is no such formatter or deserializer, or the file of properties cannot be read.</exception>
     public IRecordFormatter Make(ParsedOptions options, CliContext context)

@@ -37,6 +37,9 @@ internal sealed class PrintedRecords(IRecordFormatter formatter, int max, bool s
     /// <remarks>A pipe accepts a whole poll at once. Without the ramp, `| head -n 1` would commit hundreds of records that nobody saw.</remarks>
     public bool CommitsRecords { get; init; }
 
+    /// <summary>Null prints keys and values as they are stored.</summary>
+    public SchemaDecoding? Decoding { get; init; }
+
     /// <summary>The number of records that were written or skipped.</summary>
     public int Count { get; private set; }
 
@@ -51,7 +54,7 @@ internal sealed class PrintedRecords(IRecordFormatter formatter, int max, bool s
         var pending = new List<(int Index, long End, PrintOutcome Outcome)>();
         for (var i = 0; i < records.Count && !Done && !HasReachedMax(Count + pending.Count) && !context.Cancelled.IsCancellationRequested; i++)
         {
-            var fault = Format(records[i], buffer);
+            var fault = Format(Decoding is null ? records[i] : await Decoding.Decode(records[i]), buffer);
             if (fault is not null && !skipsErrors)
             {
                 Write(buffer, pending, outcomes);

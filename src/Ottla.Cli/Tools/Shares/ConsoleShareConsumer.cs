@@ -52,10 +52,15 @@ internal sealed class ConsoleShareConsumer : OptionTool
         options.Require(_server, _topic);
         if (options.Has(_reject) && options.Has(_release)) throw new UsageException("At most one of --reject and --release may be specified.");
         var formatter = _formatter.Make(options, context);
-        var printed = new PrintedRecords(formatter, options.Int(_maxMessages) ?? -1, options.Has(_rejectOnError), context) { CommitsRecords = true };
+        var settings = Settings(options, context);
+        var printed = new PrintedRecords(formatter, options.Int(_maxMessages) ?? -1, options.Has(_rejectOnError), context)
+        {
+            CommitsRecords = true,
+            Decoding = _formatter.Decoding(options, settings, context),
+        };
         try
         {
-            await using var consumer = Clients.ShareConsumer(Settings(options, context), context);
+            await using var consumer = Clients.ShareConsumer(settings, context);
             context.Flush();
             consumer.Subscribe([options.Text(_topic)!]);
             await Print(consumer, printed, options, context);

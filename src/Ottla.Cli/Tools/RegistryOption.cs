@@ -1,0 +1,28 @@
+using Ottla.Cli.Options;
+using Ottla.Network;
+using Ottla.Schemas.Remote;
+using Ottla.Security.Settings;
+
+namespace Ottla.Cli.Tools;
+
+/// <summary>`--schema-registry` of the console producer and consumers.</summary>
+internal sealed class RegistryOption(OptionParser parser, string effect)
+{
+    private readonly Option _url = parser.Value("schema-registry", "String: URL",
+        $"Ottla only: {effect} The client properties basic.auth.user.info, bearer.auth.token and schema.registry.ssl.* apply.");
+
+    /// <summary>Null if the option is not given.</summary>
+    /// <exception cref="ToolException">The URL or a property is invalid.</exception>
+    public RegistryClient? Client(ParsedOptions options, Dictionary<string, string> settings, CliContext context)
+    {
+        try
+        {
+            return options.Text(_url) is not { } url ? null
+                : new(RegistryEndpoint.From(url, settings.GetValueOrDefault, context.Security), new NetworkPlatform(context.Transport, context.Time, context.Random));
+        }
+        catch (SecurityConfigException invalid)
+        {
+            throw new ToolException(invalid.Message);
+        }
+    }
+}

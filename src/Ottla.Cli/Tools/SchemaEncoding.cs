@@ -1,0 +1,75 @@
+using Ottla.Cli.Options;
+using Ottla.Client.Producing;
+using Ottla.Runtime.Text;
+using Ottla.Schemas;
+using Ottla.Schemas.Remote;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Cli.Tools;
+
+/// <summary>The options with which `console-producer` converts lines of JSON to Avro, Protobuf or JSON with a schema ID.</summary>
+internal sealed class SchemaEncoding(OptionParser parser)
+{
+    private readonly RegistryOption _registry =
+        new(parser, "read values as JSON and encode them with the latest schema of the subject TOPIC-value; likewise keys, if TOPIC-key exists.");
+
+    private readonly Part _value = new(parser, "value");
+    private readonly Part _key = new(parser, "key");
+
+    /// <summary>Registers or fetches the schemas. The result throws <see cref="TextFormatException"/> for a line that does not match.</summary>
+    /// <returns>It takes a record and the number of its line. Null without a registry.</returns>
+    /// <exception cref="ToolException">The registry failed, or lacks the subject for values.</exception>
+    public async Task<Func<ProducerRecord, int, ProducerRecord>?> Prepare(ParsedOptions options, string topic, Dictionary<string, string> settings, CliContext context)
+    {
+        if (_registry.Client(options, settings, context) is not { } client)
+            return _value.IsGiven(options) || _key.IsGiven(options) ? throw new UsageException("The options for schemas and message types need --schema-registry.") : null;
+        var value = await _value.Find(client, topic, options, context)
+            ?? throw new ToolException($"The subject {topic}-value does not exist. Register a schema with --value-schema FILE.");
+        var key = await _key.Find(client, topic, options, context);
+        return (record, line) => record with { Key = Encode(record.Key, key, "key", line), Value = Encode(record.Value, value, "value", line) };
+    }
+
+    private static ReadOnlyMemory<byte>? Encode(ReadOnlyMemory<byte>? field, (int Id, Schema Schema)? by, string name, int line)
+    {
+        if (field is not { } json || by is not var (id, schema)) return field;
+        try
+        {
+            return schema.FromJson(json, id);
+        }
+        catch (InvalidDataException mismatch)
+        {
+            throw new TextFormatException(line, $"The {name} does not match schema {id}. {mismatch.Message}");
+        }
+    }
+
+    private sealed class Part(OptionParser parser, string name)
+    {
+        private readonly Option _file = parser.Value($"{name}-schema", "String: file",
+            $"Ottla only: register this schema in TOPIC-{name} and use it. A file named *.avsc is Avro, *.proto is Protobuf, and any other is JSON Schema.");
+
+        private readonly Option _message = parser.Value($"{name}-message", "String: type", $"Ottla only: the Protobuf message type of {name}s; the first by default.");
+
+        public bool IsGiven(ParsedOptions options) => options.Has(_file) || options.Has(_message);
+
+        /// <summary>Null if there is neither a file nor a subject.</summary>
+        public async Task<(int Id, Schema Schema)?> Find(RegistryClient client, string topic, ParsedOptions options, CliContext context)
+        {
+            var (subject, path, schemas) = ($"{topic}-{name}", options.Text(_file), new RegistrySchemas(client));
+            try
+            {
+                var format = Path.GetExtension(path) switch { ".avsc" => Schema.AvroFormat, ".proto" => Schema.ProtobufFormat, _ => Schema.JsonFormat };
+                var (id, schema) = path is null ? await schemas.Latest(subject, context.Cancelled)
+                    : await schemas.Register(subject, new(format, InputFile.ReadText(path, context, text => text), []), context.Cancelled);
+                return (id, schema.ForMessage(options.Text(_message)));
+            }
+            catch (RegistryException missing) when (missing.Status == 404 && path is null)
+            {
+                return null;
+            }
+            catch (Exception failure) when (failure is RegistryException or SchemaException)
+            {
+                throw new ToolException(path is null ? failure.Message : $"{path}: {failure.Message}");
+            }
+        }
+    }
+}
