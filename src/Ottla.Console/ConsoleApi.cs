@@ -6,6 +6,7 @@ using Ottla.Console.Groups;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
 using Ottla.Console.Records;
+using Ottla.Console.Subjects;
 using Ottla.Console.Topics;
 using Ottla.Console.Transactions;
 
@@ -32,10 +33,12 @@ internal static class ConsoleApi
         var groups = new GroupsApi(cluster, backlogs);
         var queues = new QueuesApi(cluster, backlogs);
         var transactions = new TransactionsApi(cluster);
-        var records = new RecordsApi(cluster, limits);
+        var subjects = new SubjectsApi(options.Registry, options.Platform);
+        var records = new RecordsApi(cluster, limits, subjects);
         var lab = new LabApi(options.Lab);
         var routes = new ApiTable(cluster.Close);
         AddAccess(routes, api, cluster);
+        AddSubjects(routes, api, subjects);
         return routes
             .Get("/api/overview", Api.Answer(AnswerJson.Default.OverviewAnswer, overview.Describe))
             .Get("/api/quorum", Api.Answer(AnswerJson.Default.QuorumAnswer, quorum.Describe))
@@ -80,6 +83,16 @@ internal static class ConsoleApi
             .Post("/api/record", Api.Stream(records.Download))
             .Post("/api/records", api.Change(AnswerJson.Default.ProduceRequest, records.Produce));
     }
+
+    private static void AddSubjects(ApiTable routes, Api api, SubjectsApi subjects) => routes
+        .Get("/api/subjects", Api.Answer(AnswerJson.Default.SubjectsAnswer, (_, cancellation) => subjects.List(cancellation)))
+        .Get("/api/subject", Api.Answer(AnswerJson.Default.SubjectAnswer, (request, cancellation) => subjects.Describe(request.Text("name"), cancellation)))
+        .Get("/api/schema", Api.Answer(
+            AnswerJson.Default.SchemaAnswer, (request, cancellation) => subjects.Version(request.Text("subject"), request.Number("version", -1), cancellation)))
+        .Post("/api/subject/check", Api.Ask(AnswerJson.Default.SchemaRequest, AnswerJson.Default.CheckAnswer, subjects.Check))
+        .Post("/api/subject/register", api.Change(AnswerJson.Default.SchemaRequest, subjects.Register))
+        .Post("/api/subject/compatibility", api.Change(AnswerJson.Default.CompatibilityRequest, subjects.SetCompatibility))
+        .Post("/api/subject/delete", api.Change(AnswerJson.Default.SubjectRequest, subjects.Delete));
 
     /// <summary>Who may use what.</summary>
     private static void AddAccess(ApiTable routes, Api api, ConsoleCluster cluster)

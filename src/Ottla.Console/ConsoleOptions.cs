@@ -1,6 +1,7 @@
 using Ottla.Client;
 using Ottla.Configuration.Settings;
 using Ottla.Console.Live;
+using Ottla.Console.Subjects;
 using Ottla.Network;
 using Ottla.Security.Settings;
 using Ottla.Security.Tls;
@@ -44,6 +45,9 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
 
     /// <summary>Where brokers serve `/metrics`, by their id, for those that don't tell it themselves.</summary>
     public IReadOnlyDictionary<int, NodeAddress> Metrics { get; init; } = new Dictionary<int, NodeAddress>();
+
+    /// <summary>Null if there is no schema registry.</summary>
+    public ConsoleRegistry? Registry { get; init; }
 
     /// <summary>Null where the cluster is no lab.</summary>
     public LabControls? Lab { get; init; }

@@ -7,6 +7,8 @@ using Ottla.Console;
 using Ottla.Network;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Platform;
+using Ottla.Schemas.Remote;
+using Ottla.Security.Settings;
 using Ottla.Web;
 
 namespace Ottla;
@@ -16,7 +18,8 @@ internal sealed class ConsoleVerb : IVerb
 {
     private const int Failed = 1;
     private const string Usage = "usage: ottla console --bootstrap-server HOST:PORT[,HOST:PORT]... [--command-config FILE] [--listen PORT] [--read-only]\n                   "
-        + "  [--metrics BROKER=HOST:PORT[,...]]   (the /metrics addresses of non-Ottla brokers)\n       ottla console password [USER]";
+        + "  [--metrics BROKER=HOST:PORT[,...]]   (the /metrics addresses of non-Ottla brokers)\n                   "
+        + "  [--schema-registry URL]\n       ottla console password [USER]";
 
     public async Task<int> Run(string[] args, CliContext context)
     {
@@ -30,12 +33,14 @@ internal sealed class ConsoleVerb : IVerb
 
         if (args is ["password", ..]) return await ConsolePassword.Run(args[1..], context).ConfigureAwait(false);
         var (servers, file, port, isReadOnly, metrics) = ("", (string?)null, 8080, false, new Dictionary<int, NodeAddress>());
+        string? registryUrl = null;
         for (var at = 0; at < args.Length; at++)
         {
             if (args[at] == "--bootstrap-server" && at + 1 < args.Length) servers = args[++at];
             else if (args[at] == "--command-config" && at + 1 < args.Length) file = args[++at];
             else if (args[at] == "--listen" && at + 1 < args.Length && int.TryParse(args[at + 1], NumberStyles.None, CultureInfo.InvariantCulture, out port)) at++;
             else if (args[at] == "--metrics" && at + 1 < args.Length && Read(args[at + 1], metrics)) at++;
+            else if (args[at] == "--schema-registry" && at + 1 < args.Length) registryUrl = args[++at];
             else if (args[at] == "--read-only") isReadOnly = true;
             else return Refuse(context, $"ottla console: unknown option {args[at]}, or its value is missing or invalid.");
         }
@@ -44,21 +49,21 @@ internal sealed class ConsoleVerb : IVerb
         try
         {
             var addresses = BootstrapServers.Parse(servers);
-            var connection = file is null ? null : ClientOptions.From(
-                new ClientSettings(new Dictionary<string, string>(PropertyList.ReadFile(file, context)) { ["bootstrap.servers"] = servers })
-                    { SecurityEnvironment = context.Security });
+            var properties = new Dictionary<string, string>(file is null ? [] : PropertyList.ReadFile(file, context)) { ["bootstrap.servers"] = servers };
+            var connection = file is null ? null : ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = context.Security });
+            var registry = registryUrl is null ? null : RegistryEndpoint.From(registryUrl, properties.GetValueOrDefault, context.Security);
             using var logs = new LogSink(context.Time, Microsoft.Extensions.Logging.LogLevel.Information, new StandardOutput());
             var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
             await using var web = WebServer.Listen(context.Transport, "127.0.0.1", port, context.Time, logs);
             var options = new ConsoleOptions(() => addresses, platform)
-                { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics, MetricsToken = context.MetricsToken };
+                { IsReadOnly = isReadOnly, Connection = connection, Metrics = metrics, MetricsToken = context.MetricsToken, Registry = new(() => registry) };
             web.Begin(() => new Routes().AddConsole(options, logs));
             context.Out.WriteLine($"Web console for {servers}: http://127.0.0.1:{web.Port}   (press Ctrl-C to stop)");
             context.Flush();
             await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, context.Cancelled).ConfigureAwait(false);
             return 0;
         }
-        catch (Exception refused) when (refused is IOException or SettingException or ToolException)
+        catch (Exception refused) when (refused is IOException or SettingException or SecurityConfigException or ToolException)
         {
             context.Error.WriteLine(refused.Message);
             return Failed;

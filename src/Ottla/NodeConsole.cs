@@ -5,8 +5,11 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Console;
+using Ottla.Console.Subjects;
 using Ottla.Network;
+using Ottla.Schemas.Remote;
 using Ottla.Security.Settings;
+using Ottla.Security.Tls;
 using Ottla.Web;
 
 namespace Ottla;
@@ -18,12 +21,15 @@ namespace Ottla;
 /// </remarks>
 /// <param name="settings">The node's.</param>
 /// <param name="host">What it runs on.</param>
-/// <param name="advertised">Where clients reach the node, as `NAME://HOST:PORT`, once it is up.</param>
-internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func<IReadOnlyList<string>> advertised)
+/// <param name="running">The node, once it is up.</param>
+internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func<BrokerServer?> running)
 {
     private static readonly string[] _passwordMechanisms = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"];
 
     private readonly NodeSettings _node = settings.Node;
+
+    /// <summary>The properties in `ottla.console.client.config`.</summary>
+    private Dictionary<string, string> _clientProperties = [];
 
     private SecurityEnvironment Environment => field ??= new(host.Files, host.Time) { SystemProperties = host.SystemProperties };
 
@@ -45,12 +51,37 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
             Connection = client,
             HasOwnIdentity = hasOwnIdentity,
             KafkaLogin = login,
+            Registry = FindRegistry(),
             IsReadOnly = _node.Console.IsReadOnly,
             Users = _node.Console.Users,
             Metrics = _node.HttpUsesTls ? [] : new Dictionary<int, NodeAddress> { [settings.NodeId.Value] = own },
             MetricsToken = NodePages.TokenOf(settings),
             MetricsTls = _node.HttpUsesTls ? async () => (await host.Status.TlsOf(OwnConfig.HttpListenerName)).TrustingOwnChain() : null,
         };
+    }
+
+    private ConsoleRegistry FindRegistry()
+    {
+        const string name = ConsoleSettings.RegistryUrlName;
+        if (settings.Config.Static[name]?.Trim() is not { Length: > 0 } url)
+        {
+            var authorization = RegistryEndpoint.AuthorizationOf(_clientProperties.GetValueOrDefault, Environment);
+
+            // The node's certificate would make the console the node's principal.
+            Func<TlsContext>? tls = !_node.Registry.UsesTls ? null
+                : () => host.Status.TlsOf(RegistrySettings.ListenerName).GetAwaiter().GetResult().TrustingOwnChain().WithoutIdentity();
+            return new(() => running()?.RegistryUrl is { } own ? new(new Uri(own), authorization, tls) : null, IsOwn: true);
+        }
+
+        try
+        {
+            var external = RegistryEndpoint.From(url, _clientProperties.GetValueOrDefault, Environment);
+            return new(() => external);
+        }
+        catch (SecurityConfigException invalid)
+        {
+            throw new BrokerStartException($"{name}: {invalid.Message}", invalid);
+        }
     }
 
     private KafkaLogin? FindLogin()
@@ -78,7 +109,7 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
     }
 
     private IReadOnlyList<NodeAddress> AddressesOf(ListenerAddress? listener) =>
-        [.. advertised().Where(address => address.StartsWith($"{listener?.Name}://", StringComparison.Ordinal)).SelectMany(BootstrapServers.Parse)];
+        [.. (running()?.Listeners ?? []).Where(address => address.StartsWith($"{listener?.Name}://", StringComparison.Ordinal)).SelectMany(BootstrapServers.Parse)];
 
     private ClientOptions? ReadClientConfig()
     {
@@ -89,7 +120,7 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
         {
             var file = new StaticConfigBuilder().AddFile(path, properties.ReadFile(name)).ResolveReferences(host.Files, Variables.OfProcess()).Build();
             if (file.Errors is [var error, ..]) throw properties.Invalid(name, error);
-            var values = file.Values.ToDictionary(entry => entry.Key, entry => entry.Value.Text.Trim());
+            var values = _clientProperties = file.Values.ToDictionary(entry => entry.Key, entry => entry.Value.Text.Trim());
             values.TryAdd("client.id", "ottla-console");
             return ClientOptions.From(new ClientSettings(values) { SecurityEnvironment = Environment });
         }

@@ -19,11 +19,11 @@ internal static partial class NodeWeb
     /// taken.</summary>
     /// <param name="settings">Of the node.</param>
     /// <param name="host">What it runs on.</param>
-    /// <param name="advertised">Where clients reach the node, once it is up; none before.</param>
+    /// <param name="running">The node, once it is up.</param>
     /// <param name="begun">Told when the first caller comes, for whom the web server is loaded.</param>
     /// <param name="console">Null if no console is served.</param>
     /// <exception cref="BrokerStartException">The address was asked for and can't be had.</exception>
-    public static WebServer? Open(BrokerSettings settings, BrokerHost host, Func<IReadOnlyList<string>> advertised, Action begun, out ConsoleOptions? console)
+    public static WebServer? Open(BrokerSettings settings, BrokerHost host, Func<BrokerServer?> running, Action begun, out ConsoleOptions? console)
     {
         console = null;
         var node = settings.Node;
@@ -34,7 +34,7 @@ internal static partial class NodeWeb
         try
         {
             var server = WebServer.Listen(host.Transport, address.Host, address.Port, host.Time, logs);
-            console = new NodeConsole(settings, host, advertised).Options(server);
+            console = new NodeConsole(settings, host, running).Options(server);
             var asksNobody = !server.IsLoopback && node.Console.IsForAnybody && console?.KafkaLogin is null;
             if (asksNobody && console is not null) LogForAnybody(log, address.ToString());
             else if (!server.IsLoopback && console is not null && !node.HttpUsesTls) LogWithoutTls(log, address.ToString());

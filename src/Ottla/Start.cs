@@ -70,7 +70,7 @@ internal static partial class Start
 
             BrokerServer? running = null;
             using var settling = new Settling();
-            await using var web = NodeWeb.Open(settings, host, () => running?.Listeners ?? [], settling.Begun, out var console);
+            await using var web = NodeWeb.Open(settings, host, () => running, settling.Begun, out var console);
             await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded: arguments is { IsEmbedded: true, Container: null }, stop.Token);
             running = broker;
             Banner.Print(log, settings, broker, web, console is not null);

@@ -41,6 +41,9 @@ public sealed class AspireTests
             using var browser = new HttpClient { BaseAddress = new Uri(resource.ConsoleEndpoint.Url) };
             Assert.Equal("ready\n", await browser.GetStringAsync("/health/ready"));
             Assert.Contains("orders", await browser.GetStringAsync("/api/topics"));
+            var registry = await resource.SchemaRegistryUrl.GetValueAsync(default);
+            Assert.Equal("[]", await browser.GetStringAsync($"{registry}/subjects"));
+            Assert.Contains("BACKWARD", await browser.GetStringAsync("/api/subjects"));
         }
         finally
         {

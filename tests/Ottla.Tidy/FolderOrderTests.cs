@@ -16,6 +16,8 @@ public sealed class FolderOrderTests
             "Shards/", "Groups/", "Classic/", "Consumer/", "ShareState/", "Share/", "Streams/", "Offsets/", "Administration.cs GroupRecordCodec.cs",
             "GroupShard.cs", "GroupCoordinator.", "Transactions/",
         ],
+        ["Ottla.Schemas"] = ["Text/", "Values/", "Schema.cs", "Avro/", "Protobuf/", "Json/", "SchemaLoader.cs", "Remote/"],
+        ["Ottla.Registry"] = ["Records/", "State/", "Rest/", "Store/", "RegistryService.cs", "Serving/"],
         ["Ottla.Testing"] =
         [
             "EmbeddedKafkaException.cs", "Time/", "Nodes/", "Requests/", "Setup/", "Operations/", "EmbeddedBroker.cs EmbeddedFaults.cs", "EmbeddedKafka.cs",
@@ -32,7 +34,7 @@ public sealed class FolderOrderTests
             "TypeForwards.cs", "Metrics/Exposition/", "Metrics/Node", "NodeStatus.cs", "BrokerHost.cs", "Metrics/Recording/", "Security/", "Quotas/", "Net/",
             "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/",
             "Shares/InFlight/", "Shares/", "Shares/State/", "Shares/DeadLettering/", "Shares/Leading/", "Shares/Sessions/",
-            "Handlers/", "Access/", "Metrics/Sources/", "Wiring/", "BrokerServer.",
+            "SchemaRegistry/", "Handlers/", "Access/", "Metrics/Sources/", "Wiring/", "BrokerServer.",
         ],
     };
 

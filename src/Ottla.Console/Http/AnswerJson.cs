@@ -5,6 +5,7 @@ using Ottla.Console.Groups;
 using Ottla.Console.Live;
 using Ottla.Console.Logins;
 using Ottla.Console.Records;
+using Ottla.Console.Subjects;
 using Ottla.Console.Topics;
 using Ottla.Console.Transactions;
 
@@ -64,4 +65,11 @@ internal sealed record NameRequest(string Name);
 [JsonSerializable(typeof(RecordLine))]
 [JsonSerializable(typeof(PlaceAnswer))]
 [JsonSerializable(typeof(ProduceRequest))]
+[JsonSerializable(typeof(SubjectsAnswer))]
+[JsonSerializable(typeof(SubjectAnswer))]
+[JsonSerializable(typeof(SchemaAnswer))]
+[JsonSerializable(typeof(SchemaRequest))]
+[JsonSerializable(typeof(CheckAnswer))]
+[JsonSerializable(typeof(CompatibilityRequest))]
+[JsonSerializable(typeof(SubjectRequest))]
 internal sealed partial class AnswerJson : JsonSerializerContext;

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Ottla.Client;
 using Ottla.Protocol.Primitives;
+using Ottla.Schemas.Remote;
 
 namespace Ottla.Console.Http;
 
@@ -70,6 +71,8 @@ internal sealed partial class Api(bool isReadOnly, Action changed, ILogger log)
         JsonException unreadable => (StatusCodes.Status400BadRequest, $"The request body is invalid: {unreadable.Message}"),
         BrokerException failed when failed.Code.IsDenial() => (StatusCodes.Status403Forbidden, $"You are not authorized to do this: {WithCode(failed)}"),
         BrokerException failed => (StatusCodes.Status502BadGateway, WithCode(failed)),
+        // 401 would end the user's session in the console.
+        RegistryException failed => (failed.Status is 400 or 403 or 404 or 409 or 422 ? failed.Status : StatusCodes.Status502BadGateway, failed.Message),
         TimeoutException late => (StatusCodes.Status504GatewayTimeout, $"The cluster is not responding: {late.Message}"),
         _ => null,
     };

@@ -17,9 +17,11 @@ internal sealed class KafkaIdentity
 
     private readonly KafkaLogin _login;
     private readonly NetworkPlatform _platform;
+    private readonly (string User, string Password) _credentials;
     private long _verifiedAt;
 
-    private KafkaIdentity(KafkaLogin login, NetworkPlatform platform) => (_login, _platform, _verifiedAt) = (login, platform, platform.Time.GetTimestamp());
+    private KafkaIdentity(KafkaLogin login, NetworkPlatform platform, (string, string) credentials) =>
+        (_login, _platform, _credentials, _verifiedAt) = (login, platform, credentials, platform.Time.GetTimestamp());
 
     /// <summary>Null if the cluster rejects the password for every mechanism.</summary>
     /// <exception cref="RefusedException">No broker could be asked.</exception>
@@ -28,7 +30,7 @@ internal sealed class KafkaIdentity
         foreach (var mechanism in login.Mechanisms)
         {
             var security = new ClientSecurity(login.Tls, SaslMechanisms.CreatePasswordClient(mechanism, user, password, login.Environment));
-            var identity = new KafkaIdentity(login, platform with { Security = security });
+            var identity = new KafkaIdentity(login, platform with { Security = security }, (user, password));
             if (await identity.Connect().ConfigureAwait(false) is not { } error) return identity;
             if (error.Failure != LinkFailure.Authentication) throw new RefusedException($"Cannot verify the login: {error.Text}.", StatusCodes.Status502BadGateway);
         }
@@ -42,6 +44,7 @@ internal sealed class KafkaIdentity
         BootstrapServers = _login.BootstrapServers,
         Connection = new() { BootstrapServers = _login.BootstrapServers(), ClientId = _link.ClientId, Security = _platform.Security },
         Metrics = new Dictionary<int, NodeAddress>(),
+        Registry = options.Registry?.ForPrincipal(_credentials.User, _credentials.Password),
     };
 
     /// <summary>False only if a broker has rejected the credentials.</summary>

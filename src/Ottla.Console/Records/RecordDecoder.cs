@@ -1,9 +1,8 @@
-using System.Buffers.Binary;
-using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
-using Ottla.Console.Records.Schemas;
+using Ottla.Schemas.Remote;
+using Ottla.Schemas.Text;
 
 namespace Ottla.Console.Records;
 
@@ -14,23 +13,27 @@ internal readonly record struct DecodedRecord(
     ConsumedRecord Stored, ConsumedRecord Shown, ConsumedRecord Exact,
     bool IsKeyUnfit = false, bool IsValueUnfit = false, int? SchemaId = null);
 
-/// <summary>Turns keys and values into JSON: by a schema, or by removing the Schema Registry prefix from JSON. Other bytes stay as they are.</summary>
-/// <remarks>Belongs to one request; not thread-safe.</remarks>
-internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSchema)
+/// <summary>Turns keys and values into JSON: by the user's schema, else by their schema ID. Other bytes stay as they are.</summary>
+/// <remarks>Belongs to one request; not thread-safe. After a failure of the registry it goes on without one.</remarks>
+internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSchema, RegistrySchemas? registry = null)
 {
+    /// <summary>Why records with a schema ID are not decoded; null if they are.</summary>
+    public string? Problem { get; private set; }
+
     /// <summary>Reads `schema` and `message` for values, and `keySchema` and `keyMessage` for keys. A `keyMessage` alone is a type in `schema`.</summary>
     /// <param name="form">The request's form.</param>
+    /// <param name="client">Null if the console has no registry.</param>
     /// <param name="isKeyOnly">The request is for a key, so `schema` applies to it unless there is a `keySchema` field.</param>
     /// <exception cref="RefusedException">A schema is invalid.</exception>
-    public static RecordDecoder From(IFormCollection form, bool isKeyOnly = false)
+    public static RecordDecoder From(IFormCollection form, RegistryClient? client, bool isKeyOnly = false)
     {
         var (schema, keySchema, keyMessage) = (form["schema"].ToString(), form["keySchema"].ToString(), form["keyMessage"].ToString());
-        var values = ValueSchema.Parse(schema, form["message"].ToString());
-        if (isKeyOnly && !form.ContainsKey("keySchema") && keyMessage.Length == 0) return new RecordDecoder(values, null);
+        var (values, registry) = (ValueSchema.Parse(schema, form["message"].ToString()), client is null ? null : new RegistrySchemas(client));
+        if (isKeyOnly && !form.ContainsKey("keySchema") && keyMessage.Length == 0) return new RecordDecoder(values, null, registry);
         try
         {
-            var usesValueFile = string.IsNullOrWhiteSpace(keySchema) && keyMessage.Length > 0 && values is ProtobufSchema;
-            return new RecordDecoder(ValueSchema.Parse(usesValueFile ? schema : keySchema, keyMessage), values);
+            var usesValueFile = string.IsNullOrWhiteSpace(keySchema) && keyMessage.Length > 0 && values is { IsProtobuf: true };
+            return new RecordDecoder(ValueSchema.Parse(usesValueFile ? schema : keySchema, keyMessage), values, registry);
         }
         catch (RefusedException invalid)
         {
@@ -38,11 +41,11 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
         }
     }
 
-    public DecodedRecord Decode(ConsumedRecord record)
+    public async ValueTask<DecodedRecord> Decode(ConsumedRecord record, CancellationToken cancellation = default)
     {
         if (record.Transaction is TransactionMark.CommitMarker or TransactionMark.AbortMarker) return new DecodedRecord(record, record, record);
-        var (key, _) = Decode(record.Key, keySchema);
-        var (value, schemaId) = Decode(record.Value, valueSchema);
+        var (key, _) = await Decode(record, isKey: true, cancellation).ConfigureAwait(false);
+        var (value, schemaId) = await Decode(record, isKey: false, cancellation).ConfigureAwait(false);
         return new DecodedRecord(
             record,
             With(record, key, value),
@@ -55,29 +58,23 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
     private static ConsumedRecord With(ConsumedRecord record, ReadOnlyMemory<byte>? key, ReadOnlyMemory<byte>? value) =>
         key is null && value is null ? record : record with { Key = key ?? record.Key, Value = value ?? record.Value };
 
-    private static (ReadOnlyMemory<byte>? Json, int? SchemaId) Decode(ReadOnlyMemory<byte>? field, ValueSchema? schema)
+    private async ValueTask<(ReadOnlyMemory<byte>? Json, int? SchemaId)> Decode(ConsumedRecord record, bool isKey, CancellationToken cancellation)
     {
-        if (field is not { } bytes) return default;
-        if (schema is null && !IsRegisteredJson(bytes.Span)) return default;
-        if (schema is null) return (bytes[ValueSchema.RegistryBytes..], SchemaId(bytes.Span));
-        var json = schema.ToJson(bytes.Span, out var isRegistered);
-        return (json, isRegistered ? SchemaId(bytes.Span) : null);
-    }
-
-    private static int SchemaId(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(bytes[1..]);
-
-    /// <summary>Bare numbers do not count: a big-endian long can look like a prefix and three digits.</summary>
-    private static bool IsRegisteredJson(ReadOnlySpan<byte> bytes)
-    {
-        if (bytes is not [0, _, _, _, _, (byte)'{' or (byte)'[' or (byte)'"', ..]) return false;
+        if ((isKey ? record.Key : record.Value) is not { } bytes) return default;
+        if ((isKey ? keySchema : valueSchema) is { } schema) return (schema.ToJson(bytes.Span, out var id), id);
+        if (FramedField.Of(bytes, record.Headers, isKey) is not { } framed) return default;
         try
         {
-            var reader = new Utf8JsonReader(bytes[ValueSchema.RegistryBytes..]);
-            return reader.Read() && reader.TrySkip() && !reader.Read();
+            if (registry is not null && Problem is null && await registry.Decode(framed, cancellation).ConfigureAwait(false) is { } json) return (json, framed.Id.Id);
         }
-        catch (JsonException)
+        catch (RegistryException failure)
         {
-            return false;
+            Problem = $"Messages with a schema ID are not decoded. {failure.Message}";
         }
+
+        // JSON needs no schema. Bare numbers do not count: a big-endian long can look like a prefix and three digits.
+        var isJson = framed.Payload.Span is [(byte)'{' or (byte)'[' or (byte)'"', ..] && CompactJson.IsJson(framed.Payload.Span);
+        if (!isJson) return default;
+        return (framed.Payload, framed.Id.Id);
     }
 }

@@ -6,6 +6,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Ottla.Client.Consuming;
+using Ottla.Schemas.Values;
 
 namespace Ottla.Console.Records;
 

@@ -125,4 +125,6 @@ internal sealed record NewHeader(string Key, string Value);
 /// <param name="Headers">In their order; a key may come several times.</param>
 internal sealed record NewRecord(string? Key, string? Value, NewHeader[]? Headers);
 
-internal sealed record ProduceRequest(string Topic, int? Partition, NewRecord[] Records);
+/// <summary>With a subject, keys or values are JSON, and are encoded with its latest schema.</summary>
+internal sealed record ProduceRequest(
+    string Topic, int? Partition, NewRecord[] Records, string? KeySubject = null, string? ValueSubject = null, string? ValueMessage = null);

@@ -32,7 +32,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         var found = 0;
         await Read(range.Parts, isLive: false, async record =>
         {
-            if (Fit(record) is not { } fit) return true;
+            if (await Fit(record, cancellation).ConfigureAwait(false) is not { } fit) return true;
             await answer.Write(fit).ConfigureAwait(false);
             return ++found < limit;
         }, cancellation).ConfigureAwait(false);
@@ -51,7 +51,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
             {
                 _finished.Add(new TopicPartition(record.Topic, record.Partition));
             }
-            else if (Fit(record) is { } fit)
+            else if (await Fit(record, cancellation).ConfigureAwait(false) is { } fit)
             {
                 Keep(oldest, key, key, limit);
                 await answer.Write(fit, key.Time).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
             {
                 var key = SortKey.Next(record, times, floors.TryGetValue(record.Partition, out var floor) ? floor.Time : long.MaxValue);
                 begins.TryAdd(record.Partition, key);
-                if (Fit(record) is not { } fit) return true;
+                if (await Fit(record, cancellation).ConfigureAwait(false) is not { } fit) return true;
                 Keep(newest, key, key, limit);
                 if (answer.IsForPage) Keep(found, RecordLine.Of(fit, key.Time), key, limit);
                 else await answer.Write(fit).ConfigureAwait(false);
@@ -107,7 +107,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         await Tell().ConfigureAwait(false);
         await Read(range.Parts, isLive: true, async record =>
         {
-            if (Fit(record) is not { } fit) return true;
+            if (await Fit(record, cancellation).ConfigureAwait(false) is not { } fit) return true;
             if (++_burst > BurstMax) _passed++;
             else await answer.Write(fit).ConfigureAwait(false);
             return true;
@@ -157,8 +157,8 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
     }
 
     /// <summary>Null if the record does not match the filter.</summary>
-    private DecodedRecord? Fit(ConsumedRecord record) =>
-        decoder.Decode(record) is var decoded && filter.Matches(decoded.Shown) ? decoded : null;
+    private async ValueTask<DecodedRecord?> Fit(ConsumedRecord record, CancellationToken cancellation) =>
+        await decoder.Decode(record, cancellation).ConfigureAwait(false) is var decoded && filter.Matches(decoded.Shown) ? decoded : null;
 
     private Task Tell(bool isDone = false, IReadOnlyCollection<TopicPartition>? silent = null)
     {
@@ -167,7 +167,7 @@ internal sealed class RecordSearch(Consumer reader, ReaderRoom room, RecordWrite
         {
             Read = _read, Total = _total, Passed = _passed == 0 ? null : _passed, IsDone = isDone ? true : null,
             Cursor = isDone ? range.Cursor : null,
-            Problem = silent is { Count: > 0 } ? $"No Fetch response for {string.Join(", ", silent.Take(10))}. Retrying." : range.Missing,
+            Problem = silent is { Count: > 0 } ? $"No Fetch response for {string.Join(", ", silent.Take(10))}. Retrying." : range.Missing ?? decoder.Problem,
         });
     }
 }

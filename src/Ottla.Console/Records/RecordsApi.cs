@@ -5,8 +5,11 @@ using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
+using Ottla.Console.Subjects;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Schemas.Remote;
+using Ottla.Schemas.Text;
 
 namespace Ottla.Console.Records;
 
@@ -16,7 +19,7 @@ internal sealed record PlaceAnswer(int Partition);
 /// <summary>Reads and writes records.</summary>
 /// <remarks>Reading is harmless: partitions are assigned, no group is joined, nothing is committed and no topic is made. Answers are lines of JSON
 /// that come as they are found, so a long search shows how far it is and ends when the page hangs up.</remarks>
-internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits)
+internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, SubjectsApi subjects)
 {
     private const int PollMs = 500;
     private const int ProduceMax = 1_000;
@@ -31,7 +34,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits)
         var limit = (int)Math.Clamp(request.Number("limit", 100), 1, SearchRange.LimitMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
         var form = await Form(request, cancellation).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form);
+        var decoder = RecordDecoder.From(form, subjects.Client);
         var committed = request.Query["committed"].ToString();
         var isolation = committed.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Find(cluster, request, isolation, cancellation).ConfigureAwait(false);
@@ -65,19 +68,19 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits)
         return new PlaceAnswer((int)(Murmur2.Hash(Encoding.UTF8.GetBytes(request.Query["key"].ToString())) & int.MaxValue) % partitions);
     }
 
-    /// <summary>Key or value of one record, whole: `part=key` or the value. Decoded if a form has a schema; `decode=1` also removes the Schema Registry prefix from JSON.</summary>
+    /// <summary>Key or value of one record, whole: `part=key` or the value. Decoded if a form has a schema; with `decode=1`, also by its schema ID.</summary>
     public async Task Download(HttpContext context)
     {
         using var place = limits.Downloads.Take();
         var request = context.Request;
-        var decoder = RecordDecoder.From(await Form(request, context.RequestAborted).ConfigureAwait(false), request.Query["part"] == "key");
+        var decoder = RecordDecoder.From(await Form(request, context.RequestAborted).ConfigureAwait(false), subjects.Client, request.Query["part"] == "key");
         var partition = new TopicPartition(request.Text("topic"), (int)request.Number("partition", 0));
         var offset = new Offset(request.Number("offset", 0));
         await using var reader = cluster.NewReader(IsolationLevel.ReadUncommitted, showsAborted: false);
         reader.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = StartAt.At(offset) });
         var records = await reader.Poll(10 * PollMs, context.RequestAborted).ConfigureAwait(false);
         if (records.FirstOrDefault(record => record.Offset == offset) is not { } found) throw new RefusedException($"{partition} has no message at offset {offset}.");
-        var decoded = decoder.Decode(found);
+        var decoded = await decoder.Decode(found, context.RequestAborted).ConfigureAwait(false);
         var record = request.Query["decode"] == "1" ? decoded.Shown : decoded.Exact;
         var bytes = (request.Query["part"] == "key" ? record.Key : record.Value) ?? ReadOnlyMemory<byte>.Empty;
         context.Response.ContentType = "application/octet-stream";
@@ -91,19 +94,40 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits)
         if (request.Records.Length is 0 or > ProduceMax) throw new RefusedException($"Produce between 1 and {ProduceMax} messages at a time.");
         var known = await cluster.Admin.DescribeTopics([request.Topic], cancellation: cancellation).ConfigureAwait(false);
         if (known.Count == 0 || known[0].Error != ErrorCode.None) throw new RefusedException($"Topic {request.Topic} does not exist.");
+        var key = await Encoder("key", request.KeySubject, null, cancellation).ConfigureAwait(false);
+        var value = await Encoder("value", request.ValueSubject, request.ValueMessage, cancellation).ConfigureAwait(false);
+
+        // All are encoded first, so that one that does not match leaves the topic as it was.
+        var records = request.Records.Select((record, at) => new ProducerRecord(request.Topic)
+        {
+            Partition = request.Partition,
+            Key = key(record.Key, at),
+            Value = value(record.Value, at),
+            Headers = [.. (record.Headers ?? []).Select(header => new RecordHeader(header.Key, Bytes(header.Value)))],
+        }).ToList();
         await using var producer = cluster.NewProducer();
-        var sent = await Task.WhenAll(request.Records.Select(record => producer.Send(
-            new ProducerRecord(request.Topic)
-            {
-                Partition = request.Partition,
-                Key = Bytes(record.Key),
-                Value = Bytes(record.Value),
-                Headers = [.. (record.Headers ?? []).Select(header => new RecordHeader(header.Key, Bytes(header.Value)))],
-            },
-            cancellation))).ConfigureAwait(false);
+        var sent = await Task.WhenAll(records.Select(record => producer.Send(record, cancellation))).ConfigureAwait(false);
         if (sent.Length == 1) return $"Produced to {request.Topic}, partition {sent[0].Partition}, offset {sent[0].Offset}.";
         var places = sent.GroupBy(record => record.Partition).OrderBy(group => group.Key).Select(group => $"{group.Count()} to partition {group.Key}");
         return $"{sent.Length} messages produced to {request.Topic}: {string.Join(", ", places)}.";
+    }
+
+    /// <summary>Encodes the text of the message at an index: as JSON with the latest schema of a subject, or without one as UTF-8.</summary>
+    private async Task<Func<string?, int, byte[]?>> Encoder(string part, string? subject, string? message, CancellationToken cancellation)
+    {
+        if (string.IsNullOrEmpty(subject)) return (text, _) => Bytes(text);
+        var (id, schema) = await new RegistrySchemas(subjects.Required).Latest(subject, cancellation).ConfigureAwait(false);
+        return (text, at) =>
+        {
+            try
+            {
+                return text is null ? null : schema.ForMessage(message).FromJson(Bytes(text), id);
+            }
+            catch (Exception mismatch) when (mismatch is InvalidDataException or SchemaException)
+            {
+                throw new RefusedException($"The {part} of message {at + 1} does not match {subject}, and nothing was produced. {mismatch.Message}");
+            }
+        };
     }
 
     private static async Task<IFormCollection> Form(HttpRequest request, CancellationToken cancellation) =>

@@ -33,6 +33,8 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
         // The admin is a PLAIN user, so both SCRAM mechanisms are refused first.
         var password = (await File.ReadAllLinesAsync(Path.Combine(_folder, "secure/admin-librdkafka.properties")))[^1]["sasl.password=".Length..];
         Assert.Equal(HttpStatusCode.OK, (await anonymous.PostAsJsonAsync("/api/login", new { user = "admin", password })).StatusCode);
+        foreach (var subject in new[] { "orders-value", "payroll-value" })
+            (await anonymous.PostAsJsonAsync("/api/subject/register", SchemaOf(subject))).EnsureSuccessStatusCode();
 
         var (page, _) = await console.Visit(httpPort, "/topics");
         await LogIn(page, "mistyped");
@@ -46,7 +48,9 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
         Assert.False(hidden.Ok);
         Assert.Equal(await absent.TextAsync(), (await hidden.TextAsync()).Replace("payroll", "absent"));
         Assert.Equal(403, (await page.APIRequest.PostAsync("/api/topics", new() { DataObject = new { name = "mine", partitions = 1, replicas = 1 } })).Status);
-        foreach (var path in new[] { "overview", "traffic" })
+        Assert.Contains("orders-value", await (await page.APIRequest.GetAsync("/api/subjects")).TextAsync());
+        Assert.Equal(403, (await page.APIRequest.PostAsync("/api/subject/register", new() { DataObject = SchemaOf("orders-key") })).Status);
+        foreach (var path in new[] { "overview", "traffic", "subjects" })
             Assert.DoesNotContain("payroll", await (await page.APIRequest.GetAsync($"/api/{path}")).TextAsync());
     }
 
@@ -57,6 +61,8 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
         _node?.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
+
+    private static object SchemaOf(string subject) => new { subject, type = "JSON", text = "{}", references = Array.Empty<int>() };
 
     private static async Task LogIn(IPage page, string password)
     {
@@ -80,6 +86,7 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
 
         var file = Path.Combine(_folder, properties);
         await File.WriteAllTextAsync(file, DefaultPort().Replace(await File.ReadAllTextAsync(file), port => $":{ports[port.Value]}"));
+        await File.AppendAllTextAsync(file, "\nottla.registry.listener=https://127.0.0.1:0\n");
         await Run($"storage format -t MkU3OEVBNTcwNTJENDM2Qk -c {properties}");
         _node = Start($"start {properties}");
         _node.BeginOutputReadLine();

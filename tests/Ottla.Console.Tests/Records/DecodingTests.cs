@@ -2,7 +2,6 @@ using System.Text;
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
 using Ottla.Console.Records;
-using Ottla.Console.Records.Schemas;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Tests.Records;
@@ -68,20 +67,20 @@ public sealed class DecodingTests
         Assert.Contains("shop.Address, shop.Order", Assert.Throws<RefusedException>(() => ValueSchema.Parse(Shop, "Bill")).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_key_is_decoded_by_its_own_schema()
+    public async Task A_key_is_decoded_by_its_own_schema()
     {
         var record = new ConsumedRecord("topic", 0, new Offset(0)) { Key = Convert.FromHexString("00000000010e") };
-        var decoded = new RecordDecoder(ValueSchema.Parse("\"long\""), null).Decode(record);
+        var decoded = await new RecordDecoder(ValueSchema.Parse("\"long\""), null).Decode(record);
         Assert.Equal("7", Text(decoded.Shown.Key));
         Assert.Null(decoded.Shown.Value);
-        Assert.True(new RecordDecoder(ValueSchema.Parse("\"double\""), null).Decode(record).IsKeyUnfit);
+        Assert.True((await new RecordDecoder(ValueSchema.Parse("\"double\""), null).Decode(record)).IsKeyUnfit);
     }
 
     [Fact]
-    public void Json_with_a_registry_prefix_is_shown_without_it_and_exported_with_it()
+    public async Task Json_with_a_registry_prefix_is_shown_without_it_and_exported_with_it()
     {
         byte[] value = [0, 0, 0, 0, 200, .. """{"a":1}"""u8];
-        var decoded = new RecordDecoder(null, null).Decode(new ConsumedRecord("topic", 0, new Offset(0)) { Value = value });
+        var decoded = await new RecordDecoder(null, null).Decode(new ConsumedRecord("topic", 0, new Offset(0)) { Value = value });
         Assert.Equal("""{"a":1}""", Text(decoded.Shown.Value));
         Assert.Null(decoded.Shown.Key);
         Assert.Equal(200, decoded.SchemaId);

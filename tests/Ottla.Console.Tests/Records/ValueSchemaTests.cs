@@ -1,6 +1,6 @@
 using System.Text;
 using Ottla.Console.Http;
-using Ottla.Console.Records.Schemas;
+using Ottla.Console.Records;
 
 namespace Ottla.Console.Tests.Records;
 
@@ -49,7 +49,8 @@ public sealed class ValueSchemaTests
     [Theory]
     [InlineData("{\"type\":\"record\"}", "Avro")]
     [InlineData("{\"type\":\"array\",\"items\":\"Nobody\"}", "Nobody")]
-    [InlineData("hello", "neither")]
+    [InlineData("hello", "line 1, column 1")]
+    [InlineData("enum A { B = 0; }", "neither")]
     [InlineData("message A { B b = 1; }", "unknown type B")]
     [InlineData("message A { int32 b 1; }", "expected '='")]
     public void What_is_no_schema_says_why(string schema, string why) =>
@@ -61,10 +62,10 @@ public sealed class ValueSchemaTests
 
     /// <summary>A stack that is full ends the process, and with it the broker that shows the console.</summary>
     [Theory]
-    [InlineData("oneof a {")]
-    [InlineData("message A {")]
-    public void A_schema_that_goes_on_within_itself_is_refused(string within) =>
-        Assert.Contains("too deep", Assert.Throws<RefusedException>(() =>
+    [InlineData("oneof a {", "expected '='")]
+    [InlineData("message A {", "too deep")]
+    public void A_schema_that_goes_on_within_itself_is_refused(string within, string why) =>
+        Assert.Contains(why, Assert.Throws<RefusedException>(() =>
             ValueSchema.Parse("message A { " + string.Concat(Enumerable.Repeat(within, 40_000)))).Message, StringComparison.Ordinal);
 
     [Fact]

@@ -10,6 +10,8 @@ import { GroupsPage } from './pages/groups';
 import { LivePage } from './pages/live';
 import { LoginPage } from './pages/login';
 import { OverviewPage } from './pages/overview';
+import { SubjectPage } from './schemas/subject';
+import { SubjectsPage } from './schemas/subjects';
 import { TopicPage } from './pages/topic';
 import { TopicsPage } from './pages/topics';
 import { TransactionsPage } from './pages/transactions';
@@ -17,7 +19,7 @@ import { QuorumBanner } from './quorum-banner';
 import { Link, useAddress } from './router';
 import { type Desk, DeskContext } from './desk';
 
-const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
+const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Schemas', '/schemas'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
 
 /** An address may have been typed, or cut by somebody's mail. */
 function decoded(part: string) {
@@ -34,6 +36,11 @@ function page(path: string) {
     case 'group': {
       const id = name || (new URLSearchParams(location.search).get('id') ?? '');
       return { at: '/groups', title: id, body: <GroupPage key={id} id={id} /> };
+    }
+    case 'schemas': return { at: '/schemas', title: 'Schemas', body: <SubjectsPage /> };
+    case 'subject': {
+      const subject = new URLSearchParams(location.search).get('name') ?? '';
+      return { at: '/schemas', title: subject, body: <SubjectPage key={subject} name={subject} /> };
     }
     case 'transactions': return { at: '/transactions', title: 'Transactions', body: <TransactionsPage /> };
     case 'brokers': return { at: '/brokers', title: 'Brokers', body: <BrokersPage /> };

@@ -34,3 +34,4 @@ export function Link({ to, children, ...rest }: { to: string; children: Componen
 export const topicPath = (name: string, tab = '') => `/topic/${encodeURIComponent(name)}${tab && `/${tab}`}`;
 // a browser removes the path segments . and .. even when they are percent-encoded
 export const groupPath = (id: string) => id === '.' || id === '..' ? `/group?id=${id}` : `/group/${encodeURIComponent(id)}`;
+export const subjectPath = (name: string) => `/subject?${new URLSearchParams({ name })}`;

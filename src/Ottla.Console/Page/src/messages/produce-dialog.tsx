@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { change, get, type RecordLine, url } from '../api';
 import { Dialog, Field } from '../parts';
+import { SubjectFields } from '../schemas/subject-fields';
 
 const parseHeaders = (text: string) => text.split('\n').filter(line => line.trim()).map(line => {
   const at = line.indexOf('=');
@@ -40,7 +41,8 @@ export function ProduceDialog({ topic, partitions, template, onClose }: {
     const records = mode === 'lines'
       ? parseLines(text('value'), text('separator'))
       : [{ key: hasKey ? key : null, value: mode === 'one' ? text('value') : null, headers: parseHeaders(text('headers')) }];
-    return change('records', { topic, partition: text('partition') ? Number(text('partition')) : null, records });
+    const schemas = { keySubject: text('keySubject'), valueSubject: text('valueSubject'), valueMessage: text('valueMessage') };
+    return change('records', { topic, partition: text('partition') ? Number(text('partition')) : null, records, ...schemas });
   };
   const keyHint = keyPartition === undefined ? 'Messages with the same key stay in order' : `Maps to partition ${keyPartition}`;
   const headers = template?.headers?.map(header => `${header.key}=${header.value?.text ?? ''}`).join('\n');
@@ -73,6 +75,7 @@ export function ProduceDialog({ topic, partitions, template, onClose }: {
           <textarea name="headers" rows={2} spellcheck={false} defaultValue={headers} />
         </Field>
       </>}
+      <SubjectFields topic={topic} isCopy={template !== undefined} />
       <Field label="Partition">
         <select name="partition">
           <option value="">Automatic (by key)</option>

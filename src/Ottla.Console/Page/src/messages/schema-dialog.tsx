@@ -13,7 +13,7 @@ export function SchemaDialog({ topic, schemas, onClose }: { topic: string; schem
   };
   return (
     <Dialog title="Decode with Avro or Protobuf" action="Apply" onClose={onClose} onSubmit={onSubmit}>
-      <Field label="Value schema" hint="An Avro schema (JSON) or a .proto file. Leave empty for text and JSON.">
+      <Field label="Value schema" hint="An Avro schema (JSON) or a .proto file. Leave empty for text, JSON and messages with a schema ID.">
         <textarea name="schema" rows={7} defaultValue={schemas.schema} autofocus spellcheck={false} />
       </Field>
       <Field label="Key schema">

@@ -1,0 +1,98 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Ottla.Network;
+using Ottla.Schemas;
+using Ottla.Schemas.Remote;
+using Ottla.Schemas.Text;
+
+namespace Ottla.Console.Subjects;
+
+/// <param name="Url">Null if the console has no registry.</param>
+/// <param name="Compatibility">The global level.</param>
+/// <param name="Subjects">Their names.</param>
+internal sealed record SubjectsAnswer(string? Url, string? Compatibility, string[] Subjects);
+
+internal sealed record SubjectAnswer(int[] Versions, string Compatibility);
+
+/// <summary>One version. Its text is indented, so that a difference can be shown by lines.</summary>
+internal sealed record SchemaAnswer(int Version, int Id, string Type, string Text, SchemaReference[] References);
+
+internal sealed record SchemaRequest(string Subject, string Type, string Text, SchemaReference[] References);
+
+internal sealed record CheckAnswer(bool IsCompatible, string[] Reasons);
+
+internal sealed record CompatibilityRequest(string Subject, string Level);
+
+internal sealed record SubjectRequest(string Subject);
+
+/// <summary>Subjects, versions and compatibility, through the registry's REST API. Every method can throw a RegistryException.</summary>
+internal sealed class SubjectsApi(ConsoleRegistry? registry, NetworkPlatform platform)
+{
+    private static readonly JsonWriterOptions _indented = new() { Indented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>Null if the console has no registry.</summary>
+    public RegistryClient? Client => registry?.Endpoint() is { } endpoint ? new(endpoint, platform) : null;
+
+    public RegistryClient Required => Client ?? throw new RegistryException("The console has no schema registry.", StatusCodes.Status400BadRequest);
+
+    private RegistryClient Writable => registry?.IsReadOnly != true ? Required
+        : throw new RegistryException("A Kafka user cannot change an external schema registry through the console.", StatusCodes.Status403Forbidden);
+
+    public async Task<SubjectsAnswer> List(CancellationToken cancellation)
+    {
+        if (registry?.Endpoint() is not { } endpoint) return new(null, null, []);
+        var subjects = await Required.Get("/subjects", Texts, cancellation).ConfigureAwait(false);
+        return new(endpoint.ToString(), await Required.Get("/config", LevelOf, cancellation).ConfigureAwait(false), subjects);
+    }
+
+    public async Task<SubjectAnswer> Describe(string subject, CancellationToken cancellation) => new(
+        await Required.Get($"{RegistryClient.PathOf(subject)}/versions", json => json.EnumerateArray().Select(version => version.GetInt32()).ToArray(), cancellation)
+            .ConfigureAwait(false),
+        await Required.Get($"/config/{Uri.EscapeDataString(subject)}?defaultToGlobal=true", LevelOf, cancellation).ConfigureAwait(false));
+
+    public Task<SchemaAnswer> Version(string subject, long version, CancellationToken cancellation) =>
+        Required.Get($"{RegistryClient.PathOf(subject)}/versions/{version}", json =>
+        {
+            var source = RegistrySchemas.SourceOf(json);
+            var text = source.Format == Schema.ProtobufFormat ? source.Text : Indent(source.Text);
+            return new SchemaAnswer(json.GetProperty("version").GetInt32(), json.GetProperty("id").GetInt32(), source.Format, text, [.. source.References]);
+        }, cancellation);
+
+    public Task<CheckAnswer> Check(SchemaRequest request, CancellationToken cancellation) => Required.Send(
+        "POST", $"/compatibility{RegistryClient.PathOf(request.Subject)}/versions?verbose=true", SourceOf(request).ToJson(),
+        json => new CheckAnswer(json.GetProperty("is_compatible").GetBoolean(), json.TryGetProperty("messages", out var reasons) ? Texts(reasons) : []), cancellation);
+
+    public async Task<string> Register(SchemaRequest request, CancellationToken cancellation) =>
+        $"Registered in {request.Subject} with ID {await Writable.Register(request.Subject, SourceOf(request), cancellation).ConfigureAwait(false)}.";
+
+    public Task<string> SetCompatibility(CompatibilityRequest request, CancellationToken cancellation) => Writable.Send(
+        "PUT", $"/config/{Uri.EscapeDataString(Named(request.Subject))}", new JsonObject { ["compatibility"] = request.Level },
+        _ => $"The compatibility of {request.Subject} is {request.Level}.", cancellation);
+
+    public Task<string> Delete(SubjectRequest request, CancellationToken cancellation) =>
+        Writable.Send("DELETE", RegistryClient.PathOf(Named(request.Subject)), null, _ => $"Deleted {request.Subject}. Its IDs can still be read.", cancellation);
+
+    private static SchemaSource SourceOf(SchemaRequest request)
+    {
+        Named(request.Subject);
+        return new(request.Type, request.Text, request.References);
+    }
+
+    /// <summary>An empty subject would give the path of another resource, such as the global config.</summary>
+    private static string Named(string subject) => subject.Length > 0 ? subject : throw new RegistryException("The subject needs a name.", StatusCodes.Status400BadRequest);
+
+    private static string[] Texts(JsonElement json) => [.. json.EnumerateArray().Select(item => item.ToString())];
+
+    private static string LevelOf(JsonElement json) => json.TryGetProperty("compatibilityLevel", out var level) ? level.ToString() : "BACKWARD";
+
+    private static string Indent(string text)
+    {
+        var bytes = new MemoryStream();
+        var options = new JsonDocumentOptions { MaxDepth = SchemaLimits.JsonDepthMax, CommentHandling = JsonCommentHandling.Skip };
+        using (var writer = new Utf8JsonWriter(bytes, _indented)) JsonElement.Parse(text, options).WriteTo(writer);
+        return Encoding.UTF8.GetString(bytes.ToArray());
+    }
+}
