@@ -13,7 +13,7 @@ internal sealed partial class Reader : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-docs").FullName;
-    private readonly Dictionary<string, string> _ports = new() { ["9092"] = $"{FreePort.Next()}", ["9093"] = $"{FreePort.Next()}", ["8080"] = $"{FreePort.Next()}" };
+    private readonly Dictionary<string, string> _ports = ((string[])["9092", "9093", "8080", "8081"]).ToDictionary(port => port, _ => $"{FreePort.Next()}");
     private readonly List<(Process Process, StringBuilder Printed)> _up = [];
 
     /// <summary>Where he types.</summary>
@@ -141,7 +141,12 @@ internal sealed partial class Reader : IDisposable
         if (StartsServer().IsMatch(command))
         {
             // a properties file has its own
-            if (!command.Contains(".properties", StringComparison.Ordinal)) start.Environment["KAFKA_LISTENERS"] = $"PLAINTEXT://127.0.0.1:{_ports["9092"]}";
+            if (!command.Contains(".properties", StringComparison.Ordinal))
+            {
+                start.Environment["KAFKA_LISTENERS"] = $"PLAINTEXT://127.0.0.1:{_ports["9092"]}";
+                start.Environment["OTTLA_REGISTRY_LISTENER"] = $"127.0.0.1:{_ports["8081"]}";
+            }
+
             // the nodes of a cluster have one each in their files
             if (!StartsNodeOfCluster().IsMatch(command)) start.Environment["OTTLA_HTTP_LISTENER"] = $"127.0.0.1:{_ports["8080"]}";
         }

@@ -46,6 +46,7 @@ export default defineConfig({
           { text: 'The console', link: '/docs/console' },
           { text: 'Messages in the console', link: '/docs/console-messages' },
           { text: 'Share groups and streams groups', link: '/docs/queues' },
+          { text: 'Schema registry', link: '/docs/schema-registry' },
           { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'Kafka in a .NET test', link: '/docs/testing' },

@@ -45,6 +45,7 @@ internal sealed class LocalProcesses : Containers
         // not at 8080, which `ottla lab` of another test may have found free a moment ago
         if (!_consoles.TryGetValue(service.Name, out var console)) _consoles[service.Name] = console = FreePort.Next();
         start.Environment.TryAdd("OTTLA_HTTP_LISTENER", $"127.0.0.1:{console}");
+        start.Environment.TryAdd("OTTLA_REGISTRY_LISTENER", "127.0.0.1:0");
         // the volume
         start.Environment[service.Environment.Keys.Any(static name => name.StartsWith("KAFKA_CFG_", StringComparison.Ordinal)) ? "KAFKA_CFG_LOG_DIRS" : "KAFKA_LOG_DIRS"] =
             Path.Combine(_folder, service.Name);

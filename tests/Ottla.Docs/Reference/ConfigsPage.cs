@@ -37,7 +37,7 @@ internal static class ConfigsPage
         page.Append($"## {title}\n\n| Config | Default | Valid values | Dynamic update | Description |\n|---|---|---|---|---|\n");
         foreach (var config in catalog.All)
         {
-            if (config.IsInternal && !config.Name.StartsWith("ottla.", StringComparison.Ordinal)) continue;
+            if (config.IsInternal && config.Name.Split('.')[0] is not ("ottla" or "confluent")) continue;
             var usual = config.IsRequired ? "required" : config.DefaultText switch { null => "none", "" => "empty", var text => $"`{text}`" };
             var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : $" *No effect*: {WithoutEffect.Reason(config.Name)}.");
             page.Append($"| `{config.Name}` | {Cell(usual)} | {Cell(config.Allowed.Describe(config))} | {whileRunning(config)} | {Cell(meaning)} |\n");
