@@ -117,11 +117,19 @@ public sealed class QuorumOfThreeTests
 
     private static VoterSet VotersOf(IReadOnlyList<Seat> seats) => new(0, [.. seats.Select(seat => new Voter(seat.Id, Uuid.Zero, [seat.Endpoint]))]);
 
-    /// <summary>All of them follow one of them.</summary>
+    /// <summary>Waits until all of them follow the same leader in the same epoch, and its controller accepts requests.</summary>
     private static async Task<Seat> Led(IReadOnlyList<Seat> seats)
     {
         var ids = seats.Select(seat => seat.Id).ToArray();
         foreach (var seat in seats) await seat.UntilLedBy(ids);
-        return seats.First(seat => seat.Id == seats[^1].Service.Leader.Id);
+        return (await Patience.Until(ActiveLeader, leader => leader is not null))!;
+
+        async Task<Seat?> ActiveLeader()
+        {
+            if (seats.FirstOrDefault(seat => seat.Id == seats[^1].Service.Leader.Id) is not { } leader) return null;
+            var answer = await leader.Service.Run(controller => controller.Topics.CreateTopics(new()), Metadata.Service.Asker.Self("a test"));
+            var isAgreed = seats.All(seat => seat.Service.Leader.Id == leader.Id && seat.Service.Epoch == leader.Service.Epoch);
+            return answer.Error == ErrorCode.None && isAgreed ? leader : null;
+        }
     }
 }
