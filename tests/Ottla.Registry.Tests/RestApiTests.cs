@@ -156,6 +156,17 @@ public sealed class RestApiTests
     }
 
     [Fact]
+    public void An_imported_text_keeps_its_id_in_another_subject()
+    {
+        var spaced = Record("a").Replace(",", ", ", StringComparison.Ordinal);
+        _registry.Put("/mode", "{'mode':'IMPORT'}");
+        _registry.Register("s", spaced, ",'id':500,'version':1");
+        _registry.Put("/mode", "{'mode':'READWRITE'}");
+        Assert.Equal(500, _registry.Register("t", spaced).Id);
+        Assert.Equal(spaced, _registry.Get("/subjects/t/versions/1/schema").Text);
+    }
+
+    [Fact]
     public void Read_only_mode_refuses_changes_but_returns_the_id_of_a_known_schema()
     {
         _registry.Register("s", Record());

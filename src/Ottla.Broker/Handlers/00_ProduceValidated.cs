@@ -73,7 +73,12 @@ internal sealed class ProduceValidated(Produce produce, PartitionFinder finder, 
         // NOT_ENOUGH_REPLICAS is retriable, and tells the producer that nothing was written.
         var refusal = outage is not null && isUnknownId
             ? new ProduceResponse.PartitionProduceResponse { ErrorCode = ErrorCode.NotEnoughReplicas, ErrorMessage = outage }
-            : new() { ErrorCode = ErrorCode.InvalidRecord, ErrorMessage = message, RecordErrors = [new() { BatchIndex = index, BatchIndexErrorMessage = message }] };
+            : new()
+            {
+                ErrorCode = ErrorCode.InvalidRecord,
+                ErrorMessage = "Schema validation failed",
+                RecordErrors = [new() { BatchIndex = index, BatchIndexErrorMessage = message }],
+            };
         (refusal.Index, refusal.BaseOffset) = (failure.Data.Index, -1);
         failure.Hosted.Traffic.Produced();
         failure.Hosted.Traffic.ProduceFailed(refusal.ErrorCode, failure.Data.Records.Length);

@@ -48,9 +48,11 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var (content, previous) = (given.Content, live.LastOrDefault()?.Content);
         if (previous is not null && content.Metadata.IsEmpty) content = content with { Metadata = previous.Metadata };
         if (previous is not null && content.RuleSet.IsEmpty) content = content with { RuleSet = previous.RuleSet };
-        var same = state.Uses(new SchemaId(null, content.ComputeGuid())).Find(version => IsInContext(version, subject) && version.Content.IsSameAs(content));
+
+        // An import or another registry may have stored the text as it was sent.
+        var same = FindSame(content, subject) ?? (given.Normalizes ? null : FindSame(content.WithText(given.Text), subject));
         if (same is null && state.MaxId == int.MaxValue) throw NotPermitted("All schema IDs are used.");
-        return Add(subject, next, same?.Id ?? state.MaxId + 1, content);
+        return Add(subject, next, same?.Id ?? state.MaxId + 1, same?.Content ?? content);
     }
 
     public RestResponse LookUp(string subject)
@@ -86,6 +88,9 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var keepsText = !given.Normalizes && !Base64.IsValid(given.Text);
         return Add(subject, number, id, uses.Count > 0 ? uses[0].Content : keepsText ? given.Content.WithText(given.Text.TrimStart('\uFEFF')) : given.Content);
     }
+
+    private SchemaVersion? FindSame(SchemaContent content, string subject) =>
+        state.Uses(new SchemaId(null, content.ComputeGuid())).Find(version => IsInContext(version, subject) && version.Content.IsSameAs(content));
 
     private Decision Add(string subject, int version, int id, SchemaContent content)
     {

@@ -58,6 +58,7 @@ internal sealed partial class SchemaReader(ISchemaTopic topic, TimeProvider time
         {
             var chunk = await Read(loaded.End).ConfigureAwait(false);
             var isSameLog = chunk.TopicId == loaded.TopicId && chunk.Next >= loaded.End;
+            if (loaded.End > 0 && chunk.TopicId != loaded.TopicId) LogDeleted(log);
             if (loaded.End == 0) loaded = loaded with { State = new() };
 
             // A gap means that compaction removed records that were not read here, and one of them may have been a tombstone.
@@ -113,6 +114,10 @@ internal sealed partial class SchemaReader(ISchemaTopic topic, TimeProvider time
             throw new StoreException($"{ISchemaTopic.Name}-0 is corrupt after offset {loaded.End}: {corrupt.Message}");
         }
     }
+
+    [LoggerMessage(EventId = 2103, Level = LogLevel.Warning,
+        Message = "The topic _schemas was deleted, and all schemas with it. Their IDs will be assigned again unless you first restore them in IMPORT mode")]
+    private static partial void LogDeleted(ILogger logger);
 
     [LoggerMessage(EventId = 2101, Level = LogLevel.Warning,
         Message = "_schemas-0: the record at offset {Offset} is invalid and is ignored; it stays in the topic. {Why} ({Suppressed} similar messages suppressed)")]
