@@ -1,3 +1,4 @@
+using System.Runtime.Intrinsics;
 using System.Text.Json;
 using System.Text.Unicode;
 using Ottla.Schemas;
@@ -69,7 +70,7 @@ internal sealed record SchemaVersion(string Subject, int Version, int Id, Schema
     /// <exception cref="JsonException">There is no valid string; also other exceptions of the JSON reader.</exception>
     private static int LengthOfString(ReadOnlySpan<byte> json)
     {
-        for (var at = 1; json is [(byte)'"', ..] && at < json.Length && json[at] >= ' '; at++)
+        for (var at = SkipPlainBlocks(json); json is [(byte)'"', ..] && at < json.Length && json[at] >= ' '; at++)
         {
             if (json[at] == '"' && Utf8.IsValid(json[..at])) return at + 1;
             if (json[at] == '"' || (json[at] == '\\' && (++at == json.Length || json[at] is not ((byte)'"' or (byte)'\\' or (byte)'n')))) break;
@@ -78,6 +79,22 @@ internal sealed record SchemaVersion(string Subject, int Version, int Id, Schema
         // Rare escapes and errors are left to the reader.
         var reader = new Utf8JsonReader(json, isFinalBlock: false, default);
         return reader.Read() && reader.GetString() is not null ? (int)reader.BytesConsumed : throw new JsonException("the schema is not a string");
+    }
+
+    /// <summary>The position in a JSON string after the blocks that have only text, escaped quotes and escaped line feeds. It is not inside an escape.</summary>
+    private static int SkipPlainBlocks(ReadOnlySpan<byte> json)
+    {
+        var at = 1;
+        for (; at + Vector128<byte>.Count <= json.Length; at += Vector128<byte>.Count)
+        {
+            var block = Vector128.Create(json[at..]);
+            var escaped = Vector128.Equals(Vector128.Create(json[(at - 1)..]), Vector128.Create((byte)'\\'));
+            var quotes = Vector128.Equals(block, Vector128.Create((byte)'"'));
+            var lineFeeds = escaped & Vector128.Equals(block, Vector128.Create((byte)'n'));
+            if (((escaped ^ quotes ^ lineFeeds) | Vector128.LessThan(block, Vector128.Create((byte)' '))) != Vector128<byte>.Zero) break;
+        }
+
+        return at > 1 && json[at - 1] == '\\' ? at - 1 : at;
     }
 }
 
