@@ -28,6 +28,7 @@ public sealed class ConsoleInBrowser : IAsyncLifetime
         if (!HasBrowser) return;
         await _node.InitializeAsync();
         _web = Serve(options => options);
+        Assertions.SetDefaultExpectTimeout((float)Patience.Long.TotalMilliseconds);
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {

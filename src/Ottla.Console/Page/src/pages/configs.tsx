@@ -33,7 +33,7 @@ export function Configs({ kind, of }: { kind: 'topic' | 'broker'; of: string }) 
     )}</Shown>
     {edited && <Dialog title={edited.name} action="Save" onClose={close} onSubmit={form => change('configs', { kind, of, name: edited.name, value: form.get('reset') ? null : form.get('value') })}>
       {edited.documentation && <p class="about">{plain(edited.documentation)}</p>}
-      <Field label="Value"><input name="value" value={edited.value ?? ''} autofocus autocomplete="off" spellcheck={false} /></Field>
+      <Field label="Value"><input name="value" defaultValue={edited.value ?? ''} autofocus autocomplete="off" spellcheck={false} /></Field>
       {edited.own && <label class="check"><input type="checkbox" name="reset" value="1" /> Remove the override and use the default</label>}
     </Dialog>}
   </>;

@@ -38,7 +38,7 @@ export function GroupPage({ id }: { id: string }) {
         </Dialog>}
         {moved && <Dialog title={`Reset the offset of ${moved.topic}-${moved.partition}`} action="Reset" onClose={close}
           onSubmit={form => change('group/reset', { id, topic: moved.topic, partition: moved.partition, to: 'offset', value: Number(form.get('value')) })}>
-          <Field label="New offset" hint={`The end offset is ${number(moved.end)}`}><input name="value" type="number" min="0" max={moved.end} value={moved.committed} required autofocus /></Field>
+          <Field label="New offset" hint={`The end offset is ${number(moved.end)}`}><input name="value" type="number" min="0" max={moved.end} defaultValue={`${moved.committed ?? ''}`} required autofocus /></Field>
         </Dialog>}
         <h2>Partitions</h2>
         <Table<Lag> label="Partitions" rows={data.partitions} keyOf={row => `${row.topic}-${row.partition}`} empty="The group has no committed offsets." columns={[

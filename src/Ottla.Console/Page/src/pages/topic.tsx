@@ -65,7 +65,7 @@ function Actions({ topic, reload }: { topic: Topic; reload: () => void }) {
     <button class="danger" onClick={() => setOpen('delete')}>Delete</button>
     {open === 'grow' && <Dialog title="Add partitions" action="Add" onClose={close} onSubmit={form => change('topic/partitions', { name: topic.name, partitions: Number(form.get('partitions')) })}>
       <p>Keys may map to different partitions afterwards. Partitions cannot be removed.</p>
-      <Field label="Total partitions"><input name="partitions" type="number" min={topic.partitions.length + 1} value={topic.partitions.length + 1} required autofocus /></Field>
+      <Field label="Total partitions"><input name="partitions" type="number" min={topic.partitions.length + 1} defaultValue={`${topic.partitions.length + 1}`} required autofocus /></Field>
     </Dialog>}
     {open === 'clone' && <Dialog title={`Clone ${topic.name}`} action="Create" onClose={close} onSubmit={async form => {
       const name = String(form.get('name')).trim();
