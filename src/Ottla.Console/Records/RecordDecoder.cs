@@ -14,7 +14,7 @@ internal readonly record struct DecodedRecord(
     bool IsKeyUnfit = false, bool IsValueUnfit = false, int? SchemaId = null);
 
 /// <summary>Turns keys and values into JSON: by the user's schema, else by their schema ID. Other bytes stay as they are.</summary>
-/// <remarks>Belongs to one request; not thread-safe. After a failure of the registry it goes on without one.</remarks>
+/// <remarks>Belongs to one request; not thread-safe. If the registry fails, the remaining records are decoded without it.</remarks>
 internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSchema, RegistrySchemas? registry = null)
 {
     /// <summary>Why records with a schema ID are not decoded; null if they are.</summary>
