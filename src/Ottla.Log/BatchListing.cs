@@ -14,4 +14,12 @@ public sealed class BatchListing
     public Offset Through { get; set; }
 
     public List<BatchHeader> Headers { get; } = [];
+
+    /// <summary>Lists batches that are in memory, as a read of the log would.</summary>
+    public void ListFrom(ReadOnlySpan<byte> batches)
+    {
+        Headers.Clear();
+        var reader = new BatchReader(batches);
+        while (Headers.Count < HeadersMax && (Headers is not [.., var last] || last.LastOffset < Through) && reader.Next()) Headers.Add(reader.Header);
+    }
 }

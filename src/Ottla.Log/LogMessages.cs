@@ -32,6 +32,10 @@ internal static partial class LogMessages
         "{Directory}: {Segments} segments with {Bytes} bytes deleted by retention; the log starts at offset {LogStartOffset}.")]
     public static partial void RetentionDeleted(ILogger logger, string directory, int segments, long bytes, long logStartOffset);
 
+    [LoggerMessage(3090, LogLevel.Information,
+        "{Directory}: {Segments} segments with {Bytes} bytes deleted by local retention; offsets below {LocalLogStartOffset} are in remote storage.")]
+    public static partial void LocalRetentionDeleted(ILogger logger, string directory, int segments, long bytes, long localLogStartOffset);
+
     [LoggerMessage(3007, LogLevel.Information, "{Directory}: truncated to offset {Offset}.")]
     public static partial void Truncated(ILogger logger, string directory, long offset);
 

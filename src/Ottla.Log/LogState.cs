@@ -21,6 +21,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     private LogSettings _settings = settings;
     private Segment[] _segments = [];
     private long _start;
+    private long _remoteStart = long.MaxValue;
     private long _end;
     private LeaderEpochCache? _epochs;
     private ReadHints? _hints;
@@ -40,7 +41,11 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     public LogSettings Settings
     {
         get => Volatile.Read(ref _settings);
-        set => Volatile.Write(ref _settings, value);
+        set
+        {
+            Volatile.Write(ref _settings, value);
+            if (!value.IsTiered) StartRemoteAt(long.MaxValue);
+        }
     }
 
     public LogDurability Durability { get; } = new(context.NowMs);
@@ -57,8 +62,14 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public int Replacements => Volatile.Read(ref _replacements);
 
-    /// <summary>First offset that is served.</summary>
+    /// <summary>First offset that is served from the local segments.</summary>
     public long Start => Volatile.Read(ref _start);
+
+    /// <summary>The log start offset. It is below <see cref="Start"/> if the oldest records exist only in remote storage.</summary>
+    public long OverallStart => Math.Min(Start, Volatile.Read(ref _remoteStart));
+
+    /// <summary>Null until tiered storage has loaded the partition's metadata; no segment counts as copied before that.</summary>
+    public Tiering.IRemoteCopies? RemoteCopies { get; set; }
 
     /// <summary>Offset that the next record gets.</summary>
     public long End => Volatile.Read(ref _end);
@@ -90,6 +101,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     /// <summary>What a reader notes before it looks at anything else; see <see cref="ReadHints"/>.</summary>
     public int HintsVersion => Volatile.Read(ref _hints)?.Version ?? 0;
+
+    /// <summary>Offsets from here up to <see cref="Start"/> are in remote storage. Set it before <see cref="Start"/> rises above it.</summary>
+    public void StartRemoteAt(long offset) => Volatile.Write(ref _remoteStart, offset);
 
     public void ForgetHints() => Volatile.Read(ref _hints)?.Forget();
 
@@ -243,7 +257,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             // also where the file is empty or gone: a follower that names no epoch is never told that its log has diverged
             if (epochs.Entries is []) epochs.TakeFrom(Segments, Start);
             epochs.TruncateFromEnd(new(End));
-            epochs.TruncateFromStart(new(Start));
+            epochs.TruncateFromStart(new(OverallStart));
             Volatile.Write(ref _epochs, epochs);
             return epochs;
         }

@@ -47,7 +47,10 @@ public sealed class PartitionLog
     public LogRecovery Recovery { get; private set; }
 
     /// <summary>First offset that is served; moves by retention and DeleteRecords, may lie inside a segment or batch.</summary>
-    public Offset LogStartOffset => new(_log.Start);
+    public Offset LogStartOffset => new(_log.OverallStart);
+
+    /// <summary>First offset that can be read from this log. Offsets from <see cref="LogStartOffset"/> up to here are in remote storage.</summary>
+    public Offset LocalLogStartOffset => new(_log.Start);
 
     /// <summary>Offset that the next record gets.</summary>
     public Offset LogEndOffset => new(_log.End);
@@ -298,6 +301,9 @@ public sealed class PartitionLog
 
     /// <summary>Writer: drops everything; the log goes on, empty, at <paramref name="offset"/>.</summary>
     public void TruncateFullyAndStartAt(Offset offset) => LogTruncation.TruncateFully(_log, offset.Value, offset.Value);
+
+    /// <summary>Writer: drops everything, and continues after records that are in remote storage.</summary>
+    public void RestartAfter(Tiering.RemotePrefix prefix) => Tiering.LogRestart.After(_log, prefix);
 
     /// <summary>Writer: nothing below <paramref name="upTo"/> is served any more; segments that lie below go with the next retention.</summary>
     /// <param name="upTo">At most the high watermark.</param>

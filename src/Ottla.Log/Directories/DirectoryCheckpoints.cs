@@ -70,7 +70,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories hosted)
             var (log, at) = one.Place;
             if (at != directory) continue;
             recoveryPoints.Add(new(one.Partition, log.RecoveryPointForCheckpoint));
-            if (log.LogStartOffset > log.FirstSegmentBaseOffset) logStarts.Add(new(one.Partition, log.LogStartOffset));
+            if (log.Settings.IsTiered || log.LogStartOffset > log.FirstSegmentBaseOffset) logStarts.Add(new(one.Partition, log.LogStartOffset));
         }
 
         directory.WriteCheckpoint(OffsetCheckpoint.RecoveryPointFile, recoveryPoints);

@@ -56,7 +56,7 @@ internal sealed class LogMoving(HostedDirectories hosted, DirectoryCheckpoints c
             if (hosted.Context.Files.DirectoryExists(to.File(DirectoryName.Current(log.Partition)))) return ErrorCode.KafkaStorageError;
             var path = to.File(hosted.NewName(log.Partition, DirectoryKind.Future));
             var future = PartitionLog.Create(to.Context, path, log.Partition, log.TopicId, log.Settings);
-            if (log.LogStartOffset > Offset.Zero) future.TruncateFullyAndStartAt(log.LogStartOffset);
+            if (log.LocalLogStartOffset > Offset.Zero) StartLike(log, future);
             to.NoteCreated(path);
             to.CountPartition(+1);
             lock (moved.Writer) moved.Future = new LogPlace(future, to);
@@ -206,8 +206,16 @@ internal sealed class LogMoving(HostedDirectories hosted, DirectoryCheckpoints c
         }
 
         if (copy.LogEndOffset > log.LogEndOffset) copy.TruncateTo(log.LogEndOffset);
-        if (copy.LogEndOffset < log.LogStartOffset) copy.TruncateFullyAndStartAt(log.LogStartOffset);
+        if (copy.LogEndOffset < log.LocalLogStartOffset) StartLike(log, copy);
         else if (copy.LogStartOffset < log.LogStartOffset) copy.DeleteRecords(log.LogStartOffset);
+    }
+
+    /// <summary>Empties the copy and continues it where the log's local records begin.</summary>
+    private static void StartLike(PartitionLog log, PartitionLog copy)
+    {
+        copy.Configure(log.Settings);
+        if (log.LogStartOffset == log.LocalLogStartOffset) copy.TruncateFullyAndStartAt(log.LogStartOffset);
+        else copy.RestartAfter(Tiering.RemotePrefix.Of(log.State));
     }
 
     /// <summary>A log that holds what is no batch stays where it is.</summary>

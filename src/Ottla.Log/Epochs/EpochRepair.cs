@@ -32,7 +32,9 @@ internal static class EpochRepair
     {
         if (offsets.Select(offset => WrongAt(log, offset)).FirstOrDefault(static why => why is not null) is not { } wrong) return false;
         var rebuilt = new LeaderEpochCache();
-        rebuilt.TakeFrom(log.Segments, log.Start);
+        // Epochs of remote segments cannot be rebuilt from local batches.
+        if (log.OverallStart < log.Start) rebuilt.Restore([.. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < log.Start)]);
+        rebuilt.TakeFrom(log.Segments, log.OverallStart);
         if (rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries)) return false;
         LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, LeaderEpochCheckpoint.FileName, wrong);
         log.Epochs.Restore(rebuilt.Entries);

@@ -55,6 +55,33 @@ internal sealed class ProducerHistory
         (_snapshots ??= []).Add(offset);
     }
 
+    /// <summary>Stores the snapshot for the start of the local log. It is durable, because the batches before it are not there to rebuild it.</summary>
+    public void Anchor(LogState log, long offset, ReadOnlySpan<byte> snapshot)
+    {
+        log.Context.Files.Replace(log.Folder.File(SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot)), snapshot);
+        if ((_snapshots ??= []).BinarySearch(offset) is < 0 and var missing) _snapshots.Insert(~missing, offset);
+    }
+
+    /// <summary>The snapshot for the base offset of a segment. If its file is missing or damaged, it is built from batches. Any thread.</summary>
+    public static byte[] SnapshotBefore(LogState log, Segment[] segments, int index)
+    {
+        var (built, from) = (new ProducerState(), segments[0].BaseOffset);
+        for (var i = index; i >= 0; i--)
+        {
+            var path = log.Folder.File(SegmentFiles.Name(segments[i].BaseOffset, SegmentFiles.ProducerSnapshot));
+            if (!log.Context.Files.FileExists(path)) continue;
+            var bytes = log.Context.Files.ReadAll(path, ProducerSnapshot.FileBytesMax);
+            if (ProducerSnapshot.Parse(bytes, out _) is not { } entries) continue;
+            if (i == index) return bytes;
+            entries.ForEach(built.Load);
+            from = segments[i].BaseOffset;
+            break;
+        }
+
+        Replay(log, from, segments[index].BaseOffset, built);
+        return ProducerSnapshot.Format(built.Entries);
+    }
+
     public void DeleteSnapshots(LogState log, Func<long, bool> which)
     {
         if (_snapshots is null) return;

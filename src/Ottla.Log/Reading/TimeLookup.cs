@@ -89,7 +89,7 @@ internal static class TimeLookup
         if (!segment.TryLocate(lease.File, lastOffset, end, out var position, out _)) return null;
         using var scan = new BatchScanner(lease.File, position, end.Bytes);
         return scan.Next()
-            ? FirstRecord(scan, scan.Header.MaxTimestamp, long.MinValue, decompressedBytesMax)
+            ? FirstRecord(scan.Header, scan.Bytes, scan.Header.MaxTimestamp, long.MinValue, decompressedBytesMax)
             : throw new CorruptBatchException(segment.Path, position, scan.End);
     }
 
@@ -104,7 +104,7 @@ internal static class TimeLookup
         while (scan.Next())
         {
             if (scan.Header.MaxTimestamp < timestampMs || scan.Header.LastOffset.Value < start) continue;
-            if (FirstRecord(scan, timestampMs, start, decompressedBytesMax) is { } found) return found;
+            if (FirstRecord(scan.Header, scan.Bytes, timestampMs, start, decompressedBytesMax) is { } found) return found;
         }
 
         if (scan.End != BatchesEnd.Whole) throw new CorruptBatchException(segment.Path, scan.NextPosition, scan.End);
@@ -113,14 +113,13 @@ internal static class TimeLookup
 
     /// <summary>The first record of the batch, not before <paramref name="start"/>, that is that late. A batch that can't be opened counts
     /// as one record.</summary>
-    private static TimestampedOffset? FirstRecord(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
+    public static TimestampedOffset? FirstRecord(in BatchHeader header, ReadOnlySpan<byte> batch, long timestampMs, long start, int decompressedBytesMax)
     {
-        ref readonly var header = ref scan.Header;
         try
         {
             return header.Magic < BatchHeader.MagicLatest
-                ? FirstLegacyRecord(scan, timestampMs, start, decompressedBytesMax)
-                : FirstOf(scan, timestampMs, start, decompressedBytesMax);
+                ? FirstLegacyRecord(batch, timestampMs, start, decompressedBytesMax)
+                : FirstOf(batch, timestampMs, start, decompressedBytesMax);
         }
         catch (MalformedMessageException)
         {
@@ -128,21 +127,21 @@ internal static class TimeLookup
         }
     }
 
-    private static TimestampedOffset? FirstOf(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
+    private static TimestampedOffset? FirstOf(ReadOnlySpan<byte> batch, long timestampMs, long start, int decompressedBytesMax)
     {
-        using var records = BatchRecords.Open(scan.Bytes, decompressedBytesMax);
+        using var records = BatchRecords.Open(batch, decompressedBytesMax);
         foreach (var record in records)
         {
-            if (record.Timestamp >= timestampMs && record.Offset.Value >= start) return new(record.Timestamp, record.Offset, scan.Header.PartitionLeaderEpoch);
+            if (record.Timestamp >= timestampMs && record.Offset.Value >= start) return new(record.Timestamp, record.Offset, records.Header.PartitionLeaderEpoch);
         }
 
         return null;
     }
 
     /// <summary>A wrapper of magic 1 has the offset of the last message in it.</summary>
-    private static TimestampedOffset? FirstLegacyRecord(BatchScanner scan, long timestampMs, long start, int decompressedBytesMax)
+    private static TimestampedOffset? FirstLegacyRecord(ReadOnlySpan<byte> batch, long timestampMs, long start, int decompressedBytesMax)
     {
-        foreach (var record in LegacyMessages.Read(scan.Bytes, decompressedBytesMax))
+        foreach (var record in LegacyMessages.Read(batch, decompressedBytesMax))
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= start) return new(record.Timestamp, record.Offset, LeaderEpoch.None);
         }

@@ -22,7 +22,7 @@ internal static class CrashRecovery
         }
 
         log.Epochs.TruncateFromEnd(new(log.End));
-        log.Epochs.TruncateFromStart(new(log.Start));
+        log.Epochs.TruncateFromStart(new(log.OverallStart));
 
         // of records that were lost: after the next crash they would count for others in their place
         if (log.Epochs.IsFileAhead) log.Epochs.Save(log.Context, log.Folder, durable: true);

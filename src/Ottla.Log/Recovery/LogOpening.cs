@@ -49,6 +49,7 @@ internal static class LogOpening
         log.Producers.Found(found.Snapshots);
         if (found.Segments.Count > 0) return TakeSegments(log, found, known);
         log.BeginAt(known.LogStart, known.LogStart);
+        if (log.Settings.IsTiered) Tiering.LogRestart.DiscardIncomplete(log);
         log.Durability.Begin(known.LogStart);
         return default;
     }
@@ -97,6 +98,7 @@ internal static class LogOpening
         }
 
         if (!known.IsClean) segments = WithoutDeleted(log, segments, known.LogStart);
+        if (log.Settings.IsTiered) log.StartRemoteAt(known.LogStart);
         log.TakeUp(segments, Math.Max(known.LogStart, segments[0].BaseOffset));
         var recovery = known.IsClean ? CleanEnd.Take(log, known) : CrashRecovery.Run(log, known.RecoveryPoint, known.CleanedUpTo);
         if (log.Start > log.End)

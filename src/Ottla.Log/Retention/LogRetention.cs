@@ -1,4 +1,5 @@
 using Ottla.Log.Appending;
+using Ottla.Log.Producers;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Retention;
@@ -9,23 +10,34 @@ internal static class LogRetention
 {
     public static RetentionOutcome Apply(LogState log, long highWatermark)
     {
-        var count = RetentionRules.Deletable(log.Segments, log.Settings, log.Start, log.End, highWatermark, log.Context.NowMs);
+        var settings = log.Settings;
+        var count = RetentionRules.Deletable(log.Segments, settings, log.Start, log.End, highWatermark, log.Context.NowMs);
         if (count == 0) return default;
-        if (count == log.Segments.Length) SegmentRolling.Roll(log, log.End);
+        var closed = log.Segments.Length - 1;
+        var deletable = settings.CopiesToRemote ? Math.Min(count, CopiedSegments(log)) : count;
+
+        // A tiered log rolls so that the segment can be copied, but not while older segments still wait for that.
+        if (count > closed && deletable >= closed) SegmentRolling.Roll(log, log.End);
+        count = deletable;
+        if (count == 0) return default;
         var gone = log.Segments[..count];
         var start = log.Segments[count].BaseOffset;
         Invariant.That(start <= highWatermark);
-        if (start > log.Start) MoveStartTo(log, start);
+        if (start > log.Start && settings.CopiesToRemote) MoveLocalStartTo(log, count);
+        else if (start > log.Start) MoveStartTo(log, start);
         log.DropOldest(count);
         var bytes = 0L;
         foreach (var segment in gone)
         {
             bytes += segment.Bytes;
-            segment.Delete(log.Settings.FileDeleteDelayMs);
+            segment.Delete(settings.FileDeleteDelayMs);
+            // If an older segment came back after a crash and a newer one did not, readers would skip the records between them.
+            if (settings.CopiesToRemote) log.Context.Files.FlushDirectory(log.Folder.Path);
         }
 
         log.Producers.DeleteSnapshots(log, at => at < start);
-        LogMessages.RetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.Start);
+        if (log.OverallStart < log.Start) LogMessages.LocalRetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.Start);
+        else LogMessages.RetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.Start);
         // last: a disk without room for it has had what could be given back
         log.Epochs.Save(log.Context, log.Folder, durable: false);
         return new(count, bytes);
@@ -33,8 +45,25 @@ internal static class LogRetention
 
     public static void MoveStartTo(LogState log, long offset)
     {
-        log.MoveStartTo(offset);
+        var isLocal = offset >= log.Start;
+        if (isLocal) log.MoveStartTo(offset);
+        log.StartRemoteAt(isLocal ? long.MaxValue : offset);
         log.Epochs.TruncateFromStart(new(offset));
         log.Durability.RaiseTo(log, offset);
     }
+
+    /// <summary>Leader epochs and open transactions can begin in the segments that go, so both are made durable first.</summary>
+    private static void MoveLocalStartTo(LogState log, int segment)
+    {
+        var offset = log.Segments[segment].BaseOffset;
+        log.Producers.Anchor(log, offset, ProducerHistory.SnapshotBefore(log, log.Segments, segment));
+        log.Epochs.Save(log.Context, log.Folder, durable: true);
+        log.StartRemoteAt(log.OverallStart);
+        log.MoveStartTo(offset);
+        log.Durability.RaiseTo(log, offset);
+    }
+
+    /// <summary>How many of the oldest segments hold only records that are deleted or have a committed copy. Never the active one.</summary>
+    private static int CopiedSegments(LogState log) =>
+        LogState.FloorIndex(log.Segments, log.RemoteCopies?.CopiedEnd(log.Owner, new(log.Start)).Value ?? log.Start);
 }

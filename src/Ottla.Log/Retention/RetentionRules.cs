@@ -11,11 +11,14 @@ public readonly record struct RetentionOutcome(int Segments, long Bytes);
 internal static class RetentionRules
 {
     /// <summary>How many of the oldest segments go. All of them: then the active one, which must hold something, is rolled first.</summary>
+    /// <remarks>For a log that is copied to remote storage these are the segments beyond local retention, copied or not.</remarks>
     public static int Deletable(Segment[] segments, LogSettings settings, long logStartOffset, long logEndOffset, long highWatermark,
         long nowMs)
     {
-        var surplus = settings is { Delete: true, RetentionBytes: >= 0 }
-            ? segments.Sum(segment => (long)segment.Bytes) - settings.RetentionBytes : -1;
+        var (retentionMs, retentionBytes) = settings.CopiesToRemote
+            ? (settings.LocalRetentionMs, settings.LocalRetentionBytes)
+            : settings.Delete ? (settings.RetentionMs, settings.RetentionBytes) : (-1, -1);
+        var surplus = retentionBytes >= 0 ? segments.Sum(segment => (long)segment.Bytes) - retentionBytes : -1;
         var count = 0;
         for (; count < segments.Length; count++)
         {
@@ -25,7 +28,7 @@ internal static class RetentionRules
             var bytes = segment.Bytes;
             if (end > highWatermark || isLast && bytes == 0) break;
             var goes = !isLast && end <= logStartOffset || surplus >= bytes;
-            if (!goes && !(settings is { Delete: true, RetentionMs: >= 0 } && IsOlderThan(segment, settings.RetentionMs, nowMs))) break;
+            if (!goes && !(retentionMs >= 0 && IsOlderThan(segment, retentionMs, nowMs))) break;
             // whatever it goes for, the log is that much smaller
             surplus -= bytes;
         }

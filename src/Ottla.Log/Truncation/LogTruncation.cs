@@ -26,7 +26,9 @@ internal static class LogTruncation
 
         if (offset < log.Segments[0].BaseOffset)
         {
-            TruncateFully(log, offset, offset);
+            // Restarting at the offset would raise the log start above remote records, and as leader this replica would delete them.
+            var restart = log.Settings.IsTiered ? Math.Min(offset, log.OverallStart) : offset;
+            TruncateFully(log, restart, restart);
             return true;
         }
 
@@ -52,7 +54,11 @@ internal static class LogTruncation
     }
 
     /// <summary>Drops everything; the log goes on, empty, with the segment <paramref name="offset"/>, and serves from <paramref name="start"/> on.</summary>
-    public static void TruncateFully(LogState log, long offset, long start)
+    /// <param name="log">Which.</param>
+    /// <param name="offset">Base offset of the new segment.</param>
+    /// <param name="start">First offset to serve locally.</param>
+    /// <param name="prefix">What remote storage holds before that segment; null if nothing.</param>
+    public static void TruncateFully(LogState log, long offset, long start, Tiering.RemotePrefix? prefix = null)
     {
         log.Durability.BeginTruncation(0);
         try
@@ -61,7 +67,9 @@ internal static class LogTruncation
             foreach (var segment in log.Segments) segment.Delete(log.Settings.FileDeleteDelayMs);
             log.Producers.Forget(log);
             log.Epochs.Clear();
+            if (prefix is not null) Tiering.LogRestart.WriteState(log, prefix);
             log.BeginAt(offset, start);
+            if (prefix is null) log.StartRemoteAt(long.MaxValue);
             log.Epochs.Save(log.Context, log.Folder, durable: true);
             if (log.HasDirectory) log.Context.Files.FlushDirectory(log.Folder.Path);
         }

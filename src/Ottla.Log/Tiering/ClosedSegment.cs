@@ -1,0 +1,66 @@
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Handles;
+using Ottla.Log.Producers;
+using Ottla.Log.Segments;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Log.Tiering;
+
+/// <summary>A segment that no longer grows, opened to be copied to remote storage. It holds a file handle until it is disposed.</summary>
+/// <remarks>Any thread; blocks on the disk. The bytes change only if the log is truncated, which a leader's log never is.</remarks>
+internal sealed class ClosedSegment : IDisposable
+{
+    private FileLease _lease;
+
+    /// <param name="log">Its log.</param>
+    /// <param name="segments">The log's segments at one moment.</param>
+    /// <param name="index">Which of them; not the last.</param>
+    /// <exception cref="IOException">The disk failed, or the segment was deleted meanwhile.</exception>
+    public ClosedSegment(LogState log, Segment[] segments, int index)
+    {
+        var segment = segments[index];
+        (BaseOffset, NextOffset, Bytes, Path) = (segment.BaseOffset, segments[index + 1].BaseOffset, segment.Bytes, segment.Path);
+        MaxTimestampMs = segment.LatestOrLastWriteMs;
+        var indexes = segment.Indexes();
+        OffsetIndex = Read(SegmentFiles.OffsetIndex, indexes.Offsets.Count * Segments.OffsetIndex.EntryBytes);
+        TimeIndex = Read(SegmentFiles.TimeIndex, indexes.Times.Count * Segments.TimeIndex.EntryBytes);
+        if ((segment.Parts & SegmentParts.TransactionIndex) != 0) TransactionIndex = Read(SegmentFiles.TransactionIndex, int.MaxValue);
+        Producers = ProducerHistory.SnapshotBefore(log, segments, index + 1);
+        Epochs = [.. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < NextOffset)];
+        _lease = segment.Acquire();
+
+        ReadOnlyMemory<byte> Read(string suffix, int bytesMax)
+        {
+            var bytes = log.Context.Files.ReadAll(log.Folder.File(SegmentFiles.Name(BaseOffset, suffix)), Array.MaxLength);
+            return bytes.AsMemory(0, Math.Min(bytes.Length, bytesMax));
+        }
+    }
+
+    public long BaseOffset { get; }
+
+    public long NextOffset { get; }
+
+    public int Bytes { get; }
+
+    public string Path { get; }
+
+    /// <summary>The time of the last write if no record has a timestamp.</summary>
+    public long MaxTimestampMs { get; }
+
+    public IStorageFile File => _lease.File;
+
+    public ReadOnlyMemory<byte> OffsetIndex { get; }
+
+    public ReadOnlyMemory<byte> TimeIndex { get; }
+
+    /// <summary>Empty if no transaction was aborted in this segment.</summary>
+    public ReadOnlyMemory<byte> TransactionIndex { get; }
+
+    /// <summary>The producer snapshot at <see cref="NextOffset"/>.</summary>
+    public ReadOnlyMemory<byte> Producers { get; }
+
+    /// <summary>All leader epochs of the log up to the end of this segment.</summary>
+    public EpochStart[] Epochs { get; }
+
+    public void Dispose() => _lease.Dispose();
+}

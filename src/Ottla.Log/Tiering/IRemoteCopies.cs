@@ -1,0 +1,11 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Tiering;
+
+/// <summary>Tells local retention which records have a committed copy in remote storage.</summary>
+/// <remarks>Called under the log's writer lock, so that a truncation cannot outdate the result. It must not wait.</remarks>
+internal interface IRemoteCopies
+{
+    /// <summary>The first offset at or after <paramref name="from"/> whose record in this log has no committed copy.</summary>
+    Offset CopiedEnd(PartitionLog log, Offset from);
+}
