@@ -20,7 +20,7 @@ internal static class Apis
     public static Api<EndTxnRequest, EndTxnResponse> EndAnnouncedTxn => field ??= new(4);
     public static Api<InitProducerIdRequest, InitProducerIdResponse> InitProducerId => field ??= new(5);
     public static Api<FetchRequest, FetchResponse> Fetch => field ??= new(17);
-    public static Api<ListOffsetsRequest, ListOffsetsResponse> ListOffsets => field ??= new(10);
+    public static Api<ListOffsetsRequest, ListOffsetsResponse> ListOffsets => field ??= new(11);
     public static Api<FindCoordinatorRequest, FindCoordinatorResponse> FindCoordinator => field ??= new(5);
     public static Api<JoinGroupRequest, JoinGroupResponse> JoinGroup => field ??= new(9);
     public static Api<SyncGroupRequest, SyncGroupResponse> SyncGroup => field ??= new(5);

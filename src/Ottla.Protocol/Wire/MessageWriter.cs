@@ -208,7 +208,7 @@ public sealed class MessageWriter : IDisposable
             return;
         }
 
-        if (value.Length == 0 || (value.Length <= CopiedRecordsBytes && _length < CopiesRecordsUpTo))
+        if (value.Length == 0 || !value.Source.IsFile || (value.Length <= CopiedRecordsBytes && _length < CopiesRecordsUpTo))
         {
             using var source = value.Source;
             if (source.ReadInto(Take(value.Length)) != value.Length) throw new IOException("The records to be sent no longer exist");
