@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Ottla.Configuration.Settings;
 using Ottla.Runtime;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Logging;
@@ -7,6 +8,7 @@ using Ottla.Runtime.Loops;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
+using Ottla.Tiering.Stores;
 
 namespace Ottla.Broker;
 
@@ -37,6 +39,9 @@ public sealed record BrokerHost(IFileSystem Files, ITransport Transport, TimePro
 
     /// <summary>For nonces, salts and token ids. Only a simulator may replace the cryptographic source.</summary>
     public RandomSource SecureRandom { get; init; } = RandomNumberGenerator.Fill;
+
+    /// <summary>Opens the bucket for tiered storage. Null in a program without the AWS SDK, which can tier only to a directory.</summary>
+    public Func<S3Settings, IObjectStore>? OpenBucket { get; init; }
 
     /// <summary>The heap that the node's buffers must fit into.</summary>
     public MemoryBudget Memory { get; init; } = new(ProcessMemory.HeapBytesMax);

@@ -9,6 +9,7 @@ using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
+using Ottla.Tiering.S3;
 
 namespace Ottla;
 
@@ -52,6 +53,7 @@ internal static partial class Start
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             Levels = logs.Levels,
+            OpenBucket = bucket => new S3Store(bucket, PoolScheduler.Shared, fault => Die(fault, logs, standardError)),
             SystemProperties = SystemProperties.Parse(Environment.GetEnvironmentVariable(SystemProperties.Variable)),
             IsMeasured = pushes || settings.Node.HttpListener is not null,
         };

@@ -8,6 +8,8 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Security.Authorization;
+using Ottla.Tiering;
+using Ottla.Tiering.Reading;
 
 namespace Ottla.Broker.Fetching;
 
@@ -27,6 +29,9 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     /// <summary>So many records before the end are assumed to be in the page cache.</summary>
     private const int TailRecords = 10_000;
 
+    /// <summary>Remote records are copied into the response, so a response takes no more of them once it has this size.</summary>
+    private const int RemoteBytesMax = 8 << 20;
+
     private Found[] _found = plan.Entries.Count < PooledFrom ? new Found[plan.Entries.Count] : ArrayPool<Found>.Shared.Rent(plan.Entries.Count);
     private int _count = plan.Entries.Count;
     private long _bytes;
@@ -39,7 +44,10 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     public ClientAccess? Consumer { get; init; }
 
     /// <summary>Enough records, or something that the client has to know at once.</summary>
-    public bool IsEnough => _urgent > 0 || _bytes >= bytesMin;
+    public bool IsEnough => _urgent > 0 || _bytes >= (RemoteWaitMs > 0 ? 1 : bytesMin);
+
+    /// <summary>How long to wait at least, because records are being loaded from remote storage; otherwise 0.</summary>
+    public int RemoteWaitMs { get; private set; }
 
     private Span<Found> All => _found.AsSpan(0, _count);
 
@@ -281,30 +289,57 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         try
         {
             var (maxBytes, atLeastOne) = (Math.Min(entry.MaxBytes, (int)Math.Max(0, bytesMax - _bytes)), _bytes == 0);
-            IReadOnlyList<AbortedTransaction> transactions = [];
-            var slice = source.Isolation switch
+            for (var from = entry.FetchOffset; ;)
             {
-                FetchIsolation.LogEnd => log.ReadToEnd(entry.FetchOffset, maxBytes, atLeastOne),
-                FetchIsolation.HighWatermark => log.Read(entry.FetchOffset, maxBytes, highWatermark, atLeastOne),
-                _ => log.Read(entry.FetchOffset, maxBytes, stable, atLeastOne, out transactions),
-            };
-            if (slice.Error != ErrorCode.None) return Failed(slice.Error);
-            if (slice.Records is not { } range) return answer;
-            (range.Owner, range.Reads) = (partition, reads);
-            answer.Records = new Records(range);
-            if (source.IsFollower) finder.Throttle.Record(partition, finder.Self, range.Length);
-            if (answer.AbortedTransactions is { } aborted)
-            {
-                foreach (var transaction in transactions)
-                    aborted.Add(new() { ProducerId = transaction.ProducerId.Value, FirstOffset = transaction.FirstOffset.Value });
-            }
+                IReadOnlyList<AbortedTransaction> transactions = [];
+                var slice = source.Isolation switch
+                {
+                    FetchIsolation.LogEnd => log.ReadToEnd(from, maxBytes, atLeastOne),
+                    FetchIsolation.HighWatermark => log.Read(from, maxBytes, highWatermark, atLeastOne),
+                    _ => log.Read(from, maxBytes, stable, atLeastOne, out transactions),
+                };
 
-            return answer;
+                // Checked after the local read, because local retention can delete the segment at any moment.
+                if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LocalLogStartOffset && from >= log.LogStartOffset)
+                {
+                    var next = ReadRemote(partition.Remote!, log, new(from, maxBytes, upTo, atLeastOne, source.Isolation == FetchIsolation.Committed), answer);
+                    if (next <= from) return answer;
+                    from = next;
+                    continue;
+                }
+
+                if (slice.Error != ErrorCode.None) return Failed(slice.Error);
+                if (slice.Records is not { } range) return answer;
+                (range.Owner, range.Reads) = (partition, reads);
+                if (source.IsFollower) finder.Throttle.Record(partition, finder.Self, range.Length);
+                SetRecords(answer, range, transactions);
+                return answer;
+            }
         }
         catch (IOException fault)
         {
             return Failed(partition.Failed(log, fault, "reading"));
         }
+    }
+
+    /// <returns>A later offset if compaction left no records from the requested one up to there.</returns>
+    private Offset ReadRemote(TieredPartition remote, PartitionLog log, in RemoteRequest request, FetchResponse.PartitionData answer)
+    {
+        // The response keeps its log start offset, which a Kafka follower starts its log with.
+        if (source.IsFollower) answer.ErrorCode = ErrorCode.OffsetMovedToTieredStorage;
+        if (source.IsFollower || _bytes >= RemoteBytesMax) return request.From;
+        var slice = remote.Read(log, request);
+        if (slice.IsPending) RemoteWaitMs = remote.FetchMaxWaitMs;
+        if (slice.Records is null) return slice.IsPending ? request.From : slice.NextOffset;
+        SetRecords(answer, slice.Records, slice.Aborted);
+        return request.From;
+    }
+
+    private static void SetRecords(FetchResponse.PartitionData answer, IRecordsSource records, IReadOnlyList<AbortedTransaction> transactions)
+    {
+        answer.Records = new Records(records);
+        if (answer.AbortedTransactions is not { } aborted) return;
+        foreach (var transaction in transactions) aborted.Add(new() { ProducerId = transaction.ProducerId.Value, FirstOffset = transaction.FirstOffset.Value });
     }
 
     /// <summary>The client's last record is of an epoch that ended before it here: it has to cut its log first (KIP-595). Where the epoch

@@ -23,6 +23,7 @@ namespace Ottla.Broker.Handlers;
 /// A fetch that finds less than `MinBytes` waits at its partitions and is woken by what happens there, its `MaxWaitMs`, the end of its
 /// client, or the stop of the node; it reads again where it was woken, and holds no frame meanwhile. What is not known here does not end
 /// the wait for the rest.
+/// Records in remote storage come from a cache. If they are not there yet, the fetch waits for at least `remote.fetch.max.wait.ms`.
 /// A consumer who has had more than its quota allows is answered without records at once, and asks again when it may (KIP-219).
 /// </remarks>
 internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, TimeProvider time, Func<int> fetchBytesMax) : IHandler<FetchRequest, FetchResponse>
@@ -48,15 +49,16 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
         var bytesMin = Math.Min(request.MinBytes, bytesMax);
         var reading = new FetchReading(plan, source, finder, IsById(context), bytesMax, bytesMin) { Consumer = source.IsFollower ? null : context.Access };
         reading.ReadAll();
-        if (!reading.IsEnough && request.MaxWaitMs > 0 && reading.MayWait) return Later(plan, reading, request, context);
+        var waitMs = Math.Max(request.MaxWaitMs, reading.RemoteWaitMs);
+        if (!reading.IsEnough && waitMs > 0 && reading.MayWait) return Later(plan, reading, waitMs, context);
         using (reading) return new(Answer(plan, reading, context));
     }
 
-    private async ValueTask<FetchResponse?> Later(FetchPlan plan, FetchReading reading, FetchRequest request, RequestContext context)
+    private async ValueTask<FetchResponse?> Later(FetchPlan plan, FetchReading reading, int waitMs, RequestContext context)
     {
         context.ReleaseFrame();
         reading.Drop();
-        using var waiter = new FetchWaiter(time, TimeSpan.FromMilliseconds(Math.Min(request.MaxWaitMs, WaitMsMax)), context.Ending);
+        using var waiter = new FetchWaiter(time, TimeSpan.FromMilliseconds(Math.Min(waitMs, WaitMsMax)), context.Ending);
         plan.Watch.Attach(waiter);
         try
         {

@@ -12,9 +12,8 @@ namespace Ottla.Broker.Handlers;
 /// KIP-734), -4 earliest in local storage (v8, KIP-405), -5 the last in remote storage (v9, KIP-1005), -6 the earliest that is not yet
 /// copied there (v11, KIP-1023).
 /// Only the leader answers, and not before it knows what is committed: until then OFFSET_NOT_AVAILABLE (v5, KIP-207).
-/// v2: isolation level; the latest offset is then the last stable one. v4: leader epochs (KIP-320). v6: flexible. v10: a time-out for
-/// remote look-ups, of which there are none here:
-/// without tiered storage local storage is all there is, and nothing is remote.
+/// v2: isolation level; the latest offset is then the last stable one. v4: leader epochs (KIP-320). v6: flexible. v10: a timeout for
+/// lookups in remote storage, which run concurrently for the partitions of a request.
 /// </remarks>
 internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsetsRequest, ListOffsetsResponse>
 {
@@ -29,26 +28,27 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
 
     public static VersionRange Versions => new(1, 11);
 
-    public ValueTask<ListOffsetsResponse?> Handle(ListOffsetsRequest request, RequestContext context)
+    public async ValueTask<ListOffsetsResponse?> Handle(ListOffsetsRequest request, RequestContext context)
     {
         var response = new ListOffsetsResponse();
+        List<Task>? pending = null;
         foreach (var topic in request.Topics)
         {
             var answers = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Name };
             var repeated = Repeated(topic);
             foreach (var asked in topic.Partitions)
             {
-                var answer = repeated.Contains(asked.PartitionIndex)
-                    ? Failed(ErrorCode.InvalidRequest)
-                    : Find(topic.Name, asked, request, context.ApiVersion);
-                answer.PartitionIndex = asked.PartitionIndex;
+                var answer = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = asked.PartitionIndex };
                 answers.Partitions.Add(answer);
+                if (repeated.Contains(asked.PartitionIndex)) answer.ErrorCode = ErrorCode.InvalidRequest;
+                else if (Fill(answer, topic.Name, asked, request, context) is { IsCompletedSuccessfully: false } lookup) (pending ??= []).Add(lookup);
             }
 
             response.Topics.Add(answers);
         }
 
-        return new(response);
+        if (pending is not null) await Task.WhenAll(pending).ConfigureAwait(false);
+        return response;
     }
 
     /// <summary>Partitions that are asked for more than once: each of them is refused.</summary>
@@ -63,51 +63,60 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         return repeated;
     }
 
-    private ListOffsetsResponse.ListOffsetsPartitionResponse Find(
-        string topic, ListOffsetsRequest.ListOffsetsPartition asked, ListOffsetsRequest request, short version)
+    private async Task Fill(
+        ListOffsetsResponse.ListOffsetsPartitionResponse answer, string topic, ListOffsetsRequest.ListOffsetsPartition asked, ListOffsetsRequest request,
+        RequestContext context)
     {
-        if (finder.Find(topic, asked.PartitionIndex) is not { } partition) return Failed(finder.WhyNot(topic, asked.PartitionIndex));
-        if (partition.CheckLeader(new(asked.CurrentLeaderEpoch)) is not ErrorCode.None and var refusal) return Failed(refusal);
-        if (partition.Log is not { } log) return Failed(partition.ClosedOr(ErrorCode.KafkaStorageError));
-        if (!IsKnown(asked.Timestamp, version)) return Failed(ErrorCode.UnsupportedVersion);
+        var (error, found) = await Find(topic, asked, request, context).ConfigureAwait(false);
+        answer.ErrorCode = error;
+        if (found is not { } at) return;
+        (answer.Offset, answer.Timestamp) = (at.Offset.Value, at.TimestampMs);
+        if (context.ApiVersion >= 4) answer.LeaderEpoch = at.LeaderEpoch.Value;
+    }
+
+    private async ValueTask<(ErrorCode Error, TimestampedOffset? Found)> Find(
+        string topic, ListOffsetsRequest.ListOffsetsPartition asked, ListOffsetsRequest request, RequestContext context)
+    {
+        if (finder.Find(topic, asked.PartitionIndex) is not { } partition) return (finder.WhyNot(topic, asked.PartitionIndex), null);
+        if (partition.CheckLeader(new(asked.CurrentLeaderEpoch)) is not ErrorCode.None and var refusal) return (refusal, null);
+        if (partition.Log is not { } log) return (partition.ClosedOr(ErrorCode.KafkaStorageError), null);
+        if (!IsKnown(asked.Timestamp, context.ApiVersion)) return (ErrorCode.UnsupportedVersion, null);
+
+        // followers, and those who look into a broken cluster with -2, see the whole log
+        var readable = request.ReplicaId != Consumer ? log.LogEndOffset
+            : request.IsolationLevel == ReadCommitted ? partition.LastStableOffset(log).Value
+            : partition.HighWatermark.Value;
+
+        // KIP-207: what lies between the high watermark and the start of this leader's epoch may be committed; the next answer knows
+        var unknown = request.ReplicaId != Consumer || partition.KnowsHighWatermark ? ErrorCode.None
+            : context.ApiVersion >= 5 ? ErrorCode.OffsetNotAvailable
+            : ErrorCode.LeaderNotAvailable;
+        if (asked.Timestamp == Latest) return (unknown, unknown == ErrorCode.None ? new(-1, readable, partition.LeaderEpoch) : null);
+        if (asked.Timestamp is < 0 and not MaxTimestamp) return Boundary(partition, log, asked.Timestamp);
+        var (error, found) = await TimeLookups.Find(
+            partition, log, asked.Timestamp == MaxTimestamp ? null : asked.Timestamp, request.TimeoutMs, log.Settings.IsTiered ? context.Ending : default)
+            .ConfigureAwait(false);
+        return found?.Offset < readable ? (error, found) : (error == ErrorCode.None ? unknown : error, null);
+    }
+
+    /// <summary>Where the log or one of its tiers begins or ends.</summary>
+    private static (ErrorCode Error, TimestampedOffset? Found) Boundary(Partition partition, PartitionLog log, long which)
+    {
         try
         {
-            // followers, and those who look into a broken cluster with -2, see the whole log
-            var readable = request.ReplicaId != Consumer ? log.LogEndOffset
-                : request.IsolationLevel == ReadCommitted ? partition.LastStableOffset(log).Value
-                : partition.HighWatermark.Value;
-            var knows = request.ReplicaId != Consumer || partition.KnowsHighWatermark;
-            var answer = Find(partition, log, asked.Timestamp, readable);
-            // KIP-207: what lies between the high watermark and the start of this leader's epoch may be committed; the next answer knows
-            var isSearch = asked.Timestamp is >= 0 or MaxTimestamp;
-            if (!knows && (asked.Timestamp == Latest || (isSearch && answer.Offset == Offset.None.Value)))
-                return Failed(version >= 5 ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable);
-            if (version < 4) answer.LeaderEpoch = LeaderEpoch.None.Value;
-            return answer;
+            var offset = which switch
+            {
+                Earliest => log.LogStartOffset,
+                EarliestLocal => log.LocalLogStartOffset,
+                _ when !log.Settings.IsTiered => Offset.None,
+                EarliestPendingUpload => partition.Remote!.CopiedEnd(log),
+                _ => partition.Remote!.CopiedEnd(log) is var end && end > log.LogStartOffset ? end - 1 : Offset.None,
+            };
+            return (ErrorCode.None, offset == Offset.None ? null : new(-1, offset, log.EpochAt(offset)));
         }
         catch (IOException fault)
         {
-            return Failed(partition.Failed(log, fault, "looking up a timestamp"));
-        }
-        catch (CorruptBatchException)
-        {
-            return Failed(ErrorCode.CorruptMessage);
-        }
-    }
-
-    private static ListOffsetsResponse.ListOffsetsPartitionResponse Find(Partition partition, PartitionLog log, long timestamp, Offset readable)
-    {
-        switch (timestamp)
-        {
-            case Latest:
-                return Found(readable, -1, partition.LeaderEpoch);
-            case Earliest or EarliestLocal:
-                return Found(log.LogStartOffset, -1, log.EpochAt(log.LogStartOffset));
-            case LatestTiered or EarliestPendingUpload:
-                return Found(Offset.None, -1, LeaderEpoch.None);
-            default:
-                var found = timestamp == MaxTimestamp ? log.MaxTimestampOffset() : log.OffsetForTimestamp(timestamp);
-                return found is { } at && at.Offset < readable ? Found(at.Offset, at.TimestampMs, at.LeaderEpoch) : Found(Offset.None, -1, LeaderEpoch.None);
+            return (partition.Failed(log, fault, "reading leader epochs"), null);
         }
     }
 
@@ -120,9 +129,4 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         EarliestPendingUpload => version >= 11,
         _ => false,
     };
-
-    private static ListOffsetsResponse.ListOffsetsPartitionResponse Found(Offset offset, long timestamp, LeaderEpoch epoch) =>
-        new() { Offset = offset.Value, Timestamp = timestamp, LeaderEpoch = epoch.Value };
-
-    private static ListOffsetsResponse.ListOffsetsPartitionResponse Failed(ErrorCode error) => new() { ErrorCode = error };
 }

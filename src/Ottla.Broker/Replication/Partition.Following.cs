@@ -95,6 +95,13 @@ internal sealed partial class Partition
                 log.TruncateFullyAndStartAt(order.At);
                 hosted.HighWatermark = order.At;
                 return ErrorCode.None;
+            case FollowerAction.StartAfterRemote:
+                // The leader knows that the topic is tiered; this broker's metadata may not show it yet.
+                if (!log.Settings.IsTiered) return ErrorCode.ReplicaNotAvailable;
+                log.RestartAfter(order.Prefix!);
+                hosted.HighWatermark = log.LogEndOffset;
+                hosted.Directory.HasNewLogStarts = true;
+                return ErrorCode.None;
             default:
                 var error = AppendAsFollower(log, order, room);
                 FollowLeader(hosted, log, order);

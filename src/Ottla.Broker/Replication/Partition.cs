@@ -4,6 +4,7 @@ using Ottla.Log.Directories;
 using Ottla.Log.Handles;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Tiering;
 
 namespace Ottla.Broker.Replication;
 
@@ -26,6 +27,7 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     private volatile HostedLog? _hosted;
     private volatile InSyncReplicas? _inSync;
     private RefusedBatches? _refused;
+    private RemoteReplica? _remote;
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
     private volatile bool _isClosed;
 
@@ -45,6 +47,14 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
 
     /// <summary>Null while its directory is offline, or before it was opened.</summary>
     public PartitionLog? Log => _hosted?.Place is { Directory.IsOnline: true, Log: var log } ? log : null;
+
+    /// <summary>Made on first use; null on a broker without tiered storage.</summary>
+    public TieredPartition? Remote => _remote is null && context.AttachRemote is { } attach
+        ? (Interlocked.CompareExchange(ref _remote, attach(this), null) ?? _remote).Tier
+        : _remote?.Tier;
+
+    /// <inheritdoc cref="RemoteReplica.Arrivals"/>
+    public long RemoteArrivals => _remote?.Arrivals ?? 0;
 
     public LeaderEpoch LeaderEpoch => _registration?.LeaderEpoch ?? LeaderEpoch.None;
 
@@ -216,6 +226,8 @@ internal sealed partial class Partition(HostedTopic topic, TopicPartition name, 
     public void Await(FetchWatch watch, FetchEntry entry, FetchSignal signals) => _fetches.Add(watch, entry, signals);
 
     public void Forget(FetchEntry entry) => _fetches.Remove(entry);
+
+    public void WakeFetches() => _fetches.Wake(FetchSignal.HighWatermark);
 
     /// <summary>A disk that is merely full refuses appends until there is room; any other fault takes the directory offline.</summary>
     /// <remarks>A log that was deleted or moved while it was read has other names on the disk: not finding them is no fault of the

@@ -34,6 +34,9 @@ internal sealed class ReplicaContext
 
     public required DiskThreads Threads { get; init; }
 
+    /// <summary>Null on a broker without tiered storage.</summary>
+    public Func<Partition, RemoteReplica>? AttachRemote { get; init; }
+
     public IsrMoves IsrMoves { get; } = new();
 
     /// <summary>Of a clock that only goes forward.</summary>

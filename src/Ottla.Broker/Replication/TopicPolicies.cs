@@ -23,13 +23,16 @@ internal sealed class TopicPolicies(DynamicSettings settings, MemoryBudget memor
         var current = settings.Current;
         if (own.Count > 0)
         {
-            var policy = new TopicPolicy(current.ForTopic(own), current.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes);
+            var policy = Policy(current, current.ForTopic(own));
             if (policy.ValidatesSchemas) _hasValidatedSchemas = true;
             return policy;
         }
 
         if (_default is null || !ReferenceEquals(_defaultOf, current))
-            (_defaultOf, _default) = (current, new TopicPolicy(current.TopicDefaults, current.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes));
+            (_defaultOf, _default) = (current, Policy(current, current.TopicDefaults));
         return _default;
     }
+
+    private TopicPolicy Policy(BrokerSettings broker, TopicSettings topic) =>
+        new(topic, broker.Log.ProducerIdExpirationMs, memory.DecompressedBatchBytes, hasRemoteStorage: broker.Tiering is not null);
 }

@@ -7,7 +7,7 @@ namespace Ottla.Broker.Replication;
 /// configs of their own share one.</summary>
 internal sealed class TopicPolicy
 {
-    public TopicPolicy(TopicSettings settings, int producerIdExpirationMs, int decompressedBytesMax = int.MaxValue)
+    public TopicPolicy(TopicSettings settings, int producerIdExpirationMs, int decompressedBytesMax = int.MaxValue, bool hasRemoteStorage = false)
     {
         Rules = new BatchRules
         {
@@ -48,6 +48,13 @@ internal sealed class TopicPolicy
             IndexIntervalBytes = settings.IndexIntervalBytes,
             RetentionMs = settings.RetentionMs,
             RetentionBytes = settings.RetentionBytes,
+            IsTiered = hasRemoteStorage && settings.IsTiered,
+            IsCopyDisabled = settings.IsRemoteCopyDisabled,
+            DeletesRemoteOnDisable = settings.DeletesRemoteOnDisable,
+            LocalRetentionMs = settings.LocalRetentionMs,
+            LocalRetentionBytes = settings.LocalRetentionBytes,
+            CopyLagMs = settings.RemoteCopyLagMs,
+            CopyLagBytes = settings.RemoteCopyLagBytes,
             FlushMessages = settings.FlushMessages,
             FlushMs = settings.FlushMs,
             FileDeleteDelayMs = settings.FileDeleteDelayMs,

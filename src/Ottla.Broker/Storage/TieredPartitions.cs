@@ -4,7 +4,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Storage;
 
-/// <summary>Finds tiered partitions (KIP-405) that a broker cannot serve safely. Runs before any log is opened.</summary>
+/// <summary>Finds tiered partitions (KIP-405) that a broker without tiered storage cannot serve safely. Runs before any log is opened.</summary>
 internal static class TieredPartitions
 {
     /// <summary>Why the broker must not start; null if it may.</summary>
@@ -14,8 +14,9 @@ internal static class TieredPartitions
         if (tiered.Count == 0 || directories.FindRemoteOnly(tiered) is not [var first, ..] all) return null;
         var others = all.Count > 1 ? $" {all.Count - 1} more partitions are in the same state." : "";
         return $"Partition {first.Partition} has offsets {first.LogStart} to {first.LocalStart.Value - 1} only in remote storage "
-            + $"(remote.storage.enable=true), which Ottla cannot read. Serving it would delete those records.{others} No partition was changed. "
-            + $"Run Apache Kafka on this node, or reassign the tiered partitions to other brokers first. Local data: {first.Directory}";
+            + $"(remote.storage.enable=true), and this broker has no tiered storage. Serving it would delete those records.{others} "
+            + "No partition was changed. Set remote.log.storage.system.enable=true and configure the store, or reassign the tiered partitions "
+            + $"to other brokers first. Local data: {first.Directory}";
     }
 
     private static List<TopicPartition> AssignedTo(BrokerId self, MetadataImage image)

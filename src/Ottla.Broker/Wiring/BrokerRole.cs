@@ -23,8 +23,10 @@ internal sealed class BrokerRole
         Add(new ConfigFeature(node, link));
         Quotas = Add(new QuotaFeature(node, link)).Quotas;
         Storage = Add(new StorageFeature(node));
-        Replication = Add(new ReplicationFeature(node, Storage, Applier));
         Topics = Add(new TopicFeature(node, link));
+        var tiering = node.Settings.Tiering is null ? null : new TieringFeature(node, Storage, Topics);
+        Replication = Add(new ReplicationFeature(node, Storage, Applier, tiering is null ? null : tiering.Attach));
+        if (tiering is not null) Add(tiering).Partitions = Replication.Partitions;
         var groups = Add(new GroupFeature(node, Replication, Topics));
         var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
         Registry = Add(new RegistryFeature(node, Replication, groups, Topics));

@@ -2,7 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 public static partial class BrokerConfigs
 {
-    private const string DefaultRemoteLogMetadataManager =
+    internal const string DefaultRemoteLogMetadataManager =
         "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager";
 
     private const string LogTable = $$"""

@@ -58,8 +58,8 @@ internal static partial class Documentation
         local.retention.bytes,log.local.retention.bytes Size limit for local segments that were copied to remote storage; -2 uses retention.bytes.
         local.retention.ms,log.local.retention.ms Retention time for local segments that were copied to remote storage; -2 uses retention.ms.
         remote.storage.enable Whether the topic's closed segments are copied to remote (tiered) storage.
-        remote.copy.lag.bytes,log.remote.copy.lag.bytes Bytes by which remote storage may lag behind the local log; -1 means no limit.
-        remote.copy.lag.ms,log.remote.copy.lag.ms Minimum age of a closed segment before it is copied to remote storage.
+        remote.copy.lag.bytes,log.remote.copy.lag.bytes A closed segment is copied once this many bytes follow it; -1 uses local.retention.bytes.
+        remote.copy.lag.ms,log.remote.copy.lag.ms A closed segment is copied once it is this old; -1 uses local.retention.ms.
         remote.log.copy.disable Whether copying to remote storage is stopped. Segments already there remain readable.
         remote.log.delete.on.disable Whether remote data is deleted when remote storage is disabled for the topic.
         producer.id.expiration.ms How long a partition keeps the state of an inactive idempotent producer.

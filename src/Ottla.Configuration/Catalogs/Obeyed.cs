@@ -102,6 +102,13 @@ public static class Obeyed
         max.incremental.fetch.session.cache.slots max.request.partition.size.limit
         metadata.log.segment.bytes internal.metadata.log.segment.bytes metadata.log.segment.ms metadata.log.max.record.bytes.between.snapshots
         metadata.log.max.snapshot.interval.ms internal.metadata.delete.delay.millis metadata.max.retention.bytes metadata.max.retention.ms
+        remote.log.storage.system.enable remote.log.storage.manager.class.name remote.log.storage.manager.impl.prefix
+        remote.log.metadata.manager.class.name remote.log.metadata.manager.impl.prefix remote.log.manager.task.interval.ms
+        remote.log.manager.copier.thread.pool.size remote.log.manager.expiration.thread.pool.size remote.log.reader.threads
+        remote.log.manager.copy.max.bytes.per.second remote.log.manager.copy.quota.window.num remote.log.manager.copy.quota.window.size.seconds
+        remote.log.manager.fetch.max.bytes.per.second remote.log.manager.fetch.quota.window.num remote.log.manager.fetch.quota.window.size.seconds
+        remote.fetch.max.wait.ms remote.list.offsets.request.timeout.ms follower.fetch.last.tiered.offset.enable
+        log.local.retention.ms log.local.retention.bytes log.remote.copy.lag.ms log.remote.copy.lag.bytes
         authorizer.class.name principal.builder.class connections.max.reauth.ms connection.failed.authentication.delay.ms
         delegation.token.secret.key delegation.token.max.lifetime.ms delegation.token.expiry.time.ms delegation.token.expiry.check.interval.ms
         ssl.keystore.type ssl.keystore.location ssl.keystore.password ssl.keystore.key ssl.keystore.certificate.chain ssl.key.password
@@ -130,6 +137,8 @@ public static class Obeyed
         message.timestamp.type message.timestamp.before.max.ms message.timestamp.after.max.ms
         min.insync.replicas unclean.leader.election.enable file.delete.delay.ms
         leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable
+        remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.copy.lag.ms remote.copy.lag.bytes
+        local.retention.ms local.retention.bytes
         confluent.key.schema.validation confluent.value.schema.validation
         """;
 }

@@ -14,7 +14,13 @@ public static class WithoutEffect
         sasl.login.connect. sasl.login.read.timeout.ms limits the whole request
         sasl.oauthbearer.assertion.algorithm the algorithm follows from the type of the private key
         sasl.oauthbearer.scope.claim. the authorizer does not use scopes
-        remote.,log.remote.,rsm.config.,rlmm.config.,log.local.,local.,follower.fetch.last.tiered. tiered storage is not supported yet
+        remote.log.index.file.cache. only a small table of each remote segment's index is kept, in memory
+        remote.log.manager.follower.thread.,remote.log.manager.thread. one task reads the metadata of remote segments for all partitions
+        remote.log.manager.task.retry. failed copies and deletions are retried after remote.log.manager.task.interval.ms
+        remote.log.metadata.custom. Ottla attaches no custom metadata to remote segments
+        remote.log.metadata.manager.class.path,remote.log.storage.manager.class.path tiered storage is built in
+        remote.log.metadata.manager.listener. the metadata of remote segments are read and written on the inter-broker listener
+        remote.log.reader.max.pending. remote reads wait for room in the cache, which rsm.config.fetch.chunk.cache.size limits
         group.share.assignors share groups always use the simple assignor
         group.share.dlq.manager.,group.share.persister.,group.streams.topology.description. Ottla cannot load Java classes
         group.share.initialize.retry. the initialization of share partitions is retried every second

@@ -19,7 +19,7 @@ public static class TopicChanges
             change => IsList(change.Name) ? null : ChangeMerger.NoList(change),
             name => config.TopicValueOf(name, EffectiveConfig.None).ToText(),
             out var refusal);
-        refusal ??= Judge(config, merged);
+        refusal ??= Judge(config, merged) ?? TieredTopicRules.CheckDisabling(config, current, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }
 
@@ -62,10 +62,6 @@ public static class TopicChanges
         if (least > most)
             return ConfigRefusal.InvalidConfig(
                 $"conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})");
-        var isTiered = config.TopicValueOf("remote.storage.enable", configs).AsBoolean();
-        return isTiered && !config.ValueOf("remote.log.storage.system.enable").AsBoolean()
-            ? ConfigRefusal.InvalidConfig(
-                "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
-            : null;
+        return TieredTopicRules.Check(config, configs);
     }
 }

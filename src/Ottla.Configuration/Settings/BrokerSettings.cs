@@ -13,7 +13,7 @@ namespace Ottla.Configuration.Settings;
 /// </remarks>
 public sealed class BrokerSettings
 {
-    internal BrokerSettings(EffectiveConfig config, NodeSettings node)
+    internal BrokerSettings(EffectiveConfig config, NodeSettings node, RemoteStoreSettings? remoteStore)
     {
         Config = config;
         Node = node;
@@ -31,6 +31,7 @@ public sealed class BrokerSettings
         Elections = new(reader);
         MetadataLog = new(reader);
         Registration = new(reader);
+        Tiering = remoteStore is null ? null : new(reader, remoteStore);
         TopicDefaults = TopicSettings.Of(config, EffectiveConfig.None);
     }
 
@@ -66,6 +67,9 @@ public sealed class BrokerSettings
 
     public RegistrationSettings Registration { get; }
 
+    /// <summary>Null unless this is a broker with tiered storage.</summary>
+    public TieringSettings? Tiering { get; }
+
     /// <summary>What holds for a topic that has no configs of its own.</summary>
     public TopicSettings TopicDefaults { get; }
 
@@ -74,7 +78,7 @@ public sealed class BrokerSettings
 
     /// <summary>The same node under the dynamic configs of the cluster (the broker resource with the empty name) and its own.</summary>
     public BrokerSettings WithDynamic(IReadOnlyDictionary<string, string> cluster, IReadOnlyDictionary<string, string> broker) =>
-        new(Config.With(cluster, broker), Node);
+        new(Config.With(cluster, broker), Node, Tiering?.Store);
 
     /// <summary>What holds for a topic under its own configs. Topics without any share one object.</summary>
     public TopicSettings ForTopic(IReadOnlyDictionary<string, string> ofTopic) =>

@@ -22,7 +22,7 @@ internal static class SettingsLoader
             return new LoadedSettings(null, findings.Errors, findings.Warnings, findings.WithoutEffect);
         }
 
-        foreach (var (name, value) in config.Values) JudgeOne(name, value, findings);
+        foreach (var (name, value) in config.Values) JudgeOne(name, value, config, findings);
         RequireAll(config, findings);
         AuthorizerCheck.Judge(config, findings);
         var effective = new EffectiveConfig(config);
@@ -32,27 +32,20 @@ internal static class SettingsLoader
         if (findings.Errors.Count == 0) node = new NodeLoader(effective, findings).Load();
         if (findings.Errors.Count == 0) RelationChecks.Judge(effective, findings);
         if (node is not null) SecurityNameCheck.Judge(effective, node, findings);
-        if (node is { IsBroker: true }) RefuseTieredStorage(effective, findings);
+
+        // A controller stores no records: it needs the setting only to accept tiered topics.
+        var isTiered = node is { IsBroker: true } && effective.ValueOf(TieringSettings.EnableName).AsBoolean();
+        var remoteStore = isTiered ? new RemoteStoreLoader(effective, findings).Load() : null;
         if (findings.Errors.Count == 0 && node is not null)
         {
             foreach (var doubt in RelationChecks.Doubts(effective, node)) findings.Warn(doubt);
         }
 
-        var settings = findings.Errors.Count == 0 && node is not null ? new BrokerSettings(effective, node) : null;
+        var settings = findings.Errors.Count == 0 && node is not null ? new BrokerSettings(effective, node, remoteStore) : null;
         return new LoadedSettings(settings, findings.Errors, findings.Warnings, findings.WithoutEffect);
     }
 
-    /// <summary>A controller stores no records: it only needs the setting to accept tiered topics for brokers that run Apache Kafka.</summary>
-    private static void RefuseTieredStorage(EffectiveConfig config, Findings findings)
-    {
-        const string name = "remote.log.storage.system.enable";
-        if (!config.ValueOf(name).AsBoolean()) return;
-        var plugin = config.Static["remote.log.storage.manager.class.name"] is { Length: > 0 } named ? $"the plugin {named}" : "a storage plugin";
-        findings.Refuse(name, $"Ottla does not support tiered storage and cannot read the segments of {plugin}. Run Apache Kafka on this broker, "
-            + "or remove the setting if the broker has no replicas of topics with remote.storage.enable=true");
-    }
-
-    private static void JudgeOne(string name, StaticValue value, Findings findings)
+    private static void JudgeOne(string name, StaticValue value, StaticConfig config, Findings findings)
     {
         if (name.StartsWith("ottla.", StringComparison.Ordinal))
         {
@@ -70,7 +63,12 @@ internal static class SettingsLoader
             else if (!Obeyed.ByBrokerOrListener(name)) findings.WithoutEffect.Add(Idle(name, value));
         }
         else if (name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal) || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone) return;
-        else if (IsOfPlugIn(name) || name.StartsWith("zookeeper.", StringComparison.Ordinal)) findings.WithoutEffect.Add(Idle(name, value));
+        else if (name.StartsWith("zookeeper.", StringComparison.Ordinal)) findings.WithoutEffect.Add(Idle(name, value));
+        else if (RemoteStoreLoader.IsOfPlugin(name, config))
+        {
+            if (!bool.TryParse(config[TieringSettings.EnableName], out var isEnabled) || !isEnabled)
+                findings.WithoutEffect.Add($"{name} has no effect: {TieringSettings.EnableName} is not true. ({value.Origin})");
+        }
         else findings.Warn(Unknown(name, value, "Apache Kafka"));
     }
 
@@ -82,10 +80,6 @@ internal static class SettingsLoader
         var text = $"{name} is not a config of {whose} and is ignored. ({value.Origin})";
         return NearestName.To(name) is { } near ? $"{text} Did you mean {near}?" : text;
     }
-
-    // Read by classes that Kafka can be given; the names are right, there is only nobody to read them.
-    private static bool IsOfPlugIn(string name) =>
-        name.StartsWith("rsm.config.", StringComparison.Ordinal) || name.StartsWith("rlmm.config.", StringComparison.Ordinal);
 
     private static void RequireAll(StaticConfig config, Findings findings)
     {

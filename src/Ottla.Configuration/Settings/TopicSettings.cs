@@ -12,6 +12,13 @@ public sealed class TopicSettings
         IsCompacted = policy.Contains("compact");
         RetentionMs = reader.Long("retention.ms");
         RetentionBytes = reader.Long("retention.bytes");
+        IsTiered = reader.Bool("remote.storage.enable");
+        IsRemoteCopyDisabled = reader.Bool("remote.log.copy.disable");
+        DeletesRemoteOnDisable = reader.Bool("remote.log.delete.on.disable");
+        LocalRetentionMs = reader.Long("local.retention.ms") is not -2 and var localMs ? localMs : RetentionMs;
+        LocalRetentionBytes = reader.Long("local.retention.bytes") is not -2 and var localBytes ? localBytes : RetentionBytes;
+        RemoteCopyLagMs = reader.Long("remote.copy.lag.ms") is >= 0 and var lagMs ? lagMs : LocalRetentionMs;
+        RemoteCopyLagBytes = reader.Long("remote.copy.lag.bytes") is >= 0 and var lagBytes ? lagBytes : LocalRetentionBytes;
         FileDeleteDelayMs = reader.Long("file.delete.delay.ms");
         DeleteRetentionMs = reader.Long("delete.retention.ms");
         SegmentBytes = reader.IntOrNull("internal.segment.bytes") ?? reader.Int("segment.bytes");
@@ -60,6 +67,24 @@ public sealed class TopicSettings
 
     /// <summary>Negative: without limit.</summary>
     public long RetentionBytes { get; }
+
+    public bool IsTiered { get; }
+
+    public bool IsRemoteCopyDisabled { get; }
+
+    public bool DeletesRemoteOnDisable { get; }
+
+    /// <summary>The effective value; -1 is no limit.</summary>
+    public long LocalRetentionMs { get; }
+
+    /// <summary>The effective value; negative is no limit.</summary>
+    public long LocalRetentionBytes { get; }
+
+    /// <summary>The effective value; negative if age alone does not start a copy.</summary>
+    public long RemoteCopyLagMs { get; }
+
+    /// <summary>The effective value; negative if size alone does not start a copy.</summary>
+    public long RemoteCopyLagBytes { get; }
 
     public long FileDeleteDelayMs { get; }
 

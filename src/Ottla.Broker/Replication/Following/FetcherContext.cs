@@ -26,6 +26,8 @@ internal sealed class FetcherContext
 
     public required ReplicationThrottles Throttles { get; init; }
 
+    public bool HasRemoteStorage { get; init; }
+
     public required ILogger Log { get; init; }
 
     public required Action<Exception> Fault { get; init; }
@@ -52,6 +54,7 @@ internal sealed class FetcherContext
         },
         Platform = platform,
         Throttles = throttles,
+        HasRemoteStorage = settings.Tiering is not null,
         Log = host.Logs.CreateLogger(nameof(ReplicaFetchers)),
         Fault = host.Fault,
     };

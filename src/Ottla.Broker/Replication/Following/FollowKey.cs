@@ -1,3 +1,4 @@
+using Ottla.Log.Tiering;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication.Following;
@@ -33,6 +34,9 @@ internal enum FollowerAction
 
     /// <summary>Drop everything and go on, empty, at that offset.</summary>
     StartAnew,
+
+    /// <summary>Drop everything and continue after the records that the leader has moved to remote storage.</summary>
+    StartAfterRemote,
 }
 
 /// <summary>One thing that a log is to do, in the leader epoch that it follows in.</summary>
@@ -44,6 +48,7 @@ internal enum FollowerAction
 /// <param name="Records">Of an append: borrowed from the answer.</param>
 /// <param name="HighWatermark">Of an append: the leader's.</param>
 /// <param name="LogStart">Of an append: the leader's.</param>
+/// <param name="Prefix">Of <see cref="FollowerAction.StartAfterRemote"/>, once the fetcher has loaded it.</param>
 internal readonly record struct FollowerOrder(
     FollowKey Key, LeaderEpoch Epoch, FollowerAction Action, Offset At = default, LeaderEpoch DivergingEpoch = default,
-    ReadOnlyMemory<byte> Records = default, Offset HighWatermark = default, Offset LogStart = default);
+    ReadOnlyMemory<byte> Records = default, Offset HighWatermark = default, Offset LogStart = default, RemotePrefix? Prefix = null);

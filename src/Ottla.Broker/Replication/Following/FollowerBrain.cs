@@ -41,6 +41,8 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
     /// <summary>Hears once of a partition that the leader refuses again and again, and with what.</summary>
     public Action<FollowKey, ErrorCode>? Refused { get; init; }
 
+    public bool HasRemoteStorage { get; init; }
+
     public FollowedPartition? Find(FollowKey key) => _followed.GetValueOrDefault(key);
 
     /// <summary>The partition follows this leader from now on, or in a new epoch.</summary>
@@ -237,6 +239,8 @@ internal sealed class FollowerBrain(BrokerId self, Func<BrokerEpoch> selfEpoch, 
                 _lost.Add(partition);
                 Change(partition);
                 return null;
+            case ErrorCode.OffsetMovedToTieredStorage when HasRemoteStorage:
+                return new(partition.Key, partition.Epoch, FollowerAction.StartAfterRemote);
             case ErrorCode.FencedLeaderEpoch:
                 partition.Stop();
                 Change(partition);

@@ -66,7 +66,7 @@ internal sealed partial class ReplicaFetcher
         {
             while (run.Orders.TryDequeue(out var order))
             {
-                if (_partitions.GetValueOrDefault(order.Key)?.IsSlow != true) return run.Current = order;
+                if (order.Action != FollowerAction.StartAfterRemote && _partitions.GetValueOrDefault(order.Key)?.IsSlow != true) return run.Current = order;
                 Detach(order);
             }
 
@@ -99,7 +99,27 @@ internal sealed partial class ReplicaFetcher
         }
 
         _detachedBytes += order.Records.Length;
-        Track(ObeyOnDisk(partition, order with { Records = order.Records.ToArray() }));
+        Track(order.Action == FollowerAction.StartAfterRemote
+            ? StartAfterRemote(partition, order)
+            : ObeyOnDisk(partition, order with { Records = order.Records.ToArray() }));
+    }
+
+    /// <summary>Remote storage can be slow or down for a long time. The other partitions are fetched meanwhile.</summary>
+    private async Task StartAfterRemote(Partition partition, FollowerOrder order)
+    {
+        // Leaves the caller's lock.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (await partition.Remote!.LoadPrefix(new(_leader), order.Epoch, _stopping.Token).ConfigureAwait(false) is { } prefix)
+        {
+            await ObeyOnDisk(partition, order with { Prefix = prefix }).ConfigureAwait(false);
+            return;
+        }
+
+        lock (_brain)
+        {
+            _brain.Resume(order, _context.NowMs + _context.Limits.BackoffMs);
+            _wake.TrySetResult();
+        }
     }
 
     private async Task ObeyOnDisk(Partition partition, FollowerOrder order)

@@ -46,7 +46,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         (_leader, _number, _address, _context) = (leader, number, address, context);
         _brain = new FollowerBrain(context.Self, context.SelfEpoch, context.Limits)
         {
-            ThrottledForMs = ThrottledForMs, Refused = (key, error) => LogFetchError(_partitions[key].Name, error),
+            HasRemoteStorage = context.HasRemoteStorage, ThrottledForMs = ThrottledForMs,
+            Refused = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
         _link = NewLink();
         _watchdog = context.Platform.Time.CreateTimer(_ => TakeOver(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -238,6 +239,10 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         {
             LogStartedAnew(_context.Log, partition.Name, _leader, order.At);
         }
+        else if (order.Prefix is { } prefix)
+        {
+            if (outcome.Error == ErrorCode.None) LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
+        }
         else if (order.Action != FollowerAction.Append)
         {
             LogTruncated(_context.Log, partition.Name, outcome.Position.LogEnd, _leader);
@@ -349,9 +354,12 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     private static partial void LogStartedAnew(ILogger logger, TopicPartition partition, int leader, Offset start);
 
     [LoggerMessage(EventId = 1307, Level = LogLevel.Error, Message =
-        "Cannot replicate {Partition}: its leader, node {Leader}, has moved the next records to remote storage, which Ottla cannot read. "
-        + "This replica stays out of the ISR. Reassign it to a broker that runs Apache Kafka")]
+        "Cannot replicate {Partition}: its leader, node {Leader}, has moved the next records to remote storage. "
+        + "This replica stays out of the ISR. Enable tiered storage on this broker (remote.log.storage.system.enable), or reassign the replica")]
     private static partial void LogTiered(ILogger logger, TopicPartition partition, int leader);
+
+    [LoggerMessage(EventId = 1308, Level = LogLevel.Information, Message = "{Partition} replicates from offset {Start}: earlier records are in remote storage")]
+    private static partial void LogStartedAfterRemote(ILogger logger, TopicPartition partition, Offset start);
 
     [LoggerMessage(EventId = 1306, Level = LogLevel.Warning, Message =
         "{Partition} is lagging: its leader, node {Leader}, returns {Error} for every fetch. Retrying; check the log of node {Leader}")]

@@ -2,12 +2,13 @@ using System.Runtime.InteropServices;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
-using Ottla.Log.Handles;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Loops;
+using Ottla.Tiering.Reading;
 
 namespace Ottla.Broker.Shares.Leading;
 
@@ -15,7 +16,7 @@ namespace Ottla.Broker.Shares.Leading;
 /// <param name="Error">Why the log could not be read.</param>
 /// <param name="Records">Whole batches, from the first acquired record to the last.</param>
 /// <param name="Ranges">The offsets in them that the member has acquired.</param>
-internal readonly record struct Acquisition(ErrorCode Error, FileRange? Records = null, List<ShareFetchResponse.AcquiredRecords>? Ranges = null);
+internal readonly record struct Acquisition(ErrorCode Error, IRecordsSource? Records = null, List<ShareFetchResponse.AcquiredRecords>? Ranges = null);
 
 internal sealed partial class SharePartition
 {
@@ -105,6 +106,12 @@ internal sealed partial class SharePartition
         _listing.Through = new(through);
         var slice = log.ReadBatches(new(from), maxBytes, new(readable), atLeastOneBatch, _listing, settings.IsReadCommitted, out var aborted);
         if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LogStartOffset.Value) return false;
+        if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LocalLogStartOffset.Value)
+        {
+            var remote = partition.Remote!.Read(log, new(new(from), maxBytes, new(readable), atLeastOneBatch, settings.IsReadCommitted));
+            return TryAcquireRemote(remote, request, from, settings, out acquisition);
+        }
+
         if (slice.Records is not { } file)
         {
             acquisition = new(slice.Error == ErrorCode.OffsetOutOfRange ? partition.ClosedOr(ErrorCode.NotLeaderOrFollower) : slice.Error);
@@ -113,22 +120,53 @@ internal sealed partial class SharePartition
             return false;
         }
 
-        _batches.Clear();
-        foreach (ref readonly var header in CollectionsMarshal.AsSpan(_listing.Headers))
-            _batches.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
-        var ranges = records.Acquire(request, from, CollectionsMarshal.AsSpan(_batches), settings, services.ClockMs);
-        if (ranges.Count == 0)
+        if (AcquireListed(request, from, aborted, settings) is not var (ranges, length))
         {
             file.Dispose();
             return false;
         }
 
-        var length = 0;
-        for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= ranges[^1].LastOffset); i++) length += _listing.Headers[i].SizeInBytes;
         file.Truncate(length);
         (file.Owner, file.Reads) = (partition, partition.Directory?.Reads);
         acquisition = new(ErrorCode.None, file, ranges);
         return true;
+    }
+
+    /// <summary>If the records are still being loaded, it acquires nothing; their arrival wakes the waiters.</summary>
+    private bool TryAcquireRemote(in RemoteSlice slice, in AcquireRequest request, long from, ShareGroupSettings settings, out Acquisition acquisition)
+    {
+        acquisition = default;
+        if (slice.Records is not { } batches)
+        {
+            if (slice.NextOffset.Value <= from) return true;
+            _records!.SkipHole(from, slice.NextOffset.Value - 1);
+            return false;
+        }
+
+        _listing.ListFrom(batches.Span);
+        if (AcquireListed(request, from, slice.Aborted, settings) is not var (ranges, length))
+        {
+            batches.Dispose();
+            return false;
+        }
+
+        batches.Truncate(length);
+        acquisition = new(ErrorCode.None, batches, ranges);
+        return true;
+    }
+
+    /// <summary>Acquires records of the listed batches. Returns them and the bytes of the batches up to the last of them; null if there are none.</summary>
+    private (List<ShareFetchResponse.AcquiredRecords> Ranges, int Length)? AcquireListed(
+        in AcquireRequest request, long from, IReadOnlyList<AbortedTransaction> aborted, ShareGroupSettings settings)
+    {
+        _batches.Clear();
+        foreach (ref readonly var header in CollectionsMarshal.AsSpan(_listing.Headers))
+            _batches.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
+        var ranges = _records!.Acquire(request, from, CollectionsMarshal.AsSpan(_batches), settings, services.ClockMs);
+        if (ranges.Count == 0) return null;
+        var length = 0;
+        for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= ranges[^1].LastOffset); i++) length += _listing.Headers[i].SizeInBytes;
+        return (ranges, length);
     }
 
     private static bool IsAborted(in BatchHeader batch, IReadOnlyList<AbortedTransaction> aborted)

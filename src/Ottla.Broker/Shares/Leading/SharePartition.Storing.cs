@@ -140,7 +140,8 @@ internal sealed partial class SharePartition
         var stored = await services.Store.Execute(read).ConfigureAwait(false);
         if (stored.Error != ErrorCode.None) return new(ForClients(stored.Error), stored.Message);
         if (stored.StartOffset >= 0) return stored;
-        var (error, start) = PartitionLookups.Find(partition, PartitionLookups.StartTimestamp(services.SettingsOf(key.Group), services.Time));
+        var timestamp = PartitionLookups.StartTimestamp(services.SettingsOf(key.Group), services.Time);
+        var (error, start) = await PartitionLookups.Find(partition, timestamp).ConfigureAwait(false);
         if (start < 0) return ShareStateResult.Failure(error == ErrorCode.None ? ErrorCode.OffsetNotAvailable : error);
         var write = read with { Action = ShareStateAction.Write, StateEpoch = stored.StateEpoch, StartOffset = start, CompleteCount = 0 };
         var written = await services.Store.Execute(write).ConfigureAwait(false);

@@ -21,7 +21,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
     private const int RequestTimeoutMs = 5_000;
 
     /// <summary>The offset for a ListOffsets timestamp in a partition that this broker leads; -1 if no record is that late.</summary>
-    public static (ErrorCode Error, long Offset) Find(Partition partition, long timestamp)
+    public static async ValueTask<(ErrorCode Error, long Offset)> Find(Partition partition, long timestamp)
     {
         if (partition.CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var error) return (error, -1);
         if (partition.Log is not { } log) return (ErrorCode.KafkaStorageError, -1);
@@ -29,18 +29,8 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
         if (!partition.KnowsHighWatermark) return (ErrorCode.OffsetNotAvailable, -1);
         var end = partition.HighWatermark.Value;
         if (timestamp == Latest) return (ErrorCode.None, end.Value);
-        try
-        {
-            return (ErrorCode.None, log.OffsetForTimestamp(timestamp) is { } found && found.Offset < end ? found.Offset.Value : -1);
-        }
-        catch (IOException fault)
-        {
-            return (partition.Failed(log, fault, "looking up a timestamp"), -1);
-        }
-        catch (CorruptBatchException)
-        {
-            return (ErrorCode.CorruptMessage, -1);
-        }
+        var (failure, found) = await TimeLookups.Find(partition, log, timestamp).ConfigureAwait(false);
+        return (failure, found?.Offset < end ? found.Value.Offset.Value : -1);
     }
 
     /// <summary>The timestamp with which `share.auto.offset.reset` looks up a group's first offset.</summary>
@@ -62,7 +52,10 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
     public async Task<long?> TimestampAt(TopicPartition partition, long offset)
     {
         if (cluster.Image.Topics.Find(partition.Topic) is not { } topic || topic.Partition(partition.Partition) is not { } registration) return null;
-        if (registration.Leader == cluster.Self.Value) return LocalTimestampAt(partition, offset);
+
+        // A fetch waits for remote records, also at this broker.
+        if (registration.Leader == cluster.Self.Value && !(offset < finder.Find(topic.Name, partition.Partition)?.Log?.LocalLogStartOffset.Value))
+            return LocalTimestampAt(partition, offset);
         if (links.To(new(registration.Leader)) is not { } link) return null;
         var request = new FetchRequest
         {
@@ -103,7 +96,8 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
         {
             foreach (var name in partitions)
             {
-                if (finder.Find(name.Topic, name.Partition) is { } partition && Find(partition, timestamp) is (ErrorCode.None, var offset))
+                if (finder.Find(name.Topic, name.Partition) is { } partition
+                    && await Find(partition, timestamp).ConfigureAwait(false) is (ErrorCode.None, var offset))
                     offsets.Add((name, offset));
             }
 

@@ -28,7 +28,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     private readonly ReplicaFetchers _fetchers;
     private readonly Upkeep _upkeep;
 
-    public ReplicationFeature(NodeParts node, StorageFeature storage, MetadataApplier applier)
+    public ReplicationFeature(NodeParts node, StorageFeature storage, MetadataApplier applier, Func<Partition, RemoteReplica>? attachRemote)
     {
         (_node, _storage, _applier) = (node, storage, applier);
         var (settings, host, dynamic) = (node.Settings, node.Host, node.Dynamic);
@@ -43,6 +43,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             Changes = _isrChanges,
             Flushes = storage.Logs.Flushes,
             Threads = storage.Logs.Threads,
+            AttachRemote = attachRemote,
         };
         IsrMoves = replicas.IsrMoves;
         var window = QuotaWindow.Of(settings.Replication.QuotaWindowNum, settings.Replication.QuotaWindowSizeSeconds);

@@ -61,7 +61,8 @@ internal sealed class StorageFeature : BrokerFeature
     public override IEnumerable<IMetricSource> MetricSources() =>
         [new LogMetrics(Logs, _node.Directories.FlushTimes, () => Assignments.Waiting, _node.Host.Time)];
 
-    public override string? WhyCannotStart(MetadataImage image) => TieredPartitions.WhyUnservable(image, _node.Settings.NodeId, Logs);
+    public override string? WhyCannotStart(MetadataImage image) =>
+        _node.Settings.Tiering is null ? TieredPartitions.WhyUnservable(image, _node.Settings.NodeId, Logs) : null;
 
     public override void SettingsChanged(BrokerSettings settings, MetadataImage image)
     {

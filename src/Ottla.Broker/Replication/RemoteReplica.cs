@@ -1,0 +1,39 @@
+using Ottla.Log;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>Connects a partition with its remote tier. Any thread.</summary>
+internal sealed class RemoteReplica : IReplica
+{
+    private readonly Partition _partition;
+    private long _arrivals;
+
+    public RemoteReplica(Partition partition, RemoteLogManager manager)
+    {
+        _partition = partition;
+        Tier = manager.Attach(partition.Topic.Id, partition.Name, this);
+    }
+
+    public TieredPartition Tier { get; }
+
+    /// <summary>How often remote data has arrived: a fetch that begins to wait compares it, and so misses no wake-up.</summary>
+    public long Arrivals => Volatile.Read(ref _arrivals);
+
+    public PartitionLog? Log => _partition.Log;
+
+    public LeaderEpoch? LeadingEpoch => _partition.LeaderEpoch is var epoch && _partition.CheckLeader(epoch) == ErrorCode.None ? epoch : null;
+
+    public Offset LastStableOffset => Log is { } log ? _partition.LastStableOffset(log).Value : Offset.Zero;
+
+    public void AdvanceLogStart(Offset offset) => _partition.DeleteRecords(offset.Value, out _, out _);
+
+    public void WakeFetches()
+    {
+        Interlocked.Increment(ref _arrivals);
+        _partition.WakeFetches();
+    }
+
+    public void FlushFailed(PartitionLog log, IOException fault) => _partition.Failed(log, fault, "flushing");
+}

@@ -1,0 +1,86 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Replication;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>Tiered storage. A broker without `remote.log.storage.system.enable` does not have this feature.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
+internal sealed class TieringFeature : BrokerFeature
+{
+    private readonly NodeParts _node;
+    private readonly BrokerLinks _reads;
+    private readonly BrokerLinks _writes;
+    private readonly RemoteLogManager? _manager;
+    private bool _isStarted;
+
+    public TieringFeature(NodeParts node, StorageFeature storage, TopicFeature topics)
+    {
+        var (host, settings) = (node.Host, node.Settings.Tiering!.Store);
+        (_node, _reads, _writes) = (node, node.LinksFor("remote-log-reads"), node.LinksFor("remote-log-writes"));
+        var store = settings.S3 is { } bucket ? host.OpenBucket?.Invoke(bucket) : new DirectoryStore(host.Files, settings.Directory!, host.Loops, host.Fault);
+        _manager = store is null ? null : new(new()
+        {
+            Self = node.Settings.NodeId,
+            Settings = () => node.Dynamic.Current.Tiering!,
+            Image = () => node.Cluster.Image,
+            ReadLinks = _reads.To,
+            WriteLinks = _writes.To,
+            CreateTopic = topic => topics.Creation.Create(topic, client: null),
+            Files = host.Files,
+            Directory = storage.Logs.All[0].Path,
+            HeapBytes = host.Memory.HeapBytes,
+            Time = host.Time,
+            NewId = NewId,
+            Loops = host.Loops,
+            Log = node.Logger(nameof(RemoteLogManager)),
+            Fault = host.Fault,
+        }, store);
+    }
+
+    /// <summary>Set once before the first image: partitions and their remote tiers refer to each other.</summary>
+    public Partitions? Partitions { get; set; }
+
+    public RemoteReplica Attach(Partition partition) => new(partition, _manager!);
+
+    public override IEnumerable<IMetricSource> MetricSources() =>
+        _manager is null ? [] : [new TieringMetrics(_manager, Tiers, _node.Settings.Node.Metrics.PartitionsMax)];
+
+    public override string? WhyCannotStart(MetadataImage image) => _manager is null
+        ? "An embedded broker does not include the S3 client. Use a directory for tiered storage (rsm.config.storage.root), or run the ottla executable."
+        : null;
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        foreach (var topic in delta.Topics.Deleted) _manager!.TopicDeleted(topic);
+        if (!_isStarted) _manager!.Start(Tiers);
+        _isStarted = true;
+    }
+
+    public override Task ReleaseRequests() => _manager?.Stop() ?? Task.CompletedTask;
+
+    public override async Task Close()
+    {
+        if (_manager is not null) await _manager.DisposeAsync().ConfigureAwait(false);
+        _reads.Dispose();
+        _writes.Dispose();
+    }
+
+    private IEnumerable<TieredPartition> Tiers() => Partitions!.Topics
+        .Where(static topic => topic.Policy.Log.IsTiered || topic.Policy.Log.DeletesRemoteOnDisable)
+        .SelectMany(static topic => topic.Partitions.ToArray())
+        .Select(static partition => partition?.Remote).OfType<TieredPartition>();
+
+    private Uuid NewId()
+    {
+        Span<byte> bytes = stackalloc byte[Uuid.Size];
+        _node.Host.SecureRandom(bytes);
+        return Uuid.Read(bytes);
+    }
+}

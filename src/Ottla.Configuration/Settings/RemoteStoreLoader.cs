@@ -1,0 +1,155 @@
+using System.Globalization;
+using Ottla.Configuration.Effective;
+
+namespace Ottla.Configuration.Settings;
+
+/// <summary>Reads and validates the `rsm.config.` and `rlmm.config.` settings of a broker with tiered storage.</summary>
+internal sealed class RemoteStoreLoader(EffectiveConfig config, Findings findings)
+{
+    private const string Aiven = "io.aiven.kafka.tieredstorage.";
+    private const string Plugin = Aiven + "RemoteStorageManager";
+    private const string S3Backend = Aiven + "storage.s3.S3Storage";
+    private const string DirectoryBackend = Aiven + "storage.filesystem.FileSystemStorage";
+    private const string DefaultCredentials = "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider";
+    private const string KeepKafka = "Run Apache Kafka on the brokers that have replicas of tiered topics";
+
+    private readonly string _store = config.ValueOf("remote.log.storage.manager.impl.prefix").AsText()!;
+    private readonly string _metadata = config.ValueOf("remote.log.metadata.manager.impl.prefix").AsText()!;
+    private readonly HashSet<string> _read = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a name belongs to a plugin, and so is not in the catalog of broker configs.</summary>
+    public static bool IsOfPlugin(string name, Sources.StaticConfig config) =>
+        name.StartsWith(config["remote.log.storage.manager.impl.prefix"] ?? "rsm.config.", StringComparison.Ordinal)
+        || name.StartsWith(config["remote.log.metadata.manager.impl.prefix"] ?? "rlmm.config.", StringComparison.Ordinal);
+
+    public RemoteStoreSettings? Load()
+    {
+        if (!UsesSupportedPlugins()) return null;
+        RefuseTransformations();
+        var isS3 = IsS3();
+        var topic = _metadata + "remote.log.metadata.topic.";
+        var settings = new RemoteStoreSettings
+        {
+            S3 = isS3 == true ? LoadS3() : null,
+            Directory = isS3 == false ? Required(_store + "storage.root", "it is the directory for remote segments") : null,
+            KeyPrefix = Text(_store + "key.prefix") ?? "",
+            ChunkBytes = (int)(Number(_store + "chunk.size", 1, int.MaxValue / 2) ?? 4 << 20),
+            CacheBytes = Text(_store + "fetch.chunk.cache.class")?.EndsWith("DiskChunkCache", StringComparison.Ordinal) == true ? null
+                : Number(_store + "fetch.chunk.cache.size", -1, long.MaxValue) is > 0 and var bytes ? bytes : null,
+            MetadataPartitions = (int)(Number(topic + "num.partitions", 1, 10_000) ?? 50),
+            MetadataReplicationFactor = (short?)Number(topic + "replication.factor", 1, short.MaxValue),
+            MetadataMinIsr = (int?)Number(topic + "min.isr", 1, short.MaxValue),
+            MetadataRetentionMs = Number(topic + "retention.ms", -1, long.MaxValue) ?? -1,
+        };
+        if (settings.Directory is not null && (settings.KeyPrefix.StartsWith('/') || settings.KeyPrefix.Split('/', '\\').Contains("..")))
+            findings.Refuse(_store + "key.prefix", $"it must be a relative path inside {_store}storage.root");
+        foreach (var (name, value) in config.Static.Values)
+        {
+            if (IsOfPlugin(name, config.Static) && !_read.Contains(name))
+                findings.WithoutEffect.Add($"{name} has no effect: the built-in tiered storage does not use it. ({value.Origin})");
+        }
+
+        return settings;
+    }
+
+    private bool UsesSupportedPlugins()
+    {
+        const string storeClass = "remote.log.storage.manager.class.name";
+        const string metadataClass = "remote.log.metadata.manager.class.name";
+        var errors = findings.Errors.Count;
+        if (Text(storeClass) is not (null or Plugin))
+            findings.Refuse(storeClass, $"Ottla cannot run Java plugins, and reads only the object layout of {Plugin}. {KeepKafka}");
+        if (Text(metadataClass) is not (null or Catalogs.BrokerConfigs.DefaultRemoteLogMetadataManager))
+            findings.Refuse(metadataClass, $"Ottla cannot run Java plugins, and reads segment metadata only from __remote_log_metadata. {KeepKafka}");
+        return findings.Errors.Count == errors;
+    }
+
+    private void RefuseTransformations()
+    {
+        if (Flag(_store + "compression.enabled") == true)
+            findings.Refuse(_store + "compression.enabled", $"Ottla cannot read or write segments that the plugin compresses. {KeepKafka}");
+        if (Flag(_store + "encryption.enabled") == true)
+            findings.Refuse(_store + "encryption.enabled", $"Ottla cannot read or write segments that the plugin encrypts. {KeepKafka}");
+        if (Text(_store + "segment.format")?.Equals("kafka", StringComparison.OrdinalIgnoreCase) == false)
+            findings.Refuse(_store + "segment.format", $"Ottla supports only the format kafka. {KeepKafka}");
+    }
+
+    /// <summary>Null if the back end is unknown or not given.</summary>
+    private bool? IsS3()
+    {
+        var name = _store + "storage.backend.class";
+        var (hasBucket, hasRoot) = (config.Static[_store + "storage.s3.bucket.name"] is not null, config.Static[_store + "storage.root"] is not null);
+        switch (Text(name))
+        {
+            case S3Backend:
+                return true;
+            case DirectoryBackend:
+                return false;
+            case null when hasBucket != hasRoot:
+                return hasBucket;
+            case null:
+                findings.Refuse(TieringSettings.EnableName, $"it needs either {_store}storage.s3.bucket.name or {_store}storage.root (a directory)");
+                return null;
+            default:
+                findings.Refuse(name, $"Ottla supports only {S3Backend} and {DirectoryBackend}");
+                return null;
+        }
+    }
+
+    private S3Settings LoadS3()
+    {
+        var (s3, aws) = (_store + "storage.s3.", _store + "storage.aws.");
+        Uri? endpoint = null;
+        if (Text(s3 + "endpoint.url") is { } url && !(Uri.TryCreate(url, UriKind.Absolute, out endpoint) && endpoint.Scheme is "http" or "https"))
+            findings.Refuse(s3 + "endpoint.url", "it must be a URL that starts with http:// or https://");
+        const string useChain = "Remove it to use the AWS SDK's default credential chain";
+        if (Text(aws + "credentials.provider.class") is not (null or DefaultCredentials))
+            findings.Refuse(aws + "credentials.provider.class", $"Ottla cannot run this Java class. {useChain}");
+        if (Text(aws + "credentials.file") is not null) findings.Refuse(aws + "credentials.file", $"Ottla does not read this file. {useChain}");
+        if (Flag(aws + "certificate.check.enabled") == false)
+            findings.Refuse(aws + "certificate.check.enabled", "Ottla always verifies certificates. Add the issuer to the system's trust store");
+        var (id, secret) = (Text(aws + "access.key.id"), Text(aws + "secret.access.key"));
+        if ((id is null) != (secret is null))
+            findings.Refuse(aws + (id is null ? "access.key.id" : "secret.access.key"), "the access key ID and the secret must be set together");
+        return new()
+        {
+            Bucket = Required(s3 + "bucket.name", "it is the bucket for remote segments"),
+            Region = Text(s3 + "region"),
+            Endpoint = endpoint,
+            UsesPathStyle = Flag(s3 + "path.style.access.enabled") ?? endpoint is not null,
+            StorageClass = Text(s3 + "storage.class"),
+            AccessKeyId = id,
+            SecretAccessKey = secret,
+            SessionToken = Text(aws + "session.token"),
+        };
+    }
+
+    private string? Text(string name)
+    {
+        _read.Add(name);
+        return config.Static[name]?.Trim() is { Length: > 0 } text ? text : null;
+    }
+
+    private string Required(string name, string meaning)
+    {
+        if (Text(name) is { } text) return text;
+        findings.Refuse(name, $"{meaning}, and is required");
+        return "";
+    }
+
+    private bool? Flag(string name)
+    {
+        if (Text(name) is not { } text) return null;
+        if (bool.TryParse(text, out var value)) return value;
+        findings.Refuse(name, "it must be true or false");
+        return null;
+    }
+
+    private long? Number(string name, long min, long max)
+    {
+        if (Text(name) is not { } text) return null;
+        if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) && value >= min && value <= max) return value;
+        findings.Refuse(name, $"it must be a whole number from {min} to {max}");
+        return null;
+    }
+}

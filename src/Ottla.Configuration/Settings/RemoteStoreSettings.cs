@@ -1,0 +1,47 @@
+namespace Ottla.Configuration.Settings;
+
+/// <summary>Where remote segments and their metadata are kept. The config names are those of Aiven's plugin and of Kafka's metadata manager.</summary>
+public sealed class RemoteStoreSettings
+{
+    /// <summary>Set if the store is a directory; otherwise <see cref="S3"/> is.</summary>
+    public string? Directory { get; init; }
+
+    public S3Settings? S3 { get; init; }
+
+    public string KeyPrefix { get; init; } = "";
+
+    /// <summary>Recorded in manifests, for Aiven's plugin, which reads in chunks of this size.</summary>
+    public int ChunkBytes { get; init; }
+
+    /// <summary>Null for the default, which depends on the memory limit.</summary>
+    public long? CacheBytes { get; init; }
+
+    public int MetadataPartitions { get; init; }
+
+    /// <summary>Null for 3, or the number of brokers if that is smaller.</summary>
+    public short? MetadataReplicationFactor { get; init; }
+
+    public int? MetadataMinIsr { get; init; }
+
+    public long MetadataRetentionMs { get; init; }
+}
+
+/// <summary>An S3-compatible bucket. What is null is left to the AWS SDK's own configuration.</summary>
+public sealed class S3Settings
+{
+    public required string Bucket { get; init; }
+
+    public string? Region { get; init; }
+
+    public Uri? Endpoint { get; init; }
+
+    public bool UsesPathStyle { get; init; }
+
+    public string? StorageClass { get; init; }
+
+    public string? AccessKeyId { get; init; }
+
+    public string? SecretAccessKey { get; init; }
+
+    public string? SessionToken { get; init; }
+}

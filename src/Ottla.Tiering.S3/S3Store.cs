@@ -1,0 +1,125 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Security.Cryptography;
+using Amazon;
+using Amazon.Runtime;
+using Amazon.S3;
+using Amazon.S3.Model;
+using Amazon.SecurityToken;
+using Ottla.Configuration.Settings;
+using Ottla.Runtime.Loops;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.S3;
+
+/// <summary>Objects in an S3-compatible bucket. The client is made at the first request, because finding credentials can take seconds.</summary>
+/// <remarks>
+/// An object is one PUT, never a multipart upload: segments are below its limit of 5 GiB, and a kill leaves no hidden parts to pay for.
+/// The server verifies each upload against its Content-MD5, the one checksum that all S3-compatible servers support.
+/// </remarks>
+public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Exception> fault) : IObjectStore
+{
+    private const int Threads = 4;
+
+    /// <summary>The SDK retries throttling and server errors with backoff. Longer outages are retried by the callers.</summary>
+    private const int Retries = 2;
+
+    private readonly BlockingWork _blocking = new("remote-s3", Threads, loops, fault);
+    private readonly Lock _gate = new();
+    private volatile AmazonS3Client? _client;
+
+    public Task Put(string key, ObjectContent content, CancellationToken cancellation) => Request("PUT", key, async client =>
+    {
+        // Hashing a segment takes seconds, and the SDK does its own before its first wait.
+        await (await _blocking.Run(() => client.PutObjectAsync(PutRequest(key, content), cancellation), cancellation).ConfigureAwait(false)).ConfigureAwait(false);
+        return 0;
+    }, cancellation);
+
+    public Task<int> Read(string key, long position, Memory<byte> buffer, CancellationToken cancellation) => Request("GET", key, async client =>
+    {
+        var request = new GetObjectRequest { BucketName = settings.Bucket, Key = key, ByteRange = new(position, position + buffer.Length - 1) };
+        using var response = await client.GetObjectAsync(request, cancellation).ConfigureAwait(false);
+        if (position > 0 && response.HttpStatusCode != HttpStatusCode.PartialContent) throw new IOException("The server does not support ranged requests");
+        return await response.ResponseStream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+    }, cancellation);
+
+    public Task Delete(string key, CancellationToken cancellation) => Request("DELETE", key, async client =>
+    {
+        try
+        {
+            await client.DeleteObjectAsync(settings.Bucket, key, cancellation).ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception missing) when (missing.ErrorCode == "NoSuchKey")
+        {
+            // S3 itself reports success; Google Cloud Storage does not.
+        }
+
+        return 0;
+    }, cancellation);
+
+    public void Dispose() => _client?.Dispose();
+
+    [SuppressMessage("Security", "CA5351", Justification = "S3 defines Content-MD5 to detect damage in transit; the request signature authenticates.")]
+    private PutObjectRequest PutRequest(string key, ObjectContent content)
+    {
+        var stream = new ContentStream(content);
+        var digest = Convert.ToBase64String(MD5.HashData(new BufferedStream(stream, 64 << 10)));
+        stream.Position = 0;
+        var request = new PutObjectRequest
+        {
+            BucketName = settings.Bucket,
+            Key = key,
+            InputStream = stream,
+            MD5Digest = digest,
+            UseChunkEncoding = false,
+
+            // With TLS the signed digest protects the body, which saves a second pass over it.
+            DisablePayloadSigning = settings.Endpoint?.Scheme == Uri.UriSchemeHttps,
+        };
+        if (settings.StorageClass is { } storageClass) request.StorageClass = S3StorageClass.FindValue(storageClass);
+        return request;
+    }
+
+    private async Task<int> Request(string method, string key, Func<AmazonS3Client, Task<int>> send, CancellationToken cancellation)
+    {
+        try
+        {
+            var client = _client ?? await _blocking.Run(Connect, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            return await send(client).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+#pragma warning disable CA1031 // the SDK documents no complete list, and no failure of the store may stop the broker
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var code = failure is AmazonServiceException { ErrorCode.Length: > 0 } service ? $"{service.ErrorCode}: " : "";
+            throw new RemoteStorageException($"{method} s3://{settings.Bucket}/{key}: {code}{failure.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ')}", failure);
+        }
+    }
+
+    /// <remarks>The SDK creates the client for web identity tokens and assumed roles by reflection, so trimming must keep its constructors.</remarks>
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
+    private AmazonS3Client Connect()
+    {
+        lock (_gate)
+        {
+            if (_client is not null) return _client;
+            var config = new AmazonS3Config
+            {
+                ForcePathStyle = settings.UsesPathStyle,
+                MaxErrorRetry = Retries,
+                RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+                ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            };
+            if (settings.Endpoint is { } endpoint) (config.ServiceURL, config.AuthenticationRegion) = (endpoint.OriginalString, settings.Region ?? "us-east-1");
+            else if (settings.Region is { } region) config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
+            return _client = settings switch
+            {
+                { AccessKeyId: null } => new(config),
+                { SessionToken: null } => new(new BasicAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey), config),
+                _ => new(new SessionAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey, settings.SessionToken), config),
+            };
+        }
+    }
+}

@@ -1,0 +1,172 @@
+using Ottla.Log;
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Segments;
+using Ottla.Log.Tiering;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Leading;
+
+/// <summary>Copies a leader's closed segments to remote storage, oldest first. One <see cref="Run"/> at a time.</summary>
+/// <remarks>
+/// COPY_SEGMENT_STARTED is committed before the first byte is uploaded, so a kill leaves no object that the metadata do not name.
+/// COPY_SEGMENT_FINISHED is committed after the last, and only that allows replicas to delete their local segments.
+/// </remarks>
+internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, TopicPartition name, IReplica replica)
+{
+    /// <summary>Retries continue this copy, so that an outage of the store does not add a segment to the metadata each time.</summary>
+    private Attempt? _attempt;
+
+    /// <summary>The closed local segments without a committed copy.</summary>
+    public static (int Segments, long Bytes) Lag(PartitionLog log, SegmentList remote)
+    {
+        var segments = log.State.Segments;
+        var waiting = segments[FirstUncopied(log, segments, remote)..^1];
+        return (waiting.Length, waiting.Sum(static segment => (long)segment.Bytes));
+    }
+
+    public static int FirstUncopied(PartitionLog log, Segment[] segments, SegmentList remote) =>
+        LogState.FloorIndex(segments, remote.CopiedEnd(log.LocalLogStartOffset.Value, Lineage.Of(log)));
+
+    /// <summary>Copies until nothing is due, the leadership ends or something fails.</summary>
+    public async Task Run(LeaderEpoch epoch)
+    {
+        try
+        {
+            while (replica.LeadingEpoch == epoch && replica.Log is { } log && IsDue(log, out _, out _))
+            {
+                await context.Copies.WaitAsync(context.Stopping).ConfigureAwait(false);
+                try
+                {
+                    await CopyNext(log, epoch).ConfigureAwait(false);
+                }
+                finally
+                {
+                    context.Copies.Release();
+                }
+            }
+        }
+        catch (Exception failure) when (failure is RemoteStorageException or IOException or CorruptBatchException)
+        {
+            // A partition that was deleted or moved loses its files in the middle of a copy.
+            if (replica.LeadingEpoch == epoch) context.Activity.Failed(name, RemoteOperation.Copy, failure);
+        }
+    }
+
+    /// <summary>The leader epochs of a segment's records, as Kafka lists them: the first starts no earlier than the segment.</summary>
+    private static EpochStart[] EpochsOf(ClosedSegment local, long logStart)
+    {
+        var first = Math.Max(0, Search.FirstAbove(local.Epochs, local.BaseOffset, static entry => entry.StartOffset.Value) - 1);
+
+        // Batches of the old message formats have no epoch.
+        var epochs = local.Epochs.Length == 0 ? [new(new(0), new(local.BaseOffset))] : local.Epochs[first..];
+        epochs[0] = epochs[0] with { StartOffset = new(Math.Max(local.BaseOffset, Math.Min(epochs[0].StartOffset.Value, logStart))) };
+        return epochs;
+    }
+
+    private bool IsDue(PartitionLog log, out Segment[] segments, out int index)
+    {
+        var settings = log.Settings;
+        segments = log.State.Segments;
+        index = FirstUncopied(log, segments, context.Metadata.Catalog.Of(key));
+        if (!settings.CopiesToRemote || index == segments.Length - 1 || segments[index + 1].BaseOffset > replica.LastStableOffset.Value) return false;
+        return settings.CopyLagMs == 0
+            || (settings.CopyLagBytes >= 0 && segments.Skip(index + 1).Sum(static segment => (long)segment.Bytes) >= settings.CopyLagBytes)
+            || (settings.CopyLagMs > 0 && context.Host.NowMs - segments[index].LatestOrLastWriteMs >= settings.CopyLagMs);
+    }
+
+    private async Task CopyNext(PartitionLog log, LeaderEpoch epoch)
+    {
+        // At most a second at a time, so that a raised quota takes effect.
+        while (context.CopyQuota.HeldForMs(context.Host.Settings().CopyBytesPerSecond) is > 0 and var heldMs)
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(heldMs, 1000)), context.Host.Time, context.Stopping).ConfigureAwait(false);
+        if (replica.LeadingEpoch != epoch || !IsDue(log, out var segments, out var index)) return;
+        context.CopyQuota.Spend(segments[index].Bytes, context.Host.Settings().CopyBytesPerSecond);
+        context.Activity.Requested(name.Topic, RemoteOperation.Copy);
+        using var local = await context.Disk.Run(() => Open(log, segments, index), context.Stopping).ConfigureAwait(false);
+        var attempt = await Begin(log, local, epoch).ConfigureAwait(false);
+        if (!attempt.IsUploaded && !await Upload(attempt, local).ConfigureAwait(false)) return;
+        var segment = attempt.Segment;
+        var remote = await Commit(SegmentRecords.Update(segment, SegmentState.CopyFinished, context.Host.Self, context.Host.NowMs)).ConfigureAwait(false);
+        _attempt = null;
+        if (remote.StateOf(segment.Id) is null or SegmentState.DeleteStarted)
+        {
+            // Its deletion began during the upload, and may have missed objects that were not there yet.
+            await context.Objects.Delete(segment, context.Stopping).ConfigureAwait(false);
+            return;
+        }
+
+        context.Activity.Transferred(name.Topic, RemoteOperation.Copy, segment.Bytes);
+        TieringMessages.Copied(context.Host.Log, name, segment.BaseOffset, segment.NextOffset - 1, segment.Bytes);
+        if (remote.CopiedEnd(log.LocalLogStartOffset.Value, Lineage.Of(log)) < segment.NextOffset)
+            throw new RemoteStorageException($"segment {segment} was copied, but its leader epochs do not match the log");
+    }
+
+    private ClosedSegment Open(PartitionLog log, Segment[] segments, int index)
+    {
+        try
+        {
+            // Otherwise a power failure could take back records whose copy is committed.
+            if (log.RecoveryPoint.Value < segments[index + 1].BaseOffset) log.Flush(new(segments[index + 1].BaseOffset));
+        }
+        catch (FlushFailedException fault)
+        {
+            replica.FlushFailed(log, fault);
+            throw;
+        }
+
+        return new(log.State, segments, index);
+    }
+
+    private async Task<Attempt> Begin(PartitionLog log, ClosedSegment local, LeaderEpoch epoch)
+    {
+        if (_attempt is { } earlier && earlier.Epoch == epoch && earlier.Segment.BaseOffset == local.BaseOffset
+            && context.Metadata.Catalog.Of(key).StateOf(earlier.Segment.Id) == SegmentState.CopyStarted)
+            return earlier;
+        var blocks = await context.Disk.Run(() => SegmentBlocks.OfLocal(local, context.Stopping), context.Stopping).ConfigureAwait(false);
+        var segment = new RemoteSegment
+        {
+            Partition = key,
+            Topic = name.Topic,
+            Id = context.Host.NewId(),
+            BaseOffset = local.BaseOffset,
+            NextOffset = local.NextOffset,
+            Bytes = local.Bytes,
+            MaxTimestampMs = local.MaxTimestampMs,
+            Epochs = EpochsOf(local, log.LogStartOffset.Value),
+            BrokerId = context.Host.Self.Value,
+            StartedMs = context.Host.NowMs,
+            MayHaveAborts = !local.TransactionIndex.IsEmpty,
+        };
+        await Commit(SegmentRecords.Describe(segment)).ConfigureAwait(false);
+        return _attempt = new(epoch, segment, blocks);
+    }
+
+    /// <returns>False if the leadership ended meanwhile. The log may have been truncated then, so the upload is discarded.</returns>
+    private async Task<bool> Upload(Attempt attempt, ClosedSegment local)
+    {
+        try
+        {
+            await context.Objects.Upload(attempt.Segment, local, attempt.Blocks, context.Stopping).ConfigureAwait(false);
+            if (replica.LeadingEpoch == attempt.Epoch) return attempt.IsUploaded = true;
+        }
+        catch (RemoteStorageException) when (replica.LeadingEpoch != attempt.Epoch)
+        {
+            // What it left is deleted below.
+        }
+
+        _attempt = null;
+        await context.Objects.Delete(attempt.Segment, context.Stopping).ConfigureAwait(false);
+        return false;
+    }
+
+    private Task<SegmentList> Commit(byte[] record) => context.Metadata.Write(key, [record], context.Stopping);
+
+    private sealed record Attempt(LeaderEpoch Epoch, RemoteSegment Segment, BlockRange[] Blocks)
+    {
+        public bool IsUploaded { get; set; }
+    }
+}

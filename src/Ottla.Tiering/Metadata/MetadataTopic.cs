@@ -1,0 +1,87 @@
+using Ottla.Metadata.Image;
+using Ottla.Network.Connections;
+using Ottla.Network.Links;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Metadata;
+
+/// <summary>Requests to the leaders of `__remote_log_metadata`, which can be Ottla or Apache Kafka brokers. Any thread.</summary>
+/// <remarks>Every failure is a <see cref="RemoteStorageException"/>; a write that failed may have been committed.</remarks>
+internal sealed class MetadataTopic(TieringHost host)
+{
+    private const int TimeoutMs = 15_000;
+    private const int FetchBytes = 1 << 20;
+    private const int AsConsumer = -1;
+    private const long Latest = -1;
+
+    public TopicImage? Image => host.Image().Topics.Find(TieringHost.MetadataTopicName);
+
+    /// <summary>Completes when the records are committed.</summary>
+    public async Task Append(TopicImage topic, int partition, IEnumerable<byte[]> values, CancellationToken cancellation)
+    {
+        using var builder = new BatchBuilder(new BatchOptions());
+        foreach (var value in values) builder.Append(host.NowMs, default, value);
+        var request = new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = TimeoutMs,
+            TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = new(builder.Build().ToArray()) }] }],
+        };
+        using var response = await Send(topic, partition, host.WriteLinks, NodeApis.Produce, request, cancellation).ConfigureAwait(false);
+        Check(partition, response.Message.Responses is [{ PartitionResponses: [var result] }] ? result.ErrorCode : ErrorCode.UnknownServerError);
+    }
+
+    /// <summary>The committed end of each partition, or its error. The partitions must have the same leader.</summary>
+    /// <remarks>A leader refuses until it knows its high watermark (KIP-207), so the end is never below what an earlier leader committed.</remarks>
+    public async Task<Dictionary<int, (ErrorCode Error, long Offset)>> Offsets(TopicImage topic, int[] partitions, long timestamp, CancellationToken cancellation)
+    {
+        var asked = partitions.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
+        {
+            PartitionIndex = partition, CurrentLeaderEpoch = topic.Partition(partition)!.LeaderEpoch.Value, Timestamp = timestamp,
+        });
+        var request = new ListOffsetsRequest { ReplicaId = AsConsumer, Topics = [new() { Name = topic.Name, Partitions = [.. asked] }] };
+        using var response = await Send(topic, partitions[0], host.ReadLinks, NodeApis.ListOffsets, request, cancellation).ConfigureAwait(false);
+        var offsets = partitions.ToDictionary(static partition => partition, static _ => (ErrorCode.UnknownServerError, Latest));
+        foreach (var result in response.Message.Topics.SelectMany(static part => part.Partitions)) offsets[result.PartitionIndex] = (result.ErrorCode, result.Offset);
+        return offsets;
+    }
+
+    /// <summary>Committed batches from an offset on; null if the offset is out of range.</summary>
+    public async Task<byte[]?> Fetch(TopicImage topic, int partition, long offset, CancellationToken cancellation)
+    {
+        var asked = new FetchRequest.FetchPartition
+        {
+            Partition = partition, CurrentLeaderEpoch = topic.Partition(partition)!.LeaderEpoch.Value, FetchOffset = offset, PartitionMaxBytes = FetchBytes,
+        };
+        var request = new FetchRequest { MaxBytes = FetchBytes, Topics = [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [asked] }] };
+        using var response = await Send(topic, partition, host.ReadLinks, NodeApis.Fetch, request, cancellation).ConfigureAwait(false);
+        Check(partition, response.Message.ErrorCode);
+        if (response.Message.Responses is not [{ Partitions: [var result] }]) throw Failed(partition, "returned no result");
+        if (result.ErrorCode == ErrorCode.OffsetOutOfRange) return null;
+        Check(partition, result.ErrorCode);
+        return result.Records.Memory.ToArray();
+    }
+
+    public static void Check(int partition, ErrorCode error)
+    {
+        if (error != ErrorCode.None) throw Failed(partition, $"returned {error.ProtocolName()}");
+    }
+
+    public static RemoteStorageException Failed(int partition, string what) => new($"{TieringHost.MetadataTopicName}-{partition} {what}");
+
+    private static async Task<Answer<TResponse>> Send<TRequest, TResponse>(
+        TopicImage topic, int partition, Func<BrokerId, NodeLink?> links, Api<TRequest, TResponse> api, TRequest request, CancellationToken cancellation)
+        where TRequest : IRequest<TRequest>
+        where TResponse : IResponse<TResponse>
+    {
+        if (topic.Partition(partition) is not { HasLeader: true, Leader: var leader } || links(new(leader)) is not { } link)
+            throw Failed(partition, "has no leader");
+        var response = await link.Send(api, request, 2 * TimeoutMs, cancellation).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        return response.HasMessage ? response : throw Failed(partition, $"is unreachable: {response.Error.Text}");
+    }
+}

@@ -1,0 +1,45 @@
+using System.Globalization;
+using Ottla.Protocol.Wire;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Objects;
+
+/// <summary>The keys of a segment's three objects, as Aiven's plugin names them.</summary>
+internal readonly record struct ObjectKeys(string Stem)
+{
+    private const int PrefixTag = 1;
+    private const int PathTag = 2;
+
+    public string Log => Stem + ".log";
+
+    public string Indexes => Stem + ".indexes";
+
+    public string Manifest => Stem + ".rsm-manifest";
+
+    /// <summary>With `custom.metadata.fields.include`, the plugin records the prefix and path of each segment, and those take precedence.</summary>
+    public static ObjectKeys Of(RemoteSegment segment, string prefix)
+    {
+        var (topicId, partition) = segment.Partition;
+        var path = string.Create(CultureInfo.InvariantCulture, $"{segment.Topic}-{topicId}/{partition}/{segment.BaseOffset:D20}-{segment.Id}");
+        if (segment.CustomMetadata is not { Length: > 0 } custom) return new(prefix + path);
+        try
+        {
+            var reader = new MessageReader(custom);
+            for (var tags = reader.ReadTagCount(); tags > 0; tags--)
+            {
+                var tag = reader.ReadTag(out var end);
+                if (tag == PrefixTag) prefix = reader.ReadString(flexible: true);
+                else if (tag == PathTag) path = reader.ReadString(flexible: true);
+                else reader.Slice(end - reader.Position, "a field");
+                reader.EndTag(end);
+            }
+
+            return new(prefix + path);
+        }
+        catch (MalformedMessageException)
+        {
+            throw new RemoteStorageException($"segment {segment} was copied by a plugin other than Aiven's, and Ottla cannot read it");
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Buffers.Binary;
+using Ottla.Log;
+using Ottla.Log.Segments;
+using Ottla.Log.Tiering;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Objects;
+
+/// <summary>Where a batch ends within its block, and the offset after it.</summary>
+internal readonly record struct BatchEnd(int Position, long NextOffset);
+
+/// <summary>A validated block.</summary>
+/// <param name="Batches">At least one.</param>
+/// <param name="HasTransactions">A reader of committed records needs the aborted transactions.</param>
+/// <param name="IsProven">False if its offsets have gaps and no checksum covers them: then only a second read shows that they are real.</param>
+internal sealed record BlockContents(List<BatchEnd> Batches, bool HasTransactions, bool IsProven);
+
+/// <summary>Divides segments into blocks, and validates blocks. No remote I/O.</summary>
+internal static class SegmentBlocks
+{
+    /// <summary>Reads a local segment and validates its batches.</summary>
+    /// <exception cref="CorruptBatchException">A batch is damaged. Copying it would replace intact replicas with a damaged object.</exception>
+    public static BlockRange[] OfLocal(ClosedSegment segment, CancellationToken cancellation)
+    {
+        var blocks = new List<BlockRange>();
+        using var scan = new BatchScanner(segment.File, 0, segment.Bytes, 1 << 20);
+        while (scan.Next(checkCrc: true))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var offset = scan.Header.BaseOffset.Value;
+            if (blocks is not [.., var last] || (long)last.Length + scan.Bytes.Length > BlockRange.TargetBytes)
+                blocks.Add(last = new(scan.Position, 0, offset, BlockRange.Seed(offset)));
+            blocks[^1] = last with { Length = last.Length + scan.Bytes.Length, Checksum = Crc32C.Append(last.Checksum!.Value, scan.Bytes) };
+        }
+
+        return scan.End == BatchesEnd.Whole ? [.. blocks] : throw new CorruptBatchException(segment.Path, scan.NextPosition, scan.End);
+    }
+
+    /// <summary>For a segment without checksums: blocks begin at entries of its offset index.</summary>
+    public static BlockRange[] OfIndex(RemoteSegment segment, ReadOnlySpan<byte> index)
+    {
+        var blocks = new List<BlockRange>();
+        (int Position, long Offset) start = (0, segment.BaseOffset), previous = start;
+        for (; index.Length >= OffsetIndex.EntryBytes; index = index[OffsetIndex.EntryBytes..])
+        {
+            var (offset, position) = (segment.BaseOffset + BinaryPrimitives.ReadInt32BigEndian(index), BinaryPrimitives.ReadInt32BigEndian(index[4..]));
+
+            // An entry for the first batch, or the unused end of a preallocated index.
+            if (position == 0) continue;
+            if (position <= previous.Position || position >= segment.Bytes || offset <= previous.Offset || offset >= segment.NextOffset)
+                throw new RemoteStorageException($"the offset index of segment {segment} is invalid");
+            EndBlockBefore(position);
+            previous = (position, offset);
+        }
+
+        EndBlockBefore(segment.Bytes);
+        if (segment.Bytes > 0) blocks.Add(new(start.Position, segment.Bytes - start.Position, start.Offset, null));
+        return [.. blocks];
+
+        void EndBlockBefore(int end)
+        {
+            if (end - start.Position <= BlockRange.TargetBytes || previous == start) return;
+            blocks.Add(new(start.Position, previous.Position - start.Position, start.Offset, null));
+            start = previous;
+        }
+    }
+
+    /// <exception cref="RemoteStorageException">The bytes are not those of this block.</exception>
+    public static BlockContents Validate(RemoteSegment segment, BlockRange range, ReadOnlySpan<byte> bytes)
+    {
+        var isOwn = range.Checksum is not null;
+        if (bytes.Length != range.Length) throw Invalid("the object is too short");
+        if (isOwn && Crc32C.Append(BlockRange.Seed(range.Offset), bytes) != range.Checksum) throw Invalid("the checksum does not match");
+        var batches = new List<BatchEnd>();
+        var (next, hasTransactions, hasGaps, isAnchored) = (segment.BaseOffset, false, false, range.Position == 0);
+        var reader = new BatchReader(bytes, checkCrc: !isOwn);
+        while (reader.Next())
+        {
+            var header = reader.Header;
+            if (!isOwn && !Fits(segment, header, next)) throw Invalid("a batch has the wrong offset or leader epoch");
+            hasGaps |= header.BaseOffset.Value != next && (batches.Count > 0 || range.Position == 0);
+            isAnchored |= header.LastOffset.Value == range.Offset;
+            hasTransactions |= header.IsTransactional;
+            batches.Add(new(reader.Position, next = header.NextOffset.Value));
+        }
+
+        if (reader.End != BatchesEnd.Whole) throw Invalid(reader.End == BatchesEnd.WrongCrc ? "a batch has the wrong checksum" : "a batch is malformed");
+        if (!isOwn && !isAnchored) throw Invalid("the batches do not match the offset index");
+        hasGaps |= range.Position + range.Length == segment.Bytes && next != segment.NextOffset;
+        return new(batches, hasTransactions, isOwn || !hasGaps);
+
+        RemoteStorageException Invalid(string why) => new($"the store returned wrong bytes for segment {segment} from position {range.Position} on: {why}");
+    }
+
+    /// <summary>Checks the fields that a batch's own checksum does not cover.</summary>
+    private static bool Fits(RemoteSegment segment, in BatchHeader batch, long earliest)
+    {
+        var epoch = Lineage.At(segment.Epochs, batch.LastOffset.Value).Epoch;
+        return batch.BaseOffset.Value >= earliest && batch.BaseOffset.Value < segment.NextOffset && batch.NextOffset.Value <= segment.NextOffset
+            && (epoch == LeaderEpoch.None || batch.Magic < BatchHeader.MagicLatest || batch.PartitionLeaderEpoch == epoch);
+    }
+}

@@ -1,0 +1,199 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text.Json;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Objects;
+
+/// <summary>The parts of the `.indexes` object, in their order there.</summary>
+internal enum IndexKind
+{
+    Offset,
+    Timestamp,
+    ProducerSnapshot,
+    LeaderEpoch,
+    Transaction,
+}
+
+/// <summary>A range of an object.</summary>
+/// <param name="Position">Where it begins.</param>
+/// <param name="Length">Its bytes.</param>
+/// <param name="Checksum">CRC-32C; null in segments that Apache Kafka copied.</param>
+internal readonly record struct IndexRange(int Position, int Length, uint? Checksum);
+
+/// <summary>Whole batches of a `.log` object: the unit of reading and caching.</summary>
+/// <param name="Position">Where the first batch begins.</param>
+/// <param name="Length">Their bytes.</param>
+/// <param name="Offset">No earlier block has this offset or a later one.</param>
+/// <param name="Checksum">CRC-32C, seeded by <see cref="Seed"/>; null in segments that Apache Kafka copied.</param>
+internal readonly record struct BlockRange(int Position, int Length, long Offset, uint? Checksum)
+{
+    /// <summary>Large enough that request latency does not limit a consumer, small enough for dozens to be cached.</summary>
+    public const int TargetBytes = 4 << 20;
+
+    /// <summary>Makes the checksum cover the offset, which decides whether the block is skipped.</summary>
+    public static uint Seed(long offset) => unchecked((uint)offset ^ (uint)(offset >> 32));
+}
+
+/// <summary>The `.rsm-manifest` object of Aiven's plugin: where the indexes are, and whether the segment was transformed.</summary>
+/// <remarks>
+/// Ottla adds checksums under `remoteLogSegmentMetadata`, the only place where the plugin ignores unknown fields. They cover what batch
+/// checksums do not: offsets, leader epochs, the indexes, and that the bytes are from this segment.
+/// </remarks>
+/// <param name="Indexes">By <see cref="IndexKind"/>; a missing transaction index is empty.</param>
+/// <param name="Blocks">Null in segments that Apache Kafka copied.</param>
+internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Blocks)
+{
+    private const string Checksums = "ottlaChecksums";
+
+    private static readonly string[] _indexNames = ["offset", "timestamp", "producerSnapshot", "leaderEpoch", "transaction"];
+
+    /// <exception cref="RemoteStorageException">It is invalid, of another segment, or describes a segment that Ottla cannot read.</exception>
+    public static SegmentManifest Parse(ReadOnlyMemory<byte> json, RemoteSegment segment)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            return Read(document.RootElement, segment);
+        }
+        catch (Exception invalid) when (invalid is JsonException or KeyNotFoundException or InvalidOperationException or FormatException
+            or IndexOutOfRangeException or OverflowException)
+        {
+            throw new RemoteStorageException($"the manifest of segment {segment} is invalid: {invalid.Message.TrimEnd('.')}");
+        }
+    }
+
+    public byte[] Format(RemoteSegment segment, int chunkBytes)
+    {
+        var output = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(output))
+        {
+            json.WriteStartObject();
+            json.WriteString("version", "1");
+            json.WriteStartObject("chunkIndex");
+            json.WriteString("type", "fixed");
+            json.WriteNumber("originalChunkSize", chunkBytes);
+            json.WriteNumber("originalFileSize", segment.Bytes);
+            json.WriteNumber("transformedChunkSize", chunkBytes);
+            json.WriteNumber("finalTransformedChunkSize", segment.Bytes == 0 ? 0 : (segment.Bytes - 1) % chunkBytes + 1);
+            json.WriteEndObject();
+            WriteIndexes(json);
+            json.WriteBoolean("compression", false);
+            json.WriteStartObject("remoteLogSegmentMetadata");
+            WriteSegment(json, segment);
+            WriteChecksums(json);
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+
+        return output.WrittenSpan.ToArray();
+    }
+
+    private static SegmentManifest Read(JsonElement root, RemoteSegment segment)
+    {
+        var transformation = root.TryGetProperty("encryption", out var encryption) && encryption.ValueKind != JsonValueKind.Null ? "encrypted (encryption.enabled)"
+            : root.GetProperty("compression").GetBoolean() ? "compressed (compression.enabled)"
+            : null;
+        if (transformation is not null)
+            throw new RemoteStorageException($"segment {segment} was {transformation} by Aiven's plugin, and Ottla cannot read it. Let Apache Kafka lead this partition");
+        if (root.GetProperty("version").GetString() != "1") throw new FormatException("Its version is unknown.");
+        if (root.GetProperty("chunkIndex").GetProperty("originalFileSize").GetInt32() != segment.Bytes) throw new FormatException("It has another size.");
+        JsonElement? checksums = null;
+        if (root.TryGetProperty("remoteLogSegmentMetadata", out var metadata) && metadata.ValueKind == JsonValueKind.Object)
+        {
+            if (metadata.TryGetProperty("remoteLogSegmentId", out var id) && id.GetProperty("id").GetString() != segment.Id.ToString())
+                throw new FormatException("It belongs to another segment.");
+            if (metadata.TryGetProperty(Checksums, out var found)) checksums = found;
+        }
+
+        var indexes = new IndexRange[_indexNames.Length];
+        for (var kind = 0; kind < indexes.Length; kind++)
+        {
+            var range = root.GetProperty("segmentIndexes").GetProperty(_indexNames[kind]);
+            var (position, length) = range.ValueKind == JsonValueKind.Null ? (0, 0) : (range.GetProperty("position").GetInt32(), range.GetProperty("size").GetInt32());
+            if (position < 0 || length < 0) throw new FormatException("An index has a negative position or size.");
+            indexes[kind] = new(position, length, checksums?.GetProperty("indexes")[kind].GetUInt32());
+        }
+
+        return new(indexes, checksums is { } own ? ReadBlocks(own.GetProperty("blocks"), segment) : null);
+    }
+
+    private static BlockRange[] ReadBlocks(JsonElement table, RemoteSegment segment)
+    {
+        var (blocks, position) = (new List<BlockRange>(), 0);
+        foreach (var row in table.EnumerateArray())
+        {
+            var block = new BlockRange(position, row[0].GetInt32(), row[1].GetInt64(), row[2].GetUInt32());
+            if (block.Length <= 0 || (blocks is [.., var last] && block.Offset <= last.Offset)) throw new FormatException("Its blocks are out of order.");
+            blocks.Add(block);
+            position = checked(position + block.Length);
+        }
+
+        return position == segment.Bytes ? [.. blocks] : throw new FormatException("Its blocks do not add up to the segment.");
+    }
+
+    private static void WriteSegment(Utf8JsonWriter json, RemoteSegment segment)
+    {
+        json.WriteStartObject("remoteLogSegmentId");
+        json.WriteStartObject("topicIdPartition");
+        json.WriteString("topicId", segment.Partition.TopicId.ToString());
+        json.WriteStartObject("topicPartition");
+        json.WriteString("topic", segment.Topic);
+        json.WriteNumber("partition", segment.Partition.Partition);
+        json.WriteEndObject();
+        json.WriteEndObject();
+        json.WriteString("id", segment.Id.ToString());
+        json.WriteEndObject();
+        json.WriteNumber("startOffset", segment.BaseOffset);
+        json.WriteNumber("endOffset", segment.NextOffset - 1);
+        json.WriteNumber("maxTimestampMs", segment.MaxTimestampMs);
+        json.WriteNumber("brokerId", segment.BrokerId);
+        json.WriteNumber("eventTimestampMs", segment.StartedMs);
+        json.WriteStartObject("segmentLeaderEpochs");
+        foreach (var (epoch, start) in segment.Epochs) json.WriteNumber(epoch.Value.ToString(CultureInfo.InvariantCulture), start.Value);
+        json.WriteEndObject();
+    }
+
+    private void WriteIndexes(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("segmentIndexes");
+        for (var kind = 0; kind < Indexes.Length; kind++)
+        {
+            if ((IndexKind)kind == IndexKind.Transaction && Indexes[kind].Length == 0)
+            {
+                json.WriteNull(_indexNames[kind]);
+                continue;
+            }
+
+            json.WriteStartObject(_indexNames[kind]);
+            json.WriteNumber("position", Indexes[kind].Position);
+            json.WriteNumber("size", Indexes[kind].Length);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndObject();
+    }
+
+    private void WriteChecksums(Utf8JsonWriter json)
+    {
+        Invariant.That(Blocks is not null);
+        json.WriteStartObject(Checksums);
+        json.WriteStartArray("indexes");
+        foreach (var index in Indexes) json.WriteNumberValue(index.Checksum!.Value);
+        json.WriteEndArray();
+        json.WriteStartArray("blocks");
+        foreach (var block in Blocks)
+        {
+            json.WriteStartArray();
+            json.WriteNumberValue(block.Length);
+            json.WriteNumberValue(block.Offset);
+            json.WriteNumberValue(block.Checksum!.Value);
+            json.WriteEndArray();
+        }
+
+        json.WriteEndArray();
+        json.WriteEndObject();
+    }
+}

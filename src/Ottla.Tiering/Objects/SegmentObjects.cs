@@ -1,0 +1,108 @@
+using System.Buffers;
+using Ottla.Configuration.Settings;
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Tiering;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Objects;
+
+/// <summary>Writes, reads and deletes the objects of segments. What it returns is validated. Any thread.</summary>
+/// <remarks>Bytes that no checksum covers, in segments that Apache Kafka copied, are read twice and compared.</remarks>
+/// <param name="store">Where the objects are.</param>
+/// <param name="settings">For keys and manifests.</param>
+/// <param name="readBytesMax">The largest block or index that fits into memory.</param>
+internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings settings, int readBytesMax)
+{
+    /// <summary>The manifest of a 2 GiB segment has about 40 KB.</summary>
+    private const int ManifestBytesMax = 512 << 10;
+
+    /// <summary>Uploads the manifest last and reads it back, which shows that this broker may read what it writes.</summary>
+    public async Task Upload(RemoteSegment segment, ClosedSegment local, BlockRange[] blocks, CancellationToken cancellation)
+    {
+        ReadOnlyMemory<byte>[] parts = [local.OffsetIndex, local.TimeIndex, local.Producers, LeaderEpochCheckpoint.Format(local.Epochs), local.TransactionIndex];
+        var (indexes, ranges) = (new ArrayBufferWriter<byte>(parts.Sum(static part => part.Length)), new IndexRange[parts.Length]);
+        for (var kind = 0; kind < parts.Length; kind++)
+        {
+            ranges[kind] = new(indexes.WrittenCount, parts[kind].Length, Crc32C.Compute(parts[kind].Span));
+            indexes.Write(parts[kind].Span);
+        }
+
+        var keys = KeysOf(segment);
+        var manifest = new SegmentManifest(ranges, blocks).Format(segment, settings.ChunkBytes);
+        await store.Put(keys.Log, new(local.File, local.Bytes), cancellation).ConfigureAwait(false);
+        await store.Put(keys.Indexes, new(indexes.WrittenMemory), cancellation).ConfigureAwait(false);
+        await store.Put(keys.Manifest, new(manifest), cancellation).ConfigureAwait(false);
+        var stored = await ReadManifestBytes(keys, cancellation).ConfigureAwait(false);
+        if (!stored.AsSpan().SequenceEqual(manifest)) throw new RemoteStorageException($"the store returned wrong bytes for {keys.Manifest}, which was just written");
+    }
+
+    public async Task Delete(RemoteSegment segment, CancellationToken cancellation)
+    {
+        var keys = KeysOf(segment);
+        foreach (var key in (string[])[keys.Manifest, keys.Indexes, keys.Log]) await store.Delete(key, cancellation).ConfigureAwait(false);
+    }
+
+    public async Task<SegmentManifest> ReadManifest(RemoteSegment segment, CancellationToken cancellation)
+    {
+        var keys = KeysOf(segment);
+        var bytes = await ReadManifestBytes(keys, cancellation).ConfigureAwait(false);
+        var manifest = SegmentManifest.Parse(bytes, segment);
+        if (manifest.Blocks is not null) return manifest;
+        var again = await ReadManifestBytes(keys, cancellation).ConfigureAwait(false);
+        return again.AsSpan().SequenceEqual(bytes) ? manifest : throw Changed(keys.Manifest);
+    }
+
+    public async Task<BlockRange[]> ReadBlockRanges(RemoteSegment segment, SegmentManifest manifest, CancellationToken cancellation)
+    {
+        var blocks = manifest.Blocks ?? SegmentBlocks.OfIndex(segment, await ReadIndex(segment, manifest, IndexKind.Offset, cancellation).ConfigureAwait(false));
+        foreach (var block in blocks) CheckSize(segment, block.Length);
+        return blocks;
+    }
+
+    public async Task<byte[]> ReadIndex(RemoteSegment segment, SegmentManifest manifest, IndexKind kind, CancellationToken cancellation)
+    {
+        var (range, key) = (manifest.Indexes[(int)kind], KeysOf(segment).Indexes);
+        CheckSize(segment, range.Length);
+        var bytes = new byte[range.Length];
+        var expected = range.Checksum ?? await ReadChecksum().ConfigureAwait(false);
+        return await ReadChecksum().ConfigureAwait(false) == expected ? bytes : throw Changed(key);
+
+        async Task<uint> ReadChecksum() =>
+            bytes.Length == 0 || await store.Read(key, range.Position, bytes, cancellation).ConfigureAwait(false) == bytes.Length
+                ? Crc32C.Compute(bytes)
+                : throw new RemoteStorageException($"the object {key} is too short");
+    }
+
+    /// <summary>Fills a buffer of the block's length. After a failure the buffer must not be reused.</summary>
+    public async Task<BlockContents> ReadBlock(RemoteSegment segment, BlockRange range, Memory<byte> buffer, CancellationToken cancellation)
+    {
+        var key = KeysOf(segment).Log;
+        var count = await store.Read(key, range.Position, buffer, cancellation).ConfigureAwait(false);
+        var contents = SegmentBlocks.Validate(segment, range, buffer.Span[..count]);
+        if (contents.IsProven) return contents;
+        var first = Crc32C.Compute(buffer.Span);
+        count = await store.Read(key, range.Position, buffer, cancellation).ConfigureAwait(false);
+        return count == buffer.Length && Crc32C.Compute(buffer.Span) == first ? contents : throw Changed(key);
+    }
+
+    private static RemoteStorageException Changed(string key) => new($"the store returned wrong bytes for {key}");
+
+    private ObjectKeys KeysOf(RemoteSegment segment) => ObjectKeys.Of(segment, settings.KeyPrefix);
+
+    private void CheckSize(RemoteSegment segment, int bytes)
+    {
+        if (bytes > readBytesMax)
+            throw new RemoteStorageException($"segment {segment} has a part of {bytes} bytes, and this broker's memory limit allows {readBytesMax}");
+    }
+
+    private async Task<byte[]> ReadManifestBytes(ObjectKeys keys, CancellationToken cancellation)
+    {
+        // Not returned to the pool after a failure: the store may still write to it.
+        var buffer = ArrayPool<byte>.Shared.Rent(ManifestBytesMax);
+        var bytes = buffer[..await store.Read(keys.Manifest, 0, buffer, cancellation).ConfigureAwait(false)];
+        ArrayPool<byte>.Shared.Return(buffer);
+        return bytes;
+    }
+}

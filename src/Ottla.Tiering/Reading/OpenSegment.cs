@@ -1,0 +1,90 @@
+using Ottla.Log;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Reading;
+
+/// <summary>The blocks of a segment. It learns where each ends as they are loaded.</summary>
+internal sealed class BlockTable(BlockRange[] ranges)
+{
+    private readonly long[] _ends = new long[ranges.Length];
+
+    public BlockRange[] Ranges => ranges;
+
+    /// <summary>The first block that may have records at or after an offset; the number of blocks if there is none.</summary>
+    public int Find(long offset)
+    {
+        var index = Math.Max(0, Search.FirstAbove(ranges, offset, static range => range.Offset) - 1);
+        while (index < ranges.Length && Volatile.Read(ref _ends[index]) is > 0 and var end && end <= offset) index++;
+        return index;
+    }
+
+    public void NoteEnd(int index, long nextOffset) => Volatile.Write(ref _ends[index], nextOffset);
+}
+
+/// <summary>A remote segment that is being read. Thread-safe; no call waits: what is missing is loaded, and then the readers are woken.</summary>
+internal sealed class OpenSegment : IBlockSource
+{
+    private readonly ReadContext _context;
+    private readonly RemoteSegment _segment;
+    private readonly Action _wake;
+    private readonly BackgroundValue<BlockTable> _blocks;
+    private readonly BackgroundValue<Aborts> _aborts;
+
+    public OpenSegment(ReadContext context, RemoteSegment segment, Action wake)
+    {
+        (_context, _segment, _wake) = (context, segment, wake);
+        _blocks = new(context.Host, wake, Failed);
+        _aborts = new(context.Host, wake, Failed);
+    }
+
+    public Uuid SegmentId => _segment.Id;
+
+    /// <summary>For the owner, which closes segments that are no longer read.</summary>
+    public long UsedMs { get; set; }
+
+    public BlockTable? Blocks => _blocks.Get(() => _context.ReadIndexes(async () =>
+    {
+        var manifest = await _context.Objects.ReadManifest(_segment, _context.Stopping).ConfigureAwait(false);
+        return new BlockTable(await _context.Objects.ReadBlockRanges(_segment, manifest, _context.Stopping).ConfigureAwait(false));
+    }, _context.Stopping));
+
+    /// <summary>The aborted transactions with records in the segment; null if they are not loaded yet.</summary>
+    /// <param name="log">The replica, whose last stable offset is at least <paramref name="end"/>.</param>
+    /// <param name="end">Where the segment stops being part of that replica's history.</param>
+    public AbortedTransaction[]? Aborted(PartitionLog log, long end)
+    {
+        // An unclean election can change how a transaction ended.
+        var epoch = log.LatestEpoch;
+        var aborts = _aborts.Get(() => _context.ReadIndexes(
+            async () => new Aborts(epoch, end, await RemoteAborts.Collect(_context, log, _segment, end).ConfigureAwait(false)), _context.Stopping));
+        if (aborts is null || (aborts.Epoch == epoch && aborts.End == end)) return aborts?.Transactions;
+        _aborts.Invalidate();
+        return null;
+    }
+
+    public async Task<BlockContents?> Load(BlockRange range, Memory<byte> buffer)
+    {
+        try
+        {
+            _context.Activity.Requested(_segment.Topic, RemoteOperation.Fetch);
+            return await _context.Objects.ReadBlock(_segment, range, buffer, _context.Stopping).ConfigureAwait(false);
+        }
+        catch (RemoteStorageException failure)
+        {
+            // The table may be what was wrong. Loading it again also delays the retry.
+            _blocks.Invalidate();
+            Failed(failure);
+            return null;
+        }
+    }
+
+    public void Loaded() => _wake();
+
+    private void Failed(Exception failure) => _context.Activity.Failed(new(_segment.Topic, _segment.Partition.Partition), RemoteOperation.Fetch, failure);
+
+    private sealed record Aborts(LeaderEpoch Epoch, long End, AbortedTransaction[] Transactions);
+}

@@ -1,0 +1,190 @@
+using Ottla.Log;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Reading;
+
+/// <summary>A read of offsets below the local log start.</summary>
+/// <param name="From">The batch that contains this offset comes first.</param>
+/// <param name="MaxBytes">The limit for the records.</param>
+/// <param name="UpTo">The high watermark or the last stable offset.</param>
+/// <param name="AtLeastOneBatch">The first batch is returned even if it is larger than the limit.</param>
+/// <param name="IsCommitted">The reader needs the aborted transactions.</param>
+public readonly record struct RemoteRequest(Offset From, int MaxBytes, Offset UpTo, bool AtLeastOneBatch, bool IsCommitted)
+{
+    /// <summary>An offset lookup: no read-ahead and no quota.</summary>
+    internal bool IsLookup { get; init; }
+}
+
+/// <summary>What a remote read found.</summary>
+/// <param name="Records">To be disposed by the caller; null if there are none yet.</param>
+/// <param name="NextOffset">Where to continue. Without records it is above the requested offset if compaction left a gap there.</param>
+/// <param name="Aborted">The aborted transactions among the records.</param>
+/// <param name="IsPending">Records are being loaded, and the replica's fetches are woken when they have arrived.</param>
+public readonly record struct RemoteSlice(RemoteRecords? Records, Offset NextOffset, IReadOnlyList<AbortedTransaction> Aborted, bool IsPending = false);
+
+/// <summary>Reads one partition's remote segments. Any thread.</summary>
+/// <remarks>
+/// A read never waits and never fails: it returns what is cached, and starts to load what is not. While the store is slow or broken, a
+/// consumer of old records gets empty responses, and no thread or other partition waits with it.
+/// </remarks>
+internal sealed class RemoteReader
+{
+    private const int BlocksAhead = 3;
+    private const int UnusedMs = 30_000;
+
+    /// <summary>More segments than consumers read at once. It bounds the tables and transaction lists that a fast consumer leaves behind.</summary>
+    private const int OpenMax = 64;
+
+    private readonly ReadContext _context;
+    private readonly PartitionKey _key;
+    private readonly TopicPartition _name;
+    private readonly IReplica _replica;
+    private readonly Action<int> _served;
+    private readonly Dictionary<Uuid, OpenSegment> _open = [];
+    private readonly BackgroundValue<SegmentList> _refresh;
+    private TaskCompletionSource? _arrival;
+
+    public RemoteReader(ReadContext context, PartitionKey key, TopicPartition name, IReplica replica)
+    {
+        (_context, _key, _name, _replica, _served) = (context, key, name, replica, Served);
+        _refresh = new(context.Host, Wake, failure => context.Activity.Failed(name, RemoteOperation.Fetch, failure));
+    }
+
+    /// <summary>Completes when something has been loaded. Take it before the read that finds nothing.</summary>
+    public Task NextArrival
+    {
+        get
+        {
+            lock (_open) return (_arrival ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    public RemoteSlice Read(PartitionLog log, in RemoteRequest request)
+    {
+        var (from, lineage, segments) = (request.From.Value, Lineage.Of(log), _context.Metadata.Catalog.Of(_key));
+        if (!request.IsLookup && _context.Quota.HeldForMs(_context.Host.Settings().FetchBytesPerSecond) > 0) return Nothing(from, isPending: false);
+        while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
+        {
+            if (segments.Find(from, lineage) is not { } part) return Refresh(log, from);
+            var open = Open(part.Segment);
+            if (open.Blocks is not { } table) return Nothing(from);
+            var index = table.Find(from);
+            if (index < table.Ranges.Length)
+            {
+                var block = _context.Cache.Pin(open, table.Ranges[index]);
+                if (!request.IsLookup) ReadAhead(log, segments, lineage, part, index);
+                if (block is null) return Nothing(from);
+                table.NoteEnd(index, block.Contents!.Batches[^1].NextOffset);
+                var slice = Slice(log, open, part, block, request);
+                if (slice?.Records is null) _context.Cache.Unpin(block, isConsumed: slice is null ? true : null);
+                if (slice is { } found) return found;
+                if (table.Find(from) > index) continue;
+            }
+
+            from = part.End;
+        }
+
+        return Nothing(from, isPending: false);
+    }
+
+    /// <summary>Closes segments that have not been read for a while.</summary>
+    public void Trim()
+    {
+        var now = _context.Host.Time.MonotonicMs();
+        lock (_open)
+        {
+            foreach (var open in _open.Values.Where(open => now - open.UsedMs >= UnusedMs).ToArray()) _open.Remove(open.SegmentId);
+        }
+    }
+
+    private static RemoteSlice Nothing(long from, bool isPending = true) => new(null, new(from), [], isPending);
+
+    /// <summary>Null if the block has no record of the part.</summary>
+    private RemoteSlice? Slice(PartitionLog log, OpenSegment open, SegmentPart part, CachedBlock block, in RemoteRequest request)
+    {
+        var batches = block.Contents!.Batches;
+        var first = Search.FirstAbove(batches, part.From, static batch => batch.NextOffset);
+        if (first == batches.Count || batches[first].NextOffset > part.End) return null;
+        var start = first == 0 ? 0 : batches[first - 1].Position;
+        var readable = Search.FirstAbove(batches, Math.Min(part.End, request.UpTo.Value), static batch => batch.NextOffset);
+        var fitting = Search.FirstAbove(batches, (long)start + request.MaxBytes, static batch => batch.Position);
+        var end = Math.Min(readable, request.AtLeastOneBatch ? Math.Max(fitting, first + 1) : fitting);
+        if (end <= first) return Nothing(part.From, isPending: false);
+        var last = batches[end - 1];
+        AbortedTransaction[] aborted = [];
+        if (request.IsCommitted && block.Contents.HasTransactions)
+        {
+            // The list is made once for the whole segment, so all of its transactions must have ended on this replica.
+            if (request.UpTo.Value < part.End) return Nothing(part.From, isPending: false);
+            if (open.Aborted(log, part.End) is not { } all) return Nothing(part.From);
+            Invariant.That(BatchHeader.TryRead(block.Buffer.AsSpan(start, last.Position - start), out var header));
+            aborted = Array.FindAll(all, transaction => transaction.LastOffset >= header.BaseOffset && transaction.FirstOffset.Value < last.NextOffset);
+        }
+
+        return new(new(_context.Cache, block, start, last.Position - start, _served), new(last.NextOffset), aborted);
+    }
+
+    private void ReadAhead(PartitionLog log, SegmentList segments, in Lineage lineage, SegmentPart part, int index)
+    {
+        for (var left = BlocksAhead; left > 0;)
+        {
+            var open = Open(part.Segment);
+            if (open.Blocks is not { } table) return;
+            for (index++; index < table.Ranges.Length && left > 0; index++, left--)
+            {
+                if (!_context.Cache.ReadAhead(open, table.Ranges[index])) return;
+            }
+
+            if (part.End >= log.LocalLogStartOffset.Value || segments.Find(part.End, lineage) is not { } next) return;
+            (part, index) = (next, -1);
+        }
+    }
+
+    /// <summary>No known segment has the offset. Usually this broker has not read the latest metadata yet.</summary>
+    private RemoteSlice Refresh(PartitionLog log, long offset)
+    {
+        _refresh.Invalidate();
+        _refresh.Get(async () =>
+        {
+            var segments = await _context.Metadata.Sync(_key, _context.Stopping).ConfigureAwait(false);
+            return segments.Find(offset, Lineage.Of(log)) is not null || offset < log.LogStartOffset.Value ? segments
+                : throw new RemoteStorageException($"{TieringHost.MetadataTopicName} lists no segment with offset {offset}");
+        });
+        return Nothing(offset);
+    }
+
+    private OpenSegment Open(RemoteSegment segment)
+    {
+        lock (_open)
+        {
+            if (!_open.TryGetValue(segment.Id, out var open))
+            {
+                if (_open.Count == OpenMax) _open.Remove(_open.Values.MinBy(static other => other.UsedMs)!.SegmentId);
+                _open[segment.Id] = open = new(_context, segment, Wake);
+            }
+
+            open.UsedMs = _context.Host.Time.MonotonicMs();
+            return open;
+        }
+    }
+
+    private void Served(int bytes)
+    {
+        _context.Quota.Spend(bytes, _context.Host.Settings().FetchBytesPerSecond);
+        _context.Activity.Transferred(_name.Topic, RemoteOperation.Fetch, bytes);
+    }
+
+    private void Wake()
+    {
+        TaskCompletionSource? arrival;
+        lock (_open) (arrival, _arrival) = (_arrival, null);
+        arrival?.SetResult();
+        _replica.WakeFetches();
+    }
+}

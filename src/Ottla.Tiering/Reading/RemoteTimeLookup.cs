@@ -1,0 +1,127 @@
+using System.Buffers.Binary;
+using Ottla.Log;
+using Ottla.Log.Reading;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Reading;
+
+/// <summary>Looks up offsets by time in both tiers of one partition.</summary>
+/// <remarks>Throws <see cref="RemoteStorageException"/> if an index cannot be read, and what the local lookup throws.</remarks>
+internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, RemoteReader reader)
+{
+    /// <summary>A failed load wakes nobody, so a lookup reads again after this time.</summary>
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>The first record whose timestamp is at least the given one.</summary>
+    public async Task<TimestampedOffset?> FirstAtOrAfter(PartitionLog log, long timestampMs, CancellationToken cancellation)
+    {
+        for (var searched = 0L; ;)
+        {
+            var localStart = log.LocalLogStartOffset.Value;
+            foreach (var part in await Parts(log, searched, localStart, cancellation).ConfigureAwait(false))
+            {
+                if (part.Segment.MaxTimestampMs >= timestampMs && await FindIn(log, part, timestampMs, cancellation).ConfigureAwait(false) is { } found)
+                    return found;
+            }
+
+            var local = log.OffsetForTimestamp(timestampMs);
+
+            // Otherwise local retention deleted segments during the search.
+            if (log.LocalLogStartOffset.Value == localStart) return local;
+            searched = localStart;
+        }
+    }
+
+    /// <summary>The first record with the largest timestamp.</summary>
+    public async Task<TimestampedOffset?> WithMaxTimestamp(PartitionLog log, CancellationToken cancellation)
+    {
+        var best = log.MaxTimestampOffset();
+        var parts = await Parts(log, 0, log.LocalLogStartOffset.Value, cancellation).ConfigureAwait(false);
+
+        // A segment's maximum can be that of a deleted record, or a file time, so the next best is tried if no record has it.
+        foreach (var part in parts.OrderByDescending(static part => part.Segment.MaxTimestampMs))
+        {
+            if (part.Segment.MaxTimestampMs < best?.TimestampMs) break;
+            if (await FindIn(log, part, part.Segment.MaxTimestampMs, cancellation).ConfigureAwait(false) is { } found) return found;
+        }
+
+        return best;
+    }
+
+    /// <summary>The offset at which to start searching, from the time index.</summary>
+    private static long OffsetBefore(ReadOnlySpan<byte> index, long baseOffset, long timestampMs)
+    {
+        var offset = baseOffset;
+        for (; index.Length >= TimeIndex.EntryBytes && BinaryPrimitives.ReadInt64BigEndian(index) <= timestampMs; index = index[TimeIndex.EntryBytes..])
+            offset = Math.Max(offset, baseOffset + BinaryPrimitives.ReadInt32BigEndian(index[sizeof(long)..]));
+        return offset;
+    }
+
+    private static TimestampedOffset? FindIn(ReadOnlySpan<byte> batches, long timestampMs, long from, int decompressedBytesMax)
+    {
+        for (var batch = new BatchReader(batches); batch.Next();)
+        {
+            if (batch.Header.MaxTimestamp >= timestampMs && TimeLookup.FirstRecord(batch.Header, batch.Current, timestampMs, from, decompressedBytesMax) is { } found)
+                return found;
+        }
+
+        return null;
+    }
+
+    /// <summary>The copies of the offsets from the log start, but at least <paramref name="from"/>, up to <paramref name="end"/>.</summary>
+    private async Task<List<SegmentPart>> Parts(PartitionLog log, long from, long end, CancellationToken cancellation)
+    {
+        return Covering(context.Metadata.Catalog.Of(key))
+            ?? Covering(await context.Metadata.Sync(key, cancellation).ConfigureAwait(false))
+            ?? throw new RemoteStorageException($"{TieringHost.MetadataTopicName} does not list segments for all offsets below {end}");
+
+        List<SegmentPart>? Covering(SegmentList segments)
+        {
+            var start = Math.Max(from, log.LogStartOffset.Value);
+            List<SegmentPart> parts =
+                [.. segments.Chain(start, Lineage.Of(log)).TakeWhile(part => part.From < end).Select(part => part with { End = Math.Min(part.End, end) })];
+            return start >= end || (parts is [.., var last] && last.End == end) ? parts : null;
+        }
+    }
+
+    private async Task<TimestampedOffset?> FindIn(PartitionLog log, SegmentPart part, long timestampMs, CancellationToken cancellation)
+    {
+        var from = await context.ReadIndexes(async () =>
+        {
+            var manifest = await context.Objects.ReadManifest(part.Segment, cancellation).ConfigureAwait(false);
+            var index = await context.Objects.ReadIndex(part.Segment, manifest, IndexKind.Timestamp, cancellation).ConfigureAwait(false);
+            return Math.Max(part.From, OffsetBefore(index, part.Segment.BaseOffset, timestampMs));
+        }, cancellation).ConfigureAwait(false);
+        while ((from = Math.Max(from, log.LogStartOffset.Value)) < part.End)
+        {
+            var arrival = reader.NextArrival;
+            var slice = reader.Read(log, new(new(from), int.MaxValue, new(part.End), AtLeastOneBatch: true, IsCommitted: false) { IsLookup = true });
+            if (slice.Records is { } records)
+            {
+                using (records)
+                {
+                    records.MarkConsumed();
+                    if (FindIn(records.Span, timestampMs, Math.Max(part.From, log.LogStartOffset.Value), log.Settings.DecompressedBytesMax) is { } found) return found;
+                }
+            }
+            else if (slice.IsPending)
+            {
+                await Task.WhenAny(arrival, Task.Delay(_retryPause, context.Host.Time, cancellation)).ConfigureAwait(false);
+            }
+            else if (slice.NextOffset.Value <= from)
+            {
+                return null;
+            }
+
+            cancellation.ThrowIfCancellationRequested();
+            from = slice.NextOffset.Value;
+        }
+
+        return null;
+    }
+}

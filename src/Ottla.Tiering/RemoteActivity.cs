@@ -1,0 +1,98 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+using Ottla.Runtime.Logging;
+
+namespace Ottla.Tiering;
+
+/// <summary>The operations that Kafka's tiered storage metrics count.</summary>
+public enum RemoteOperation
+{
+    Copy,
+    Fetch,
+    Delete,
+
+    /// <summary>A follower loads leader epochs and producers from remote storage.</summary>
+    Restore,
+}
+
+/// <summary>Requests, errors and bytes of each operation, for one topic or the whole broker. Thread-safe.</summary>
+public sealed class RemoteCounters
+{
+    private const int Operations = 4;
+
+    private readonly long[] _counts = new long[3 * Operations];
+
+    internal enum Kind
+    {
+        Requests,
+        Errors,
+        Bytes,
+    }
+
+    public long Requests(RemoteOperation operation) => Volatile.Read(ref At(Kind.Requests, operation));
+
+    public long Errors(RemoteOperation operation) => Volatile.Read(ref At(Kind.Errors, operation));
+
+    public long Bytes(RemoteOperation operation) => Volatile.Read(ref At(Kind.Bytes, operation));
+
+    internal void Add(Kind kind, RemoteOperation operation, long count) => Interlocked.Add(ref At(kind, operation), count);
+
+    private ref long At(Kind kind, RemoteOperation operation) => ref _counts[(int)kind * Operations + (int)operation];
+}
+
+/// <summary>Counts what tiered storage does, and logs its failures at a readable rate. Thread-safe.</summary>
+public sealed class RemoteActivity
+{
+    private static readonly TimeSpan _logPause = TimeSpan.FromSeconds(30);
+
+    private readonly SharedTable<string, RemoteCounters> _byTopic = new(StringComparer.Ordinal);
+    private readonly ILogger _log;
+    private readonly SparseLog[] _failures;
+    private readonly SparseLog _metadataFailures;
+
+    internal RemoteActivity(TimeProvider time, ILogger log)
+    {
+        _log = log;
+        _failures = [new(time, _logPause), new(time, _logPause), new(time, _logPause), new(time, _logPause)];
+        _metadataFailures = new(time, _logPause);
+    }
+
+    public RemoteCounters Total { get; } = new();
+
+    public RemoteCounters? Of(string topic) => _byTopic.GetValueOrDefault(topic);
+
+    internal void Track(string topic) => _byTopic.GetOrAdd(topic, new RemoteCounters());
+
+    internal void Forget(string topic) => _byTopic.TryRemove(topic, out _);
+
+    internal void Requested(string topic, RemoteOperation operation) => Add(topic, RemoteCounters.Kind.Requests, operation, 1);
+
+    internal void Transferred(string topic, RemoteOperation operation, long bytes) => Add(topic, RemoteCounters.Kind.Bytes, operation, bytes);
+
+    internal void Failed(TopicPartition partition, RemoteOperation operation, Exception failure)
+    {
+        Add(partition.Topic, RemoteCounters.Kind.Errors, operation, 1);
+        if (!_failures[(int)operation].MaySay(out var suppressed)) return;
+        var (action, consequence) = operation switch
+        {
+            RemoteOperation.Copy => ("copying to remote storage", "The local segments are kept, and the copy is retried"),
+            RemoteOperation.Fetch => ("reading from remote storage", "Consumers of these offsets wait, and the read is retried"),
+            RemoteOperation.Delete => ("deleting from remote storage", "The deletion is retried"),
+            _ => ("starting this replica from remote storage", "It stays out of the ISR, and retries"),
+        };
+        TieringMessages.Failed(_log, partition.ToString(), action, failure.Message.TrimEnd('.'), consequence, suppressed);
+    }
+
+    internal void MetadataFailed(string action, string why)
+    {
+        if (_metadataFailures.MaySay(out var suppressed))
+            TieringMessages.Failed(_log, TieringHost.MetadataTopicName, action, why.TrimEnd('.'), "Local segments are kept; retrying", suppressed);
+    }
+
+    private void Add(string topic, RemoteCounters.Kind kind, RemoteOperation operation, long count)
+    {
+        Total.Add(kind, operation, count);
+        Of(topic)?.Add(kind, operation, count);
+    }
+}

@@ -1,0 +1,176 @@
+using System.Globalization;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+using Ottla.Tiering.Leading;
+using Ottla.Tiering.Metadata;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Reading;
+using Ottla.Tiering.Segments;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering;
+
+/// <summary>Tiered storage on one broker (KIP-405): it keeps the segment metadata current, and starts the copies and deletions that are due.</summary>
+/// <remarks>
+/// One asynchronous loop owns the task tables. Each partition has at most one copy task and one deletion task, which can outlast many
+/// intervals. Nothing here holds a log's lock while it waits for the store.
+/// </remarks>
+public sealed class RemoteLogManager : IAsyncDisposable
+{
+    private const int DiskThreads = 4;
+    private const short ReplicationFactorDefault = 3;
+
+    /// <summary>The first copies need not wait a whole interval for the metadata topic or its leaders.</summary>
+    private const long RetryMsMax = 2_000;
+
+    private readonly TieringHost _host;
+    private readonly TimedStore _store;
+    private readonly RemoteMetadata _metadata;
+    private readonly ReadContext _reading;
+    private readonly LeaderContext _leading;
+    private readonly DeletedTopics _deleted;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Dictionary<PartitionKey, Task> _copying = [];
+    private readonly Dictionary<PartitionKey, Task> _deleting = [];
+    private Task _running = Task.CompletedTask;
+
+    /// <summary>The manager disposes the store.</summary>
+    public RemoteLogManager(TieringHost host, IObjectStore store)
+    {
+        (_host, _store) = (host, new(store, host.Time));
+        var disk = new BlockingWork("remote-copy", DiskThreads, host.Loops, host.Fault);
+        var objects = new SegmentObjects(_store, host.Settings().Store, (int)Math.Min(host.HeapBytes / 4, Array.MaxLength));
+        Activity = new(host.Time, host.Log);
+        _metadata = new(host, disk);
+        _reading = new(host, objects, _metadata, Activity, _stopping.Token);
+        _leading = new(host, objects, _metadata, Activity, disk, _stopping.Token);
+        _deleted = new(host.Self);
+    }
+
+    public RemoteActivity Activity { get; }
+
+    public long CachedBytes => _reading.Cache.Bytes;
+
+    public int WaitingReads => _reading.Cache.Waiting;
+
+    /// <summary>Makes the remote tier of a replica. Called once for each.</summary>
+    public TieredPartition Attach(Uuid topicId, TopicPartition name, IReplica replica)
+    {
+        Activity.Track(name.Topic);
+        return new(_reading, _leading, new(topicId, name.Partition), name, replica);
+    }
+
+    /// <param name="partitions">Lists the hosted replicas that have, or may still have, remote segments.</param>
+    public void Start(Func<IEnumerable<TieredPartition>> partitions) => Unawaited.Watch(_running = Run(partitions), _host.Fault);
+
+    /// <summary>The topic as it was before its deletion.</summary>
+    public void TopicDeleted(TopicImage topic)
+    {
+        if (_host.Image().Topics.Find(topic.Name) is null) Activity.Forget(topic.Name);
+        if (_metadata.Topic is not null) _deleted.Note(topic, _host.NowMs);
+    }
+
+    /// <summary>Abandons running reads and copies; the next leader repeats the copies.</summary>
+    public Task Stop() => _stopping.CancelAsync();
+
+    /// <summary>Waits for the abandoned tasks, and saves the snapshot.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await Stop().ConfigureAwait(false);
+        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([.. _copying.Values, .. _deleting.Values]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _metadata.SaveSnapshot().ConfigureAwait(false);
+        _store.Dispose();
+    }
+
+    private async Task Run(Func<IEnumerable<TieredPartition>> partitions)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        for (var failures = 0; ;)
+        {
+            failures = await Step([.. partitions()], isQuiet: failures < 2).ConfigureAwait(false) ? 0 : failures + 1;
+            var pauseMs = Math.Min(_host.Settings().TaskIntervalMs, failures > 0 ? RetryMsMax : int.MaxValue);
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _host.Time, _stopping.Token).ConfigureAwait(false);
+        }
+    }
+
+    /// <param name="partitions">The replicas here.</param>
+    /// <param name="isQuiet">Metadata errors are not logged yet: each election and each start causes some.</param>
+    /// <returns>Whether all metadata could be read.</returns>
+    private async Task<bool> Step(TieredPartition[] partitions, bool isQuiet)
+    {
+        _reading.Cache.Trim();
+        foreach (var partition in partitions) partition.Maintain();
+
+        // Leaderships first: the metadata must be read from leaders that are at least as new as they are.
+        var epochs = Array.ConvertAll(partitions, static partition => partition.Replica.LeadingEpoch);
+        if (_metadata.Topic is not { } topic)
+        {
+            if (!Array.Exists(partitions, static partition => partition.Replica.Log?.Settings.IsTiered == true)) return true;
+            await CreateMetadataTopic().ConfigureAwait(false);
+            return false;
+        }
+
+        var isComplete = true;
+        var isSynced = await _metadata.SyncAll(topic, Failed, _stopping.Token).ConfigureAwait(false);
+        foreach (var tasks in (ReadOnlySpan<Dictionary<PartitionKey, Task>>)[_copying, _deleting])
+        {
+            foreach (var done in tasks.Where(static task => task.Value.IsCompleted).ToArray()) tasks.Remove(done.Key);
+        }
+
+        foreach (var (partition, led) in partitions.Zip(epochs))
+        {
+            if (led is not { } epoch || !isSynced(partition.Key)) continue;
+            Delete(partition.Key, partition.Expire(epoch, isSynced));
+            if (!_copying.ContainsKey(partition.Key)) Unawaited.Watch(_copying[partition.Key] = partition.Copier.Run(epoch), _host.Fault);
+        }
+
+        DeleteSegmentsOfDeletedTopics(topic);
+        return isComplete;
+
+        void Failed(RemoteStorageException failure)
+        {
+            isComplete = false;
+            if (!isQuiet) Activity.MetadataFailed("reading", failure.Message);
+        }
+    }
+
+    private void DeleteSegmentsOfDeletedTopics(TopicImage metadataTopic)
+    {
+        var (image, catalog) = (_host.Image(), _metadata.Catalog);
+        var partitions = catalog.Partitions;
+        foreach (var key in partitions.Where(key => image.Topics.Find(key.TopicId) is null)) Delete(key, _deleted.ToDelete(key, catalog.Of(key), image, metadataTopic));
+        _deleted.Expire(partitions, _host.NowMs);
+    }
+
+    private void Delete(PartitionKey key, List<RemoteSegment> segments)
+    {
+        if (segments.Count > 0 && !_deleting.ContainsKey(key)) Unawaited.Watch(_deleting[key] = SegmentDeleter.Delete(_leading, segments), _host.Fault);
+    }
+
+    /// <summary>A lost record makes a remote segment unreachable, so every write is flushed and no unclean leader is elected.</summary>
+    private async Task CreateMetadataTopic()
+    {
+        var settings = _host.Settings().Store;
+        var replicas = settings.MetadataReplicationFactor ?? (short)Math.Clamp(_host.Image().Cluster.Brokers.Count, 1, ReplicationFactorDefault);
+        var result = await _host.CreateTopic(new()
+        {
+            Name = TieringHost.MetadataTopicName,
+            NumPartitions = settings.MetadataPartitions,
+            ReplicationFactor = replicas,
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "delete" },
+                new() { Name = "retention.ms", Value = settings.MetadataRetentionMs.ToString(CultureInfo.InvariantCulture) },
+                new() { Name = "retention.bytes", Value = "-1" },
+                new() { Name = "remote.storage.enable", Value = "false" },
+                new() { Name = "min.insync.replicas", Value = (settings.MetadataMinIsr ?? (replicas >= 3 ? 2 : 1)).ToString(CultureInfo.InvariantCulture) },
+                new() { Name = "unclean.leader.election.enable", Value = "false" },
+                new() { Name = "flush.messages", Value = "1" },
+            ],
+        }).WaitAsync(_stopping.Token).ConfigureAwait(false);
+        if (result.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
+            Activity.MetadataFailed("creating the topic", result.ErrorMessage ?? result.ErrorCode.ProtocolName());
+    }
+}

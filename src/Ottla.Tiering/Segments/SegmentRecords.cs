@@ -1,0 +1,95 @@
+using System.Buffers.Binary;
+using Ottla.Log.Checkpoints;
+using Ottla.Protocol.Placement;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.StorageRecords;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Tiering.Segments;
+
+/// <summary>Converts remote segments to and from the records of `__remote_log_metadata`.</summary>
+internal static class SegmentRecords
+{
+    /// <summary>The metadata partition for a partition, as Apache Kafka chooses it: murmur2 of a Java hash code of the key.</summary>
+    public static int MetadataPartition(PartitionKey key, int partitions)
+    {
+        var hash = 1;
+        foreach (var part in (ReadOnlySpan<int>)[Fold(key.TopicId.Low), Fold(key.TopicId.High), key.Partition]) hash = unchecked(31 * hash + part);
+        Span<byte> bytes = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(bytes, hash);
+        return (int)(PartitionHash.Murmur2(bytes) & int.MaxValue) % partitions;
+
+        static int Fold(ulong half) => unchecked((int)(half ^ half >> 32));
+    }
+
+    /// <summary>The record that describes a segment in full.</summary>
+    public static byte[] Describe(RemoteSegment segment) => Serialize(new RemoteLogSegmentMetadataRecord
+    {
+        RemoteLogSegmentId = new()
+        {
+            TopicIdPartition = new() { Name = segment.Topic, Id = segment.Partition.TopicId, Partition = segment.Partition.Partition }, Id = segment.Id,
+        },
+        StartOffset = segment.BaseOffset,
+        EndOffset = segment.NextOffset - 1,
+        BrokerId = segment.BrokerId,
+        MaxTimestampMs = segment.MaxTimestampMs,
+        EventTimestampMs = segment.StartedMs,
+        SegmentLeaderEpochs =
+        [
+            .. segment.Epochs.Select(static entry =>
+                new RemoteLogSegmentMetadataRecord.SegmentLeaderEpochEntry { LeaderEpoch = entry.Epoch.Value, Offset = entry.StartOffset.Value }),
+        ],
+        SegmentSizeInBytes = segment.Bytes,
+        CustomMetadata = Custom(segment),
+        RemoteLogSegmentState = (sbyte)segment.State,
+        TxnIndexEmpty = !segment.MayHaveAborts,
+    });
+
+    /// <summary>The record that moves a segment to another state.</summary>
+    public static byte[] Update(RemoteSegment segment, SegmentState state, BrokerId broker, long nowMs) => Serialize(new RemoteLogSegmentMetadataUpdateRecord
+    {
+        RemoteLogSegmentId = new()
+        {
+            TopicIdPartition = new() { Name = segment.Topic, Id = segment.Partition.TopicId, Partition = segment.Partition.Partition }, Id = segment.Id,
+        },
+        BrokerId = broker.Value,
+        EventTimestampMs = nowMs,
+        CustomMetadata = Custom(segment),
+        RemoteLogSegmentState = (sbyte)state,
+    });
+
+    /// <exception cref="MalformedMessageException">No segment can be as the record says.</exception>
+    public static RemoteSegment Read(RemoteLogSegmentMetadataRecord record)
+    {
+        var partition = record.RemoteLogSegmentId.TopicIdPartition;
+        EpochStart[] epochs = [.. record.SegmentLeaderEpochs.OrderBy(static e => e.LeaderEpoch).Select(static e => new EpochStart(new(e.LeaderEpoch), new(e.Offset)))];
+        if (epochs.Length == 0 || record.StartOffset < 0 || record.EndOffset < record.StartOffset || record.EndOffset == long.MaxValue
+            || record.SegmentSizeInBytes < 0 || record.RemoteLogSegmentState is < 0 or > (sbyte)SegmentState.DeleteStarted)
+            throw new MalformedMessageException("The segment has invalid offsets, size or state, or no leader epoch.");
+        return new()
+        {
+            Partition = new(partition.Id, partition.Partition),
+            Topic = partition.Name,
+            Id = record.RemoteLogSegmentId.Id,
+            BaseOffset = record.StartOffset,
+            NextOffset = record.EndOffset + 1,
+            Bytes = record.SegmentSizeInBytes,
+            MaxTimestampMs = record.MaxTimestampMs,
+            Epochs = epochs,
+            BrokerId = record.BrokerId,
+            StartedMs = record.EventTimestampMs,
+            MayHaveAborts = !record.TxnIndexEmpty,
+            State = (SegmentState)record.RemoteLogSegmentState,
+            CustomMetadata = record.CustomMetadata?.ToArray(),
+        };
+    }
+
+    private static ReadOnlyMemory<byte>? Custom(RemoteSegment segment) => segment.CustomMetadata is { } bytes ? bytes : default(ReadOnlyMemory<byte>?);
+
+    private static byte[] Serialize<T>(T record) where T : IStoredRecord<T>
+    {
+        using var writer = new MessageWriter();
+        StoredRecords.WriteMetadata(writer, record, 0);
+        return writer.WrittenSpan.ToArray();
+    }
+}

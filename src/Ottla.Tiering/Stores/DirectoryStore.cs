@@ -1,0 +1,93 @@
+using System.Buffers;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Tiering.Stores;
+
+/// <summary>Objects as files under a directory that all brokers share, such as an NFS mount.</summary>
+/// <remarks>
+/// The root is never created: if a mount is missing, segments must not go to the local disk in its place. Reads and writes have separate
+/// threads, so that long uploads do not delay consumers.
+/// </remarks>
+public sealed class DirectoryStore(IFileSystem files, string root, ILoopScheduler loops, Action<Exception> fault) : IObjectStore
+{
+    private const string Partial = ".partial";
+    private const int CopyBytes = 1 << 20;
+    private const int Threads = 8;
+
+    private readonly BlockingWork _reads = new("remote-read", Threads, loops, fault);
+    private readonly BlockingWork _writes = new("remote-write", Threads, loops, fault);
+
+    public Task Put(string key, ObjectContent content, CancellationToken cancellation) => Run(_writes, key, path =>
+    {
+        var directory = Path.GetDirectoryName(path)!;
+        var isNew = !files.DirectoryExists(directory);
+        if (isNew) files.CreateDirectory(directory);
+        Write(path + Partial, content, cancellation);
+        files.Rename(path + Partial, path);
+
+        // Every level, because whoever created it may have been killed before its flush.
+        for (var levels = key.AsSpan().Count('/'); levels >= 0; levels--, directory = Path.GetDirectoryName(directory)!) files.FlushDirectory(directory);
+        return content.Length;
+    }, cancellation);
+
+    public Task<int> Read(string key, long position, Memory<byte> buffer, CancellationToken cancellation) => Run(_reads, key, path =>
+    {
+        using var file = files.Open(path, OpenFor.Reading);
+        return file.ReadFully(position, buffer.Span);
+    }, cancellation);
+
+    public Task Delete(string key, CancellationToken cancellation) => Run(_writes, key, path =>
+    {
+        var directory = Path.GetDirectoryName(path)!;
+        if (!files.DirectoryExists(directory)) return 0;
+        files.DeleteFile(path + Partial);
+        files.DeleteFile(path);
+        files.FlushDirectory(directory);
+        return 0;
+    }, cancellation);
+
+    public void Dispose()
+    {
+        // Its threads end when they are idle.
+    }
+
+    private void Write(string path, ObjectContent content, CancellationToken cancellation)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(Math.Clamp(content.Length, 1, CopyBytes));
+        try
+        {
+            using var file = files.Open(path, OpenFor.WritingOrCreating);
+            for (var position = 0; position < content.Length;)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                var count = content.Read(position, buffer);
+                file.Write(position, buffer.AsSpan(0, count));
+                position += count;
+            }
+
+            file.Flush();
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    private async Task<int> Run(BlockingWork threads, string key, Func<string, int> step, CancellationToken cancellation)
+    {
+        // Keys are made from topic names and custom metadata in __remote_log_metadata, which clients can write to.
+        if (Path.IsPathRooted(key) || key.Contains('\0') || key.Split('/', '\\').Contains(".."))
+            throw new RemoteStorageException($"the object key {key} is not a path inside {root}");
+        try
+        {
+            return await threads.Run(Step, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is IOException or ObjectDisposedException)
+        {
+            throw new RemoteStorageException(failure.Message.TrimEnd('.'), failure);
+        }
+
+        int Step() => files.DirectoryExists(root) ? step(Path.Combine(root, key)) : throw new IOException($"the directory {root} does not exist");
+    }
+}

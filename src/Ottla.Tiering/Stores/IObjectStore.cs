@@ -1,0 +1,19 @@
+namespace Ottla.Tiering.Stores;
+
+/// <summary>Remote storage: immutable objects by key. Any thread; no call blocks.</summary>
+/// <remarks>
+/// Every failure is a <see cref="RemoteStorageException"/>, and a failed call may still have taken effect. A store is not trusted to return
+/// the bytes that it was given: callers validate them.
+/// </remarks>
+public interface IObjectStore : IDisposable
+{
+    /// <summary>The object is durable when this completes, and is never visible in part.</summary>
+    Task Put(string key, ObjectContent content, CancellationToken cancellation);
+
+    /// <summary>Reads a range. After a failure the store may still write to <paramref name="buffer"/>, so do not reuse it then.</summary>
+    /// <returns>The bytes read: fewer than the buffer holds only at the end of the object.</returns>
+    Task<int> Read(string key, long position, Memory<byte> buffer, CancellationToken cancellation);
+
+    /// <summary>Also removes what an interrupted <see cref="Put"/> left. An object that does not exist is no error.</summary>
+    Task Delete(string key, CancellationToken cancellation);
+}
