@@ -22,6 +22,7 @@ internal sealed record SimulatorOptions
           --faults A,B      only these kinds of things go wrong; else each seed chooses some
           --pace PACE       of the clients, Calm or Brisk; else one seed in 16 is brisk
           --share-group     adds share consumers and a dead-letter topic to the workload
+          --tiered          adds a topic with tiered storage, and a faulty object store
           --plant FAULT     plants a fault in production code, to see whether it is found
           --until-found     each process ends with its first finding
           --shrink          leaves out what a finding does not need
@@ -60,7 +61,7 @@ internal sealed record SimulatorOptions
         var options = new SimulatorOptions();
         for (var at = 0; at < args.Count; at++)
         {
-            var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--loud";
+            var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--tiered" or "--loud";
             if (!isFlag && at + 1 == args.Count) return null;
             var next = isFlag ? options.With(args[at]) : options.With(args[at], args[++at]);
             if (next is null) return null;
@@ -84,6 +85,7 @@ internal sealed record SimulatorOptions
         "--seconds", $"{run.FaultSeconds}", "--nodes", $"{run.Nodes}", .. run.Plant == Plant.None ? Array.Empty<string>() : ["--plant", $"{run.Plant}"],
         .. run.Pace is { } pace ? ["--pace", $"{pace}"] : Array.Empty<string>(),
         .. run.HasShareGroup ? ["--share-group"] : Array.Empty<string>(),
+        .. run.IsTiered ? ["--tiered"] : Array.Empty<string>(),
         .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
         .. run.Without.Count == 0 ? Array.Empty<string>() : ["--without", string.Join(',', run.Without)], .. run.IsLoud ? ["--loud"] : Array.Empty<string>(),
     ];
@@ -92,6 +94,7 @@ internal sealed record SimulatorOptions
     {
         "--until-found" => this with { IsUntilFound = true },
         "--share-group" => this with { Run = Run with { HasShareGroup = true } },
+        "--tiered" => this with { Run = Run with { IsTiered = true } },
         "--shrink" => this with { IsToShrink = true },
         _ => this with { Run = Run with { IsLoud = true } },
     };

@@ -23,7 +23,8 @@ internal sealed class Cluster : IWorld
     {
         _universe = universe;
         (Network, Layout, Pacing) = (network, layout, new Pacing(universe, pace));
-        _nodes = [.. Enumerable.Range(1, layout.Nodes).Select(id => new ClusterNode(universe, network, id, layout, plant))];
+        Bucket = new(universe);
+        _nodes = [.. Enumerable.Range(1, layout.Nodes).Select(id => new ClusterNode(universe, network, id, layout, plant, Bucket))];
         _quorum = new QuorumJudge(Nodes);
         _replication = new ReplicationJudge(Nodes);
         _fencing = new FencingJudge(Nodes);
@@ -41,6 +42,8 @@ internal sealed class Cluster : IWorld
     public WorldNetwork Network { get; }
 
     public IReadOnlyList<ClusterNode> Nodes => _nodes;
+
+    public FaultyBucket Bucket { get; }
 
     public MemoryJudge Memory { get; }
 

@@ -27,7 +27,7 @@ internal enum DiskState
 }
 
 /// <summary>A machine of the cluster with its disk, and the node that runs on it now: broker and controller both.</summary>
-internal sealed class ClusterNode(Universe universe, WorldNetwork network, int id, Layout layout, Plant plant)
+internal sealed class ClusterNode(Universe universe, WorldNetwork network, int id, Layout layout, Plant plant, FaultyBucket bucket)
 {
     public const string ClusterId = "abcdefghijklmnopqrstuv";
     public const int ClientPort = 9092;
@@ -194,6 +194,8 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             fault => Ended(process, fault))
         {
             Loops = new WorldLoops(universe, process, () => IsDiskSlow),
+            SecureRandom = new Random(id + layout.Nodes * _runs).NextBytes,
+            OpenBucket = _ => bucket.ClientOf(process),
         };
         universe.After(0, process, () => _ = Run(process, host));
     }

@@ -136,4 +136,16 @@ internal enum Plant
 
     /// <summary>A record is archived although its dead letter was not written.</summary>
     DeadLettersNotWritten,
+
+    /// <summary>Local retention does not wait for the copy. This and the following need `--tiered`.</summary>
+    LocalDeletedBeforeCopy,
+
+    /// <summary>Blocks from the object store are served without their checksum being checked.</summary>
+    RemoteBytesTrusted,
+
+    /// <summary>Remote reads report no aborted transactions.</summary>
+    RemoteAbortsForgotten,
+
+    /// <summary>Copies that were never finished stay in the object store.</summary>
+    OrphansKept,
 }

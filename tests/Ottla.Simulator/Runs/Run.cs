@@ -42,6 +42,9 @@ internal sealed record RunOptions(int Seed)
     /// <summary>Adds a share group to the workload. Without it, a seed draws the same numbers as if share groups did not exist.</summary>
     public bool HasShareGroup { get; init; }
 
+    /// <summary>Adds a tiered topic and a faulty object store. Without it, a seed draws the same numbers as if they did not exist.</summary>
+    public bool IsTiered { get; init; }
+
     public bool IsLoud { get; init; }
 }
 
@@ -59,6 +62,9 @@ internal sealed class Run : IDisposable
     private const string Balances = "balances";
     private const string Jobs = "jobs";
     private const int Partitions = 3;
+
+    /// <summary>The tiered partition is moved this many times as often as the others, so that replicas start from remote storage.</summary>
+    private const int ArchiveWeight = 6;
 
     /// <summary>After the last fault everything is led and in sync within this: the longest time-outs of Kafka's defaults (sessions of 9 s, requests of 30 s) and what
     /// follows.</summary>
@@ -80,6 +86,7 @@ internal sealed class Run : IDisposable
     private readonly Table _table;
     private readonly WorkQueue _queue;
     private readonly QueueWorkload? _shareGroup;
+    private readonly ArchiveWorkload? _archive;
     private readonly Timetable _timetable;
     private readonly Nemesis _nemesis;
     private readonly Operator _operator;
@@ -91,16 +98,22 @@ internal sealed class Run : IDisposable
         _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 900));
         _universe.Trace.IsLoud = options.IsLoud;
         var network = new WorldNetwork(_universe);
-        var layout = Layout.Draw(_universe.Random, options.Nodes).With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : []) with { IsSecured = options.IsSecured };
+        var layout = Layout.Draw(_universe.Random, options.Nodes).With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : [])
+            .With(options.IsTiered ? ArchiveWorkload.BrokerConfigs : []) with { IsSecured = options.IsSecured };
         _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
         _shareGroup = options.HasShareGroup ? new QueueWorkload(_cluster, _history) : null;
+        _archive = options.IsTiered ? new ArchiveWorkload(_universe, _cluster) : null;
         _lastLook = new LastLook(_universe, _cluster, _history, _workload, Topic);
         _timetable = new Timetable(_universe, options.Without, _lastLook.HasAllCopies, () => _operator!.Spread());
         _nemesis = new Nemesis(_universe, _cluster, _timetable, options.Seed, options.Faults, _workload);
         _operator = new Operator(
-            _universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0), .. _shareGroup is null ? [] : QueueWorkload.All]);
+            _universe, _cluster, _timetable, options.Seed,
+            [
+                .. _workload.Partitions, new(Balances, 0), new(Jobs, 0), .. _shareGroup is null ? [] : QueueWorkload.All,
+                .. Enumerable.Repeat(ArchiveWorkload.Partition, _archive is null ? 0 : ArchiveWeight),
+            ]);
     }
 
     /// <summary>Plays a seed; blocks the calling thread, which is not the pool's.</summary>
@@ -134,12 +147,14 @@ internal sealed class Run : IDisposable
         await CreateTopic(Balances, 1, ("cleanup.policy", "compact")).ConfigureAwait(false);
         await CreateTopic(Jobs, 1, ("internal.segment.bytes", $"{WorkQueue.SegmentBytes}"), ("retention.bytes", $"{WorkQueue.RetentionBytes}")).ConfigureAwait(false);
         if (_shareGroup is not null) await PrepareShareGroup().ConfigureAwait(false);
+        if (_archive is not null) await CreateTopic(ArchiveWorkload.Topic, 1, ArchiveWorkload.TopicConfigs).ConfigureAwait(false);
         if (_universe.Random.Next(4) == 0 && !await OutlivesBlackout().ConfigureAwait(false)) return;
         _workload.Begin();
         _shareGroup?.Begin();
         var (keepsTable, keepsQueue) = (_table.Run(), _queue.Run());
         var untilTicks = _universe.Now + (_options.FaultSeconds * TimeSpan.TicksPerSecond);
-        await Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks)).ConfigureAwait(false);
+        var (keepsArchive, bucketFaults) = _archive is null ? (Task.CompletedTask, Task.CompletedTask) : (_archive.Run(), _cluster.Bucket.Misbehave(untilTicks));
+        await Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks), bucketFaults).ConfigureAwait(false);
         _nemesis.End();
         access.IsToStop = true;
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync ({_lastLook.Ailment})").ConfigureAwait(false)) return;
@@ -159,7 +174,9 @@ internal sealed class Run : IDisposable
         _shareGroup?.StopWorking();
         _workload.StopReading();
         _table.IsToStop = _queue.IsToStop = true;
-        if (!await Within(DrainMsMax, () => _workload.HasRead && keepsTable.IsCompleted && keepsQueue.IsCompleted && _shareGroup?.HasEnded != false,
+        _archive?.IsToStop = true;
+        if (!await Within(DrainMsMax, () => _workload.HasRead && keepsTable.IsCompleted && keepsQueue.IsCompleted && _shareGroup?.HasEnded != false
+            && keepsArchive.IsCompleted,
             "consumers do not come to an end").ConfigureAwait(false)) return;
         if (!await AreAsOne().ConfigureAwait(false)) return;
         await _universe.Pass(NotedMs).ConfigureAwait(false);
@@ -167,6 +184,16 @@ internal sealed class Run : IDisposable
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync after a restart of all ({_lastLook.Ailment})").ConfigureAwait(false)) return;
         if (!await IsShareGroupFinished().ConfigureAwait(false)) return;
         if (await AreAsOne().ConfigureAwait(false) && (await _lastLook.OfGroup().ConfigureAwait(false) ?? _cluster.Memory.LookAtRest()) is { } wrong) _universe.Find(wrong);
+        if (_archive is not null) await JudgeArchive(_archive).ConfigureAwait(false);
+    }
+
+    private async Task JudgeArchive(ArchiveWorkload archive)
+    {
+        string? unsettled = null;
+        if (!await Within(HealMsMax, () => (unsettled = archive.Unsettled()) is null, () => unsettled!).ConfigureAwait(false)) return;
+        if ((await archive.Judge().ConfigureAwait(false) ?? await archive.JudgeTail().ConfigureAwait(false)) is { } wrong) _universe.Find(wrong);
+        await archive.DeleteTopic().ConfigureAwait(false);
+        await Within(HealMsMax, () => _cluster.Bucket.Keys.Count == 0, () => $"the bucket has {_cluster.Bucket.Keys.Count} objects of a deleted topic").ConfigureAwait(false);
     }
 
     private async Task PrepareShareGroup()

@@ -13,11 +13,15 @@ using Ottla.Log;
 using Ottla.Log.Compaction;
 using Ottla.Log.Producers;
 using Ottla.Log.Reading;
+using Ottla.Log.Retention;
 using Ottla.Metadata.Control;
 using Ottla.Metadata.Snapshots;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Elections;
 using Ottla.Raft.Leading;
+using Ottla.Tiering.Leading;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Reading;
 
 namespace Ottla.Simulator.Nodes.Planting;
 
@@ -71,6 +75,10 @@ internal static class CodeFaults
         [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>("Lock", typeof(ShareFaults), nameof(ShareFaults.HalfLock)),
         [Plant.ShareRangesNotStored] = Patch.Behind<InFlightRecords>("TakeChanges", typeof(ShareFaults), nameof(ShareFaults.WithoutRanges)),
         [Plant.DeadLettersNotWritten] = Patch.Before<DeadLetterWriter>("Produce", typeof(ShareFaults), nameof(ShareFaults.SkipWrite)),
+        [Plant.LocalDeletedBeforeCopy] = Patch.Behind(typeof(LogRetention), "CopiedSegments", typeof(TieringFaults), nameof(TieringFaults.AllClosed)),
+        [Plant.RemoteBytesTrusted] = Patch.Before(typeof(SegmentBlocks), "Validate", typeof(TieringFaults), nameof(TieringFaults.MatchingChecksum)),
+        [Plant.RemoteAbortsForgotten] = Patch.Behind<OpenSegment>("Aborted", typeof(TieringFaults), nameof(TieringFaults.NoneAborted)),
+        [Plant.OrphansKept] = Patch.Behind(typeof(RemoteRetention), "Obsolete", typeof(TieringFaults), nameof(TieringFaults.WithoutOrphans)),
     };
 
     public static void Add(Plant plant)

@@ -1,0 +1,22 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Log;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Segments;
+
+namespace Ottla.Simulator.Nodes.Planting;
+
+/// <summary>What planted faults in tiered storage do. The names of the parameters are Harmony's rules.</summary>
+[SuppressMessage("Naming", "SA1313", Justification = "Harmony finds the result by this name.")]
+internal static class TieringFaults
+{
+    public static void AllClosed(ref int __result, LogState log) => __result = log.Segments.Length - 1;
+
+    public static void MatchingChecksum(ref BlockRange range, ReadOnlySpan<byte> bytes) =>
+        range = range with { Checksum = Crc32C.Append(BlockRange.Seed(range.Offset), bytes) };
+
+    public static void NoneAborted(ref AbortedTransaction[]? __result) => __result = [];
+
+    public static void WithoutOrphans(List<RemoteSegment> __result) => __result.RemoveAll(segment => segment.State == SegmentState.CopyStarted);
+}

@@ -1,0 +1,65 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Objects;
+using Ottla.Tiering.Reading;
+
+namespace Ottla.Tiering.Tests;
+
+public sealed class BlockCacheTests
+{
+    private const int BlockBytes = 1024;
+
+    private readonly Source _source = new();
+    private readonly BlockCache _cache = new(4 * BlockBytes, () => 10, new StoppedClock(), fault => Assert.Fail(fault.ToString()));
+
+    [Fact]
+    public async Task More_readers_than_fit_take_turns_and_no_block_is_loaded_twice()
+    {
+        var readsLeft = Enumerable.Repeat(3, 20).ToArray();
+        await Patience.Until(() =>
+        {
+            for (var reader = 0; reader < readsLeft.Length; reader++)
+            {
+                if (readsLeft[reader] > 0 && _cache.Pin(_source, Block(reader)) is { } block) _cache.Unpin(block, isConsumed: --readsLeft[reader] == 0);
+                Assert.InRange(_cache.Bytes, 0, 4 * BlockBytes);
+            }
+
+            return readsLeft.All(left => left == 0);
+        });
+        Assert.Equal(20, _source.Loads);
+    }
+
+    [Fact]
+    public void Read_ahead_takes_at_most_half_of_the_cache() =>
+        Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(number => _cache.ReadAhead(_source, Block(number))));
+
+    [Fact]
+    public Task A_block_larger_than_the_cache_is_still_loaded() =>
+        Patience.Until(() => _cache.Pin(_source, new(0, 9 * BlockBytes, 0, null)) is not null);
+
+    private static BlockRange Block(int number) => new(number * BlockBytes, BlockBytes, number, null);
+
+    private sealed class StoppedClock : TimeProvider
+    {
+        public override long GetTimestamp() => 0;
+    }
+
+    private sealed class Source : IBlockSource
+    {
+        private int _loads;
+
+        public int Loads => _loads;
+
+        public Uuid SegmentId => new(1, 1);
+
+        public Task<BlockContents?> Load(BlockRange range, Memory<byte> buffer)
+        {
+            Interlocked.Increment(ref _loads);
+            return Task.FromResult<BlockContents?>(new([new(range.Length, range.Offset + 1)], false, true));
+        }
+
+        public void Loaded()
+        {
+            // The tests poll.
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using Ottla.Client.Admin;
+using static Ottla.Tiering.Tests.TieredTopic;
+
+namespace Ottla.Tiering.Tests;
+
+public sealed class CopyTests
+{
+    [Fact]
+    public async Task Local_segments_stay_while_the_store_is_missing()
+    {
+        await using var cluster = await TieredCluster.Start();
+        var topic = cluster.Topic;
+        Directory.Delete(cluster.Root);
+        await topic.Create([1], ("local.retention.ms", "1"));
+        await topic.Write(30);
+        await Patience.Until(() => cluster.Log.Contains($"copying to remote storage failed: the directory {cluster.Root} does not exist"));
+        await cluster.Kafka.Clock.AdvanceAsync(TimeSpan.FromSeconds(5));
+        Assert.Equal((0, -1), (await topic.OffsetAt(EarliestLocal), await topic.OffsetAt(LatestTiered)));
+
+        Directory.CreateDirectory(cluster.Root);
+        await Patience.Until(() => topic.OffsetAt(EarliestLocal), start => start == 30);
+        await topic.AssertReadable();
+    }
+
+    [Fact]
+    public async Task A_new_follower_copies_only_the_local_tail_and_serves_everything_as_leader()
+    {
+        await using var cluster = await TieredCluster.Start(3);
+        var topic = cluster.Topic;
+        await topic.Create([1]);
+        await topic.WriteTransaction(10, commits: false);
+        await topic.Write(30);
+        var localStart = await topic.WaitUntilTiered();
+        await topic.MoveTo(2);
+        Assert.Matches($"{Name}-0 replicates from offset \\d+: earlier records are in remote storage", cluster.Log);
+        Assert.Equal(0, await topic.OffsetAt(Earliest));
+        Assert.InRange(await topic.OffsetAt(EarliestLocal), localStart, 41);
+        await topic.Write(10);
+        await topic.AssertReadable();
+    }
+
+    [Fact, Long]
+    public async Task Quotas_hold_back_copies_and_remote_reads_until_they_are_raised()
+    {
+        const string copyQuota = "remote.log.manager.copy.max.bytes.per.second";
+        const string fetchQuota = "remote.log.manager.fetch.max.bytes.per.second";
+        await using var cluster = await TieredCluster.Start(
+            1, (copyQuota, "1"), (fetchQuota, "1"), ("remote.log.manager.copy.quota.window.num", "10000"), ("remote.log.manager.fetch.quota.window.num", "10000"));
+        var topic = cluster.Topic;
+        await topic.Create([1]);
+        await topic.Write(50);
+        await Patience.Until(() => topic.OffsetAt(EarliestLocal), start => start == 7);
+        Assert.Single(cluster.Objects("*.log"));
+        await Raise(copyQuota);
+        await topic.WaitUntilTiered();
+
+        await using var consumer = topic.NewConsumer(from: 0);
+        await Patience.Until(async () => (await consumer.Poll(100)).Count, count => count > 0);
+        Assert.Empty(await consumer.Poll(1_000));
+        await topic.AssertReadable(from: 49);
+        await Raise(fetchQuota);
+        await topic.AssertReadable();
+
+        Task Raise(string quota) => topic.Admin.AlterConfigs(new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+        {
+            [new(ConfigResourceType.Broker, "")] = [new(quota, ConfigOperation.Set, "1000000000")],
+        });
+    }
+}

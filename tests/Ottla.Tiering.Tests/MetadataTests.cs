@@ -1,0 +1,96 @@
+using Ottla.Log;
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Leading;
+using Ottla.Tiering.Metadata;
+using Ottla.Tiering.Segments;
+using static Ottla.Tiering.Tests.Samples;
+
+namespace Ottla.Tiering.Tests;
+
+public sealed class MetadataTests
+{
+    private static readonly Lineage OneEpoch = new(Epochs((0, 0)), 1_000);
+
+    /// <summary>The values are from RemoteLogMetadataTopicPartitioner of Apache Kafka 4.4.0.</summary>
+    [Theory]
+    [InlineData("lZ6vvmajTWKDBUTV6SQAtQ", 0, 9)]
+    [InlineData("lZ6vvmajTWKDBUTV6SQAtQ", 42, 33)]
+    [InlineData("adh9f8BMS4anaUnD8KWfWg", 0, 19)]
+    [InlineData("adh9f8BMS4anaUnD8KWfWg", 42, 16)]
+    [InlineData("_____________________w", 0, 6)]
+    [InlineData("_____________________w", 42, 13)]
+    public void A_partition_has_the_same_metadata_partition_as_in_Apache_Kafka(string topicId, int partition, int expected)
+    {
+        Assert.True(Uuid.TryParse(topicId, out var id));
+        Assert.Equal(expected, SegmentRecords.MetadataPartition(new(id, partition), 50));
+    }
+
+    [Fact]
+    public void A_copy_that_finishes_after_its_deletion_began_stays_deleted()
+    {
+        var (catalog, segment) = (new SegmentCatalog(), Segment(0, 10) with { State = SegmentState.CopyStarted });
+        catalog.Replay(SegmentRecords.Describe(segment));
+        Assert.Null(catalog.Of(Key).Find(0, OneEpoch));
+        foreach (var state in (SegmentState[])[SegmentState.DeleteStarted, SegmentState.CopyFinished]) catalog.Replay(SegmentRecords.Update(segment, state, new(1), 0));
+        Assert.Equal(SegmentState.DeleteStarted, catalog.Of(Key).StateOf(segment.Id));
+        foreach (var state in (SegmentState[])[SegmentState.DeleteFinished, SegmentState.CopyFinished]) catalog.Replay(SegmentRecords.Update(segment, state, new(1), 0));
+        Assert.Empty(catalog.Partitions);
+    }
+
+    [Fact]
+    public void A_snapshot_restores_segments_and_positions_and_any_damage_discards_it()
+    {
+        var snapshot = CatalogSnapshot.Empty(new(3, 4));
+        snapshot.Positions[5] = 77;
+        RemoteSegment[] segments = [Segment(0, 10, (0, 0), (2, 4)), Segment(10, 20) with { State = SegmentState.CopyStarted, CustomMetadata = [0] }];
+        foreach (var segment in segments) snapshot.Catalog.Replay(SegmentRecords.Describe(segment));
+        var bytes = snapshot.Format();
+        var restored = CatalogSnapshot.Parse(bytes)!;
+        Assert.Equal((snapshot.TopicId, 77), (restored.TopicId, restored.Positions[5]));
+        Assert.Equal(segments.Select(SegmentRecords.Describe), restored.Catalog.Of(Key).All.Select(SegmentRecords.Describe));
+        for (var at = 0; at < bytes.Length; at++)
+        {
+            Assert.Null(CatalogSnapshot.Parse(bytes[..at]));
+            Assert.Null(CatalogSnapshot.Parse([.. bytes[..at], (byte)(bytes[at] ^ 1), .. bytes[(at + 1)..]]));
+        }
+    }
+
+    [Fact]
+    public void After_an_unclean_election_only_the_shared_part_of_a_segment_counts_as_copied()
+    {
+        var (shared, lost) = (Segment(0, 100), Segment(100, 200));
+        var lineage = new Lineage(Epochs((0, 0), (1, 60)), 300);
+        Assert.Equal(new SegmentPart(shared, 50, 60), new SegmentList([shared, lost]).Find(50, lineage));
+        Assert.Null(new SegmentList([shared, lost]).Find(100, lineage));
+
+        var again = Segment(40, 150, (0, 40), (1, 60));
+        Assert.Equal([(shared, 60), (again, 150)], new SegmentList([shared, lost, again]).Chain(0, lineage).Select(part => (part.Segment, part.End)));
+    }
+
+    [Fact]
+    public void An_unfinished_copy_is_deleted_only_when_other_copies_cover_it()
+    {
+        var orphan = Segment(10, 30) with { State = SegmentState.CopyStarted };
+        Assert.Empty(RemoteRetention.Obsolete(new([Segment(0, 20), orphan]), OneEpoch, 0, new(0)));
+        Assert.Equal([orphan], RemoteRetention.Obsolete(new([Segment(0, 20), orphan, Segment(20, 40)]), OneEpoch, 0, new(0)));
+    }
+
+    [Fact]
+    public void A_replaced_leader_deletes_nothing_of_its_successor() =>
+        Assert.Empty(RemoteRetention.Obsolete(new([Segment(0, 20, (3, 0))]), OneEpoch, logStart: 50, leaderEpoch: new(2)));
+
+    [Theory]
+    [InlineData(-1, -1, 0)]
+    [InlineData(79, -1, 20)]
+    [InlineData(80, -1, 10)]
+    [InlineData(-1, 250, 10)]
+    [InlineData(-1, 251, 0)]
+    [InlineData(-1, 0, 30)]
+    public void Total_retention_counts_both_tiers(long retentionMs, long retentionBytes, long expected)
+    {
+        var settings = new LogSettings { RetentionMs = retentionMs, RetentionBytes = retentionBytes };
+        var remote = new SegmentList([Segment(0, 10), Segment(10, 20), Segment(10, 20), Segment(20, 30)]);
+        Assert.Equal(expected, RemoteRetention.StartAfterRetention(remote, OneEpoch, settings, 0, uncopiedBytes: 50, nowMs: 100));
+        Assert.Equal(0, RemoteRetention.StartAfterRetention(remote, OneEpoch, settings with { Delete = false }, 0, uncopiedBytes: 50, nowMs: 100));
+    }
+}

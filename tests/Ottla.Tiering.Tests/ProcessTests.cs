@@ -1,0 +1,113 @@
+using Ottla.Testing;
+using Ottla.Tiering.Tests.Processes;
+using static Ottla.Tiering.Tests.TieredTopic;
+
+namespace Ottla.Tiering.Tests;
+
+/// <summary>Real processes: an S3 server, Apache Kafka, and brokers that are killed. `OTTLA_PROGRAM` selects a published executable.</summary>
+[Long]
+public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDisposable
+{
+    private static readonly string[] Ottla = Environment.GetEnvironmentVariable("OTTLA_PROGRAM") is { } program
+        ? [program]
+        : ["dotnet", Path.Combine(AppContext.BaseDirectory, "ottla.dll")];
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("tiering-").FullName;
+    private readonly ClusterNetwork _ports = new();
+
+    public void Dispose()
+    {
+        _ports.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    [Fact]
+    public async Task Segments_go_to_S3_and_outlast_wrong_credentials_and_a_kill()
+    {
+        var (port, controller) = (_ports.Reserve(1), _ports.Reserve(1));
+        await using var node = Node(1, port, controller, new()
+        {
+            ["remote.log.storage.manager.class.name"] = "io.aiven.kafka.tieredstorage.RemoteStorageManager",
+            ["rsm.config.storage.backend.class"] = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
+            ["rsm.config.storage.s3.endpoint.url"] = s3.Endpoint,
+            ["rsm.config.storage.s3.bucket.name"] = S3Server.Bucket,
+            ["rsm.config.key.prefix"] = "cluster one/",
+        });
+
+        // A segment has several blocks.
+        using var topic = new TieredTopic($"127.0.0.1:{port}") { ValueBytes = 900_000 };
+        await Start("wrong");
+        await topic.Create([1]);
+        await topic.WriteTransaction(10, commits: false);
+        await topic.Write(20);
+        await node.Running.WaitForOutput("SignatureDoesNotMatch");
+        Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
+
+        await Start(S3Server.Secret);
+        await node.Running.WaitForOutput("copied offsets 0 to");
+        await Start(S3Server.Secret);
+        await topic.WaitUntilTiered();
+        await topic.AssertReadable();
+        Assert.Equal(8, await topic.OffsetAt(topic.FirstMs + 8));
+
+        // Seven records fill a segment. A copy that a kill interrupted is removed once its offsets are copied again.
+        await Patience.Until(() => s3.Keys("cluster one/events-"), keys => keys.Count == 3 * 4);
+        await topic.Admin.DeleteTopics([Name]);
+        await Patience.Until(() => s3.Keys(""), keys => keys.Count == 0);
+
+        async Task Start(string secret)
+        {
+            await node.Kill();
+            await node.StartOttla(Ottla, ("AWS_ACCESS_KEY_ID", S3Server.AccessKey), ("AWS_SECRET_ACCESS_KEY", secret), ("AWS_REGION", "us-east-1"));
+        }
+    }
+
+    [Fact]
+    public async Task Ottla_and_Apache_Kafka_each_read_and_continue_what_the_other_tiered()
+    {
+        Assert.SkipUnless(Directory.Exists(NodeProcess.KafkaHome), $"There is no Apache Kafka at {NodeProcess.KafkaHome}; set KAFKA_HOME");
+        var (ports, controller) = ((int[])[_ports.Reserve(1), _ports.Reserve(2)], _ports.Reserve(1));
+        var root = Directory.CreateDirectory(Path.Combine(_directory, "remote")).FullName;
+        var configs = new Dictionary<string, string>
+        {
+            ["rsm.config.storage.root"] = root,
+            ["rlmm.config.remote.log.metadata.topic.replication.factor"] = "2",
+            ["rlmm.config.remote.log.metadata.topic.min.isr"] = "1",
+            ["rlmm.config.remote.log.metadata.topic.num.partitions"] = "7",
+        };
+        await using var ottla = Node(1, ports[0], controller, configs);
+        await using var kafka = Node(2, ports[1], controller, configs);
+        await ottla.StartOttla(Ottla);
+        await kafka.StartKafka(("KAFKA_OPTS", "-XX:TieredStopAtLevel=1"), ("KAFKA_HEAP_OPTS", "-Xmx512m"));
+        using var topic = new TieredTopic($"127.0.0.1:{ports[0]}") { ValueBytes = 700_000 };
+        await topic.Create([2]);
+
+        // Each move leaves the new leader nothing but the tail, so it reads all earlier rounds from remote storage.
+        foreach (var next in (int[])[1, 2, 1])
+        {
+            await topic.WriteTransaction(9, commits: false, beforeEnd: () => topic.Write(3));
+            await topic.WriteTransaction(10, commits: true);
+            var localStart = await topic.WaitUntilTiered();
+            await topic.MoveTo(next);
+            Assert.Equal(0, await topic.OffsetAt(Earliest));
+            Assert.InRange(await topic.OffsetAt(EarliestLocal), localStart, long.MaxValue);
+            await topic.AssertReadable();
+            Assert.Equal(10, await topic.OffsetAt(topic.FirstMs + 10));
+        }
+
+        await topic.Admin.DeleteTopics([Name]);
+        await Patience.UntilEqual(0, () => Directory.GetFiles(root, "*", SearchOption.AllDirectories).Length);
+    }
+
+    /// <summary>Node 1 is also the controller.</summary>
+    private NodeProcess Node(int id, int port, int controller, Dictionary<string, string> configs)
+    {
+        var all = BrokerConfigs;
+        all["node.id"] = $"{id}";
+        all["process.roles"] = id == 1 ? "broker,controller" : "broker";
+        all["listeners"] = $"PLAINTEXT://127.0.0.1:{port}" + (id == 1 ? $",CONTROLLER://127.0.0.1:{controller}" : "");
+        all["controller.quorum.voters"] = $"1@127.0.0.1:{controller}";
+        foreach (var (name, value) in configs) all[name] = value;
+        return new(Path.Combine(_directory, $"node-{id}"), all);
+    }
+}

@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Ottla.Testing;
+
+namespace Ottla.Tiering.Tests;
+
+/// <summary>Embedded brokers that tier to a temporary directory, and a client for one topic.</summary>
+internal sealed class TieredCluster : IAsyncDisposable
+{
+    private readonly ConcurrentQueue<string> _log = new();
+
+    public string Root { get; } = Directory.CreateTempSubdirectory("remote-").FullName;
+
+    public EmbeddedKafka Kafka { get; private set; } = null!;
+
+    public TieredTopic Topic { get; private set; } = null!;
+
+    public string Log => string.Join('\n', _log);
+
+    public static async Task<TieredCluster> Start(int brokers = 1, params (string Name, string Value)[] configs)
+    {
+        var cluster = new TieredCluster();
+        cluster.Kafka = await EmbeddedKafka.StartAsync(options =>
+        {
+            (options.Brokers, options.Timeout, options.UseTemporaryDirectory) = (brokers, Patience.Long, true);
+            (options.Output, options.OutputLevel) = (cluster._log.Enqueue, LogLevel.Information);
+            foreach (var (name, value) in TieredTopic.BrokerConfigs) options.Config[name] = value;
+            options.Config["rsm.config.storage.root"] = cluster.Root;
+            foreach (var (name, value) in configs) options.Config[name] = value;
+        });
+        cluster.Topic = new(cluster.Kafka.BootstrapServers);
+        return cluster;
+    }
+
+    /// <summary>The paths of the objects, in the order of their offsets.</summary>
+    public string[] Objects(string pattern = "*") => [.. Directory.GetFiles(Root, pattern, SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+
+    public async ValueTask DisposeAsync()
+    {
+        Topic.Dispose();
+        await Kafka.DisposeAsync();
+        Directory.Delete(Root, recursive: true);
+    }
+}
