@@ -1,0 +1,98 @@
+using System.Globalization;
+using Ottla.Balancing.Model;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Balancing.Execution;
+
+/// <summary>Computes the config changes that throttle a batch of moves and remove the previous batch's throttles. Throttles that an operator set are kept.</summary>
+/// <remarks>
+/// A process that takes over after a crash must know which throttles are its own, and Kafka has no place for such a note. It is therefore kept in the topics' lists of
+/// throttled replicas, as entries for partition numbers that cannot exist and that brokers ignore. Everything from the <see cref="Separator"/> on belongs to the
+/// balancer, and an entry such as <c>2147483646:4</c> records that it set one of the rates on broker 4. Not thread-safe.
+/// </remarks>
+public sealed class MoveThrottles
+{
+    private const string Separator = "2147483647:0";
+    private const string AllReplicas = "*";
+
+    /// <summary>The partition number that stands for the first of <see cref="ThrottleConfig.BrokerNames"/>; the others count down from it.</summary>
+    private const int FirstRateMarker = int.MaxValue - 1;
+
+    /// <summary>Also kept in memory, because the topic with the marker may be deleted, and a list that is `*` cannot take one.</summary>
+    private HashSet<ThrottleConfig> _ownRates = [];
+
+    /// <summary>Whether a move of this partition was throttled by the balancer, and so was started by it.</summary>
+    public static bool Covers(IReadOnlyDictionary<ThrottleConfig, string> current, TopicPartition partition) => ThrottleConfig.TopicNames.Any(name =>
+        OwnEntries(current.GetValueOrDefault(ThrottleConfig.OfTopic(partition.Topic, name))).Any(entry => entry.Partition == partition.Partition));
+
+    /// <param name="current">The throttle configs that are set now. A rate that a broker inherits counts as set.</param>
+    /// <param name="moves">Empty to remove all of the balancer's throttles.</param>
+    /// <returns>The changes in the order in which to apply them: after any prefix, every rate that the balancer set still has its marker.</returns>
+    public List<ThrottleChange> Update(IReadOnlyDictionary<ThrottleConfig, string> current, IReadOnlyList<PartitionMove> moves, long bytesPerSecond)
+    {
+        _ownRates.UnionWith(current.Where(config => config.Key.Topic is not null).SelectMany(config => MarkedRates(config.Value)));
+        var copying = moves.Where(move => move.Receivers.Any()).ToList();
+        var rates = copying.SelectMany(RatesOf).Where(rate => _ownRates.Contains(rate) || !current.ContainsKey(rate)).ToHashSet();
+        var lists = new Dictionary<ThrottleConfig, string>();
+        foreach (var topic in copying.GroupBy(move => move.Partition.Topic))
+        {
+            var markers = topic.SelectMany(RatesOf).Where(rates.Contains).Select(MarkerOf).ToList();
+            AddList(ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.LeaderReplicas), markers.Concat(topic.SelectMany(move => Entries(move, move.From))));
+            AddList(ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.FollowerReplicas), markers.Concat(topic.SelectMany(move => Entries(move, move.Adding))));
+        }
+
+        var rate = bytesPerSecond.ToString(CultureInfo.InvariantCulture);
+        List<ThrottleChange> changes =
+        [
+            .. _ownRates.Except(rates).Select(config => new ThrottleChange(config, null)),
+            .. lists.Select(list => new ThrottleChange(list.Key, list.Value)),
+            .. rates.Select(config => new ThrottleChange(config, rate)),
+            .. current.Where(config => config.Key.Topic is not null && !lists.ContainsKey(config.Key) && OwnEntries(config.Value).Any())
+                .Select(config => new ThrottleChange(config.Key, OtherEntries(config.Value) is [_, ..] kept ? string.Join(',', kept) : null)),
+        ];
+        _ownRates = rates;
+        return changes.FindAll(change => change.Value != current.GetValueOrDefault(change.Config));
+
+        void AddList(ThrottleConfig config, IEnumerable<string> entries)
+        {
+            var kept = OtherEntries(current.GetValueOrDefault(config));
+            if (kept is not [AllReplicas]) lists[config] = string.Join(',', kept.Append(Separator).Concat(entries).Distinct());
+        }
+    }
+
+    private static IEnumerable<ThrottleConfig> RatesOf(PartitionMove move)
+    {
+        foreach (var broker in move.Adding.Any() ? move.From.Union(move.To) : [])
+        {
+            yield return ThrottleConfig.OfBroker(broker, ThrottleConfig.LeaderRate);
+            yield return ThrottleConfig.OfBroker(broker, ThrottleConfig.FollowerRate);
+        }
+
+        foreach (var disk in move.Disks) yield return ThrottleConfig.OfBroker(disk.Broker, ThrottleConfig.DirectoryRate);
+    }
+
+    private static IEnumerable<string> Entries(PartitionMove move, IEnumerable<int> brokers) => brokers.Select(broker => Entry(move.Partition.Partition, broker));
+
+    private static string MarkerOf(ThrottleConfig rate) => Entry(FirstRateMarker - ThrottleConfig.BrokerNames.TakeWhile(name => name != rate.Name).Count(), rate.Broker);
+
+    private static IEnumerable<ThrottleConfig> MarkedRates(string list) =>
+        from entry in OwnEntries(list)
+        let index = FirstRateMarker - entry.Partition
+        where index >= 0 && index < ThrottleConfig.BrokerNames.Count
+        select ThrottleConfig.OfBroker(entry.Broker, ThrottleConfig.BrokerNames[index]);
+
+    private static string Entry(int partition, int broker) => string.Create(CultureInfo.InvariantCulture, $"{partition}:{broker}");
+
+    private static string[] Split(string? list) => list?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    private static string[] OtherEntries(string? list) => [.. Split(list).TakeWhile(entry => entry != Separator)];
+
+    private static IEnumerable<(int Partition, int Broker)> OwnEntries(string? list)
+    {
+        foreach (var entry in Split(list).SkipWhile(entry => entry != Separator))
+        {
+            if (entry.Split(':') is [var left, var right] && int.TryParse(left, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+                && int.TryParse(right, NumberStyles.None, CultureInfo.InvariantCulture, out var broker)) yield return (partition, broker);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+namespace Ottla.Balancing.Execution;
+
+/// <summary>One of Kafka's throttle configs (KIP-73, KIP-113), on a topic or on a broker.</summary>
+/// <param name="Topic">Null for a broker's config.</param>
+public readonly record struct ThrottleConfig(string? Topic, int Broker, string Name)
+{
+    public const string LeaderRate = "leader.replication.throttled.rate";
+    public const string FollowerRate = "follower.replication.throttled.rate";
+    public const string DirectoryRate = "replica.alter.log.dirs.io.max.bytes.per.second";
+    public const string LeaderReplicas = "leader.replication.throttled.replicas";
+    public const string FollowerReplicas = "follower.replication.throttled.replicas";
+
+    public static IReadOnlyList<string> BrokerNames { get; } = [LeaderRate, FollowerRate, DirectoryRate];
+
+    public static IReadOnlyList<string> TopicNames { get; } = [LeaderReplicas, FollowerReplicas];
+
+    public static ThrottleConfig OfTopic(string topic, string name) => new(topic, -1, name);
+
+    public static ThrottleConfig OfBroker(int broker, string name) => new(null, broker, name);
+}
+
+/// <param name="Value">Null deletes the config.</param>
+public readonly record struct ThrottleChange(ThrottleConfig Config, string? Value);

@@ -1,0 +1,149 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Balancing.Planning;
+
+/// <summary>A place for replicas: a broker, or a log directory within one broker.</summary>
+/// <param name="Rack">Equal numbers mean the same rack.</param>
+/// <param name="IsOpen">False if it is draining.</param>
+internal readonly record struct Node(int Rack, bool IsOpen)
+{
+    /// <summary>For a draining broker without a known rack. It does not count towards a partition's rack spread.</summary>
+    public const int UnknownRack = -1;
+}
+
+/// <summary>A partition in the planner's numbering.</summary>
+/// <param name="Index">Its position in the caller's list.</param>
+/// <param name="Nodes">Where its replicas are before any move. Never written.</param>
+internal readonly record struct Item(int Index, string Topic, long Bytes, int[] Nodes);
+
+/// <summary>The working state of one planning run: which node holds which replicas, with the totals that the steps compare.</summary>
+/// <remarks>Partitions are numbered in ascending order of size, so a sorted list of numbers is also sorted by size. Not thread-safe.</remarks>
+internal sealed class Assignment
+{
+    /// <summary>The replica lists back to back, and where each starts. Planning reads them at random, and one array per partition made it twice as slow.</summary>
+    private readonly int[] _replicas;
+    private readonly int[] _starts;
+    private readonly long[] _sizes;
+    private readonly bool[] _isPinned;
+    private readonly List<int>[] _held;
+    private readonly List<int>[] _arrived;
+    private readonly int[] _topics;
+    private readonly int[] _rackChangers;
+    private readonly int[][] _topicCounts;
+
+    public Assignment(Node[] nodes, IEnumerable<Item> items)
+    {
+        Nodes = nodes;
+        Items = [.. items.OrderBy(item => item.Bytes)];
+        OpenNodes = [.. Enumerable.Range(0, nodes.Length).Where(node => nodes[node].IsOpen)];
+        OpenRacks = RackSpread(OpenNodes);
+        _rackChangers = new int[nodes.Length];
+        Counts = new int[nodes.Length];
+        Bytes = new long[nodes.Length];
+        _replicas = [.. Items.SelectMany(item => item.Nodes)];
+        _starts = new int[Items.Length + 1];
+        _sizes = Array.ConvertAll(Items, item => item.Bytes);
+        _isPinned = new bool[Items.Length];
+        _held = Array.ConvertAll(nodes, _ => new List<int>());
+        _arrived = Array.ConvertAll(nodes, _ => new List<int>());
+        var topics = new Numbering();
+        _topics = Array.ConvertAll(Items, item => topics.Of(item.Topic));
+        _topicCounts = Array.ConvertAll(nodes, _ => new int[topics.Count]);
+        for (var partition = 0; partition < Items.Length; partition++)
+        {
+            _starts[partition + 1] = _starts[partition] + Items[partition].Nodes.Length;
+            foreach (var node in ReplicasOf(partition))
+            {
+                _held[node].Add(partition);
+                AddToTotals(partition, node, 1);
+            }
+        }
+
+        MeanReplicaBytes = Bytes.Sum() / Math.Max(1, Counts.Sum());
+    }
+
+    public Node[] Nodes { get; }
+
+    public int[] OpenNodes { get; }
+
+    public int OpenRacks { get; }
+
+    public Item[] Items { get; }
+
+    /// <summary>Replicas on each node.</summary>
+    public int[] Counts { get; }
+
+    public long[] Bytes { get; }
+
+    public long MeanReplicaBytes { get; }
+
+    public ReadOnlySpan<int> ReplicasOf(int partition) => _replicas.AsSpan(_starts[partition].._starts[partition + 1]);
+
+    public long SizeOf(int partition) => _sizes[partition];
+
+    /// <summary>The partitions on a node, smallest first.</summary>
+    public List<int> HeldBy(int node) => _held[node];
+
+    /// <summary>Those that this run has moved there. Sending one of them elsewhere instead does not add a move to the plan.</summary>
+    public List<int> ArrivedAt(int node) => _arrived[node];
+
+    /// <summary>How many replicas of the partition's topic are on a node.</summary>
+    public int TopicCount(int partition, int node) => _topicCounts[node][_topics[partition]];
+
+    /// <summary>Excludes a partition from all later steps.</summary>
+    public void Pin(int partition) => _isPinned[partition] = true;
+
+    public bool IsPinned(int partition) => _isPinned[partition];
+
+    /// <summary>Saves a search that cannot succeed: once a partition has one replica in every rack, none of them can change its rack.</summary>
+    public bool MayMoveAny(int from, int to) => Nodes[from].Rack == Nodes[to].Rack || _rackChangers[from] > 0;
+
+    /// <summary>Whether the target has no replica of the partition yet, and its replicas stay at least as evenly spread over the racks.</summary>
+    public bool CanMove(int partition, int from, int to)
+    {
+        var (fromRack, toRack, surplus) = (Nodes[from].Rack, Nodes[to].Rack, 0);
+        foreach (var node in ReplicasOf(partition))
+        {
+            if (node == to) return false;
+            if (Nodes[node].Rack == fromRack) surplus++;
+            else if (Nodes[node].Rack == toRack) surplus--;
+        }
+
+        return surplus > 0 && !_isPinned[partition];
+    }
+
+    public void Move(int partition, int from, int to)
+    {
+        var replicas = ReplicasOf(partition);
+        Invariant.That(Nodes[to].IsOpen && !replicas.Contains(to) && !_isPinned[partition]);
+        _replicas[_starts[partition] + replicas.IndexOf(from)] = to;
+        _held[from].RemoveAt(_held[from].BinarySearch(partition));
+        _held[to].Insert(~_held[to].BinarySearch(partition), partition);
+        if (_arrived[from].BinarySearch(partition) is >= 0 and var at) _arrived[from].RemoveAt(at);
+        if (!Items[partition].Nodes.Contains(to)) _arrived[to].Insert(~_arrived[to].BinarySearch(partition), partition);
+        AddToTotals(partition, from, -1);
+        AddToTotals(partition, to, 1);
+    }
+
+    /// <summary>The number of different racks that these nodes are in.</summary>
+    public int RackSpread(ReadOnlySpan<int> nodes)
+    {
+        var spread = 0;
+        for (var at = 0; at < nodes.Length; at++)
+        {
+            var (rack, first) = (Nodes[nodes[at]].Rack, 0);
+            while (Nodes[nodes[first]].Rack != rack) first++;
+            if (first == at && rack != Node.UnknownRack) spread++;
+        }
+
+        return spread;
+    }
+
+    private void AddToTotals(int partition, int node, int sign)
+    {
+        Counts[node] += sign;
+        if (ReplicasOf(partition).Length != OpenRacks) _rackChangers[node] += sign;
+        Bytes[node] += sign * _sizes[partition];
+        _topicCounts[node][_topics[partition]] += sign;
+    }
+}

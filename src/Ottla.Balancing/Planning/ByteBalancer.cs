@@ -1,0 +1,136 @@
+namespace Ottla.Balancing.Planning;
+
+/// <summary>Evens out bytes without making the replica counts less even: it swaps a large replica for a small one, or moves one to a node that has fewer.</summary>
+/// <remarks>Every step lowers the sum of the squared sizes, so the run ends. It ends after a whole round without a step, so a second run changes nothing.</remarks>
+internal sealed class ByteBalancer(Assignment assignment, double tolerance)
+{
+    /// <summary>A step must shift at least this much. Without a minimum, a nearly empty cluster would be reshuffled for a few kilobytes.</summary>
+    public const long GainBytesMin = 1 << 20;
+
+    private const int None = -1;
+
+    /// <summary>Nor is a step worth two copies if it shifts less than a tenth of an average replica.</summary>
+    private readonly long _gainMin = Math.Max(GainBytesMin, assignment.MeanReplicaBytes / 10);
+
+    /// <param name="Large">Goes from the heavy node to the light one.</param>
+    /// <param name="Small">Goes the other way; <see cref="None"/> if nothing does.</param>
+    /// <param name="Gain">Half of the amount by which the gap between the two nodes shrinks.</param>
+    private readonly record struct Step(int Large, int Small, long Gain);
+
+    public void Run()
+    {
+        int[] ascending = [.. assignment.OpenNodes];
+        for (var hasMoved = true; hasMoved;)
+        {
+            hasMoved = false;
+            var failed = new bool[assignment.Nodes.Length, assignment.Nodes.Length];
+            while (TakeStep(ascending, failed)) hasMoved = true;
+        }
+    }
+
+    private bool TakeStep(int[] ascending, bool[,] failed)
+    {
+        var bytes = assignment.Bytes;
+        Array.Sort(ascending, (a, b) => (bytes[a], a).CompareTo((bytes[b], b)));
+        for (var at = ascending.Length - 1; at > 0; at--)
+        {
+            var heavy = ascending[at];
+            foreach (var light in ascending)
+            {
+                if (bytes[heavy] - bytes[light] <= Math.Max(2 * _gainMin, tolerance * bytes[heavy])) break;
+                if (failed[heavy, light] || !assignment.MayMoveAny(heavy, light)) continue;
+                var step = Cheapest(heavy, light);
+                failed[heavy, light] = step.Gain < _gainMin;
+                if (failed[heavy, light]) continue;
+                assignment.Move(step.Large, heavy, light);
+                if (step.Small != None) assignment.Move(step.Small, light, heavy);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>The step that adds the fewest moves to the plan, among those with at least half of the best gain.</summary>
+    private Step Cheapest(int heavy, int light)
+    {
+        var (held, arrived) = (assignment.HeldBy(heavy), assignment.ArrivedAt(heavy));
+        if (!held.Exists(partition => assignment.CanMove(partition, heavy, light))) return default;
+        var canGive = assignment.Counts[heavy] > assignment.Counts[light];
+        ReadOnlySpan<Step> steps =
+        [
+            canGive ? BestMove(arrived, heavy, light) : default,
+            BestSwap(arrived, assignment.ArrivedAt(light), heavy, light),
+            canGive ? BestMove(held, heavy, light) : default,
+            BestSwap(held, assignment.ArrivedAt(light), heavy, light),
+            BestSwap(arrived, assignment.HeldBy(light), heavy, light),
+            BestSwap(held, assignment.HeldBy(light), heavy, light),
+        ];
+        var enough = Math.Max(_gainMin, Math.Max(steps[2].Gain, steps[^1].Gain) / 2);
+        foreach (var step in steps)
+        {
+            if (step.Gain >= enough) return step;
+        }
+
+        return default;
+    }
+
+    private Step BestMove(List<int> partitions, int heavy, int light)
+    {
+        var gap = assignment.Bytes[heavy] - assignment.Bytes[light];
+        var large = Nearest(partitions, gap / 2, heavy, light);
+        return large == None ? default : new(large, None, Gain(Size(large), gap));
+    }
+
+    private Step BestSwap(List<int> larges, List<int> smalls, int heavy, int light)
+    {
+        var gap = assignment.Bytes[heavy] - assignment.Bytes[light];
+        var smallest = Nearest(smalls, 0, light, heavy);
+        if (smallest == None) return default;
+        // The search starts with the pair that closes the gap with the least copying, and tries larger pairs only while none is good.
+        var start = FirstAtLeast(larges, Size(smallest) + (gap / 2));
+        Step best = default;
+        for (var at = start - 1; at >= 0 && Size(larges[at]) - Size(smallest) > best.Gain; at--) Consider(larges[at]);
+        for (var at = start; at < larges.Count && best.Gain < Math.Max(_gainMin, gap * 2 / 5); at++) Consider(larges[at]);
+        return best;
+
+        void Consider(int large)
+        {
+            if (!assignment.CanMove(large, heavy, light)) return;
+            var small = Nearest(smalls, Size(large) - (gap / 2), light, heavy);
+            var gain = Gain(Size(large) - Size(small), gap);
+            if (gain > best.Gain) best = new(large, small, gain);
+        }
+    }
+
+    private static long Gain(long shifted, long gap) => Math.Min(shifted, gap - shifted);
+
+    /// <summary>The movable partition whose size is closest to the given one.</summary>
+    private int Nearest(List<int> partitions, long bytes, int from, int to)
+    {
+        var above = FirstAtLeast(partitions, bytes);
+        for (var below = above - 1; below >= 0 || above < partitions.Count;)
+        {
+            var isBelow = above == partitions.Count || (below >= 0 && bytes - Size(partitions[below]) <= Size(partitions[above]) - bytes);
+            var partition = partitions[isBelow ? below-- : above++];
+            if (assignment.CanMove(partition, from, to)) return partition;
+        }
+
+        return None;
+    }
+
+    private int FirstAtLeast(List<int> partitions, long bytes)
+    {
+        var (low, high) = (0, partitions.Count);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            if (Size(partitions[middle]) < bytes) low = middle + 1;
+            else high = middle;
+        }
+
+        return low;
+    }
+
+    private long Size(int partition) => assignment.SizeOf(partition);
+}

@@ -1,0 +1,102 @@
+namespace Ottla.Balancing.Planning;
+
+/// <summary>Evens out a count over the open nodes, one unit at a time. Subclasses define the unit: a replica or a leadership.</summary>
+/// <remarks>
+/// A step takes one unit from a node to a node that has at least two fewer, the fullest and the emptiest first. If no direct step exists, a breadth-first search
+/// looks for a chain through other nodes, whose counts stay the same. Every step lowers the sum of the squared counts, so the run ends, and it ends only when no
+/// assignment is more even. A second run therefore changes nothing.
+/// </remarks>
+/// <param name="counts">By node. <see cref="Move"/> keeps them current.</param>
+/// <param name="weights">By node. Among equal counts, the heavier node gives first and receives last.</param>
+internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weights)
+{
+    protected const int None = -1;
+
+    private readonly int[] _ascending = [.. openNodes];
+
+    public void Run()
+    {
+        do
+        {
+            MoveDirectly();
+        }
+        while (MoveAlongChain());
+    }
+
+    /// <summary>A partition whose unit can go from one node to the other, or <see cref="None"/> if there is no such partition.</summary>
+    protected abstract int Find(int from, int to);
+
+    protected abstract void Move(int partition, int from, int to);
+
+    private void MoveDirectly()
+    {
+        // A failed search reads all of a node's partitions, so it is not repeated. The chain search finds whatever later steps made possible.
+        var failed = new bool[counts.Length, counts.Length];
+        var isExhausted = new bool[counts.Length];
+        while (true)
+        {
+            Sort();
+            var from = Array.FindLastIndex(_ascending, node => !isExhausted[node]) is >= 0 and var at ? _ascending[at] : None;
+            if (from == None) return;
+            isExhausted[from] = !MoveFrom(from, failed);
+        }
+    }
+
+    private bool MoveFrom(int from, bool[,] failed)
+    {
+        foreach (var to in _ascending)
+        {
+            if (counts[from] - counts[to] < 2) break;
+            if (failed[from, to]) continue;
+            var partition = Find(from, to);
+            failed[from, to] = partition == None;
+            if (partition == None) continue;
+            Move(partition, from, to);
+            return true;
+        }
+
+        return false;
+    }
+
+    private bool MoveAlongChain()
+    {
+        Sort();
+        var reachedBy = new (int From, int Partition)?[counts.Length];
+        var queue = new Queue<int>();
+        // What a fuller node reaches without success is of no use to an emptier one, so all searches share their visited nodes.
+        for (var at = _ascending.Length - 1; at > 0 && counts[_ascending[at]] - counts[_ascending[0]] >= 2; at--)
+        {
+            var source = _ascending[at];
+            if (reachedBy[source] is not null) continue;
+            reachedBy[source] = (None, None);
+            queue.Enqueue(source);
+            while (queue.TryDequeue(out var from))
+            {
+                foreach (var to in _ascending)
+                {
+                    if (reachedBy[to] is not null || Find(from, to) is not (not None and var partition)) continue;
+                    reachedBy[to] = (from, partition);
+                    queue.Enqueue(to);
+                    if (counts[source] - counts[to] < 2) continue;
+                    for (var node = to; reachedBy[node] is { From: not None } step; node = step.From) Move(step.Partition, step.From, node);
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Insertion sort: only two nodes have changed since the last call.</summary>
+    private void Sort()
+    {
+        for (var next = 1; next < _ascending.Length; next++)
+        {
+            var (node, at) = (_ascending[next], next);
+            for (; at > 0 && IsLighter(node, _ascending[at - 1]); at--) _ascending[at] = _ascending[at - 1];
+            _ascending[at] = node;
+        }
+    }
+
+    private bool IsLighter(int node, int other) => counts[node] != counts[other] ? counts[node] < counts[other] : weights[node] < weights[other];
+}

@@ -1,0 +1,58 @@
+namespace Ottla.Balancing.Planning;
+
+/// <summary>Evens out the preferred leaders by reordering replica lists, which copies no data.</summary>
+internal sealed class LeaderBalancer : CountBalancer
+{
+    private readonly int[][] _replicas;
+    private readonly int[] _counts;
+
+    /// <summary>By leader and follower: their partitions. Entries whose leader has changed are dropped when they reach the top.</summary>
+    private readonly Stack<int>?[,] _shared;
+
+    /// <param name="replicas">By partition, the leader first. They are reordered in place.</param>
+    public LeaderBalancer(Assignment assignment, int[][] replicas)
+        : this(assignment, replicas, new int[assignment.Nodes.Length])
+    {
+    }
+
+    private LeaderBalancer(Assignment assignment, int[][] replicas, int[] counts)
+        : base(assignment.OpenNodes, counts, assignment.Bytes)
+    {
+        (_replicas, _counts) = (replicas, counts);
+        _shared = new Stack<int>?[counts.Length, counts.Length];
+        var reassigned = new List<int>();
+        foreach (var partition in new ScatteredRange(replicas.Length, 0))
+        {
+            counts[replicas[partition][0]]++;
+            if (assignment.IsPinned(partition)) continue;
+            if (replicas[partition].AsSpan().SequenceEqual(assignment.Items[partition].Nodes)) Push(partition);
+            else reassigned.Add(partition);
+        }
+
+        // On top, so that partitions which are reassigned anyway are used first.
+        reassigned.ForEach(Push);
+    }
+
+    protected override int Find(int from, int to)
+    {
+        var stack = _shared[from, to];
+        while (stack is { Count: > 0 } && _replicas[stack.Peek()][0] != from) stack.Pop();
+        return stack is { Count: > 0 } ? stack.Peek() : None;
+    }
+
+    protected override void Move(int partition, int from, int to)
+    {
+        var replicas = _replicas[partition];
+        replicas[Array.IndexOf(replicas, to)] = from;
+        replicas[0] = to;
+        _counts[from]--;
+        _counts[to]++;
+        Push(partition);
+    }
+
+    private void Push(int partition)
+    {
+        var replicas = _replicas[partition];
+        foreach (var follower in replicas.AsSpan(1)) (_shared[replicas[0], follower] ??= new()).Push(partition);
+    }
+}

@@ -1,0 +1,37 @@
+namespace Ottla.Balancing.Planning;
+
+/// <summary>Evens out the number of replicas. It picks the replicas that also even out bytes and each topic, which costs no additional move.</summary>
+internal sealed class ReplicaBalancer(Assignment assignment) : CountBalancer(assignment.OpenNodes, assignment.Counts, assignment.Bytes)
+{
+    /// <summary>Candidates compared for one move. Comparing all replicas of a node would make planning quadratic.</summary>
+    private const int CandidatesMax = 16;
+
+    private long _cursor;
+
+    protected override int Find(int from, int to)
+    {
+        if (!assignment.MayMoveAny(from, to)) return None;
+        var redirected = Best(assignment.ArrivedAt(from), from, to);
+        return redirected != None ? redirected : Best(assignment.HeldBy(from), from, to);
+    }
+
+    protected override void Move(int partition, int from, int to) => assignment.Move(partition, from, to);
+
+    private int Best(List<int> partitions, int from, int to)
+    {
+        // Moves of this size would close the gap in bytes together with the gap in replicas.
+        var idealBytes = (double)(assignment.Bytes[from] - assignment.Bytes[to]) / Math.Max(1, assignment.Counts[from] - assignment.Counts[to]);
+        var (best, bestCost, candidates) = (None, double.MaxValue, 0);
+        foreach (var at in new ScatteredRange(partitions.Count, _cursor += CandidatesMax))
+        {
+            var partition = partitions[at];
+            if (!assignment.CanMove(partition, from, to)) continue;
+            var cost = (Math.Abs(assignment.SizeOf(partition) - idealBytes) / Math.Max(1, assignment.MeanReplicaBytes))
+                + assignment.TopicCount(partition, to) - assignment.TopicCount(partition, from);
+            if (cost < bestCost) (best, bestCost) = (partition, cost);
+            if (++candidates == CandidatesMax) break;
+        }
+
+        return best;
+    }
+}

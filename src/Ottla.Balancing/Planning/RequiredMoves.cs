@@ -1,0 +1,104 @@
+using Ottla.Balancing.Model;
+
+namespace Ottla.Balancing.Planning;
+
+/// <summary>The moves that are needed whatever the load is: off draining nodes, and out of a rack that has too many replicas of a partition.</summary>
+internal sealed class RequiredMoves(Assignment assignment)
+{
+    private const int None = -1;
+
+    private readonly Node[] _nodes = assignment.Nodes;
+
+    /// <returns>The partitions that cannot leave a draining node. They are pinned, because a controller rejects any reassignment whose target still includes a
+    /// cordoned broker.</returns>
+    public List<(int Partition, BlockReason Reason)> Apply()
+    {
+        var blocked = new List<(int, BlockReason)>();
+        // Largest first: the small ones then fill the gaps.
+        for (var partition = assignment.Items.Length - 1; partition >= 0; partition--)
+        {
+            if (Drain(partition) is { } reason)
+            {
+                assignment.Pin(partition);
+                blocked.Add((partition, reason));
+            }
+            else if (assignment.OpenRacks > 1) SpreadOverRacks(partition);
+        }
+
+        return blocked;
+    }
+
+    private BlockReason? Drain(int partition)
+    {
+        var replicas = assignment.ReplicasOf(partition);
+        var target = replicas.ToArray();
+        if (Array.TrueForAll(target, node => _nodes[node].IsOpen)) return null;
+        if (replicas.Length > assignment.OpenNodes.Length) return BlockReason.ReplicationFactor;
+        target = Array.ConvertAll(target, node => _nodes[node].IsOpen ? node : None);
+        for (var slot = 0; slot < target.Length; slot++)
+        {
+            if (target[slot] == None) target[slot] = BestTarget(partition, target);
+        }
+
+        if (assignment.RackSpread(target) < assignment.RackSpread(replicas)) return BlockReason.RackSpread;
+        for (var slot = 0; slot < target.Length; slot++)
+        {
+            if (replicas[slot] != target[slot]) assignment.Move(partition, replicas[slot], target[slot]);
+        }
+
+        return null;
+    }
+
+    private void SpreadOverRacks(int partition)
+    {
+        var replicas = assignment.ReplicasOf(partition);
+        while (true)
+        {
+            var (from, crowd) = (None, 1);
+            foreach (var node in replicas)
+            {
+                var inRack = InRackOf(node, replicas);
+                if (inRack > crowd || (inRack == crowd && from != None && assignment.Counts[node] > assignment.Counts[from])) (from, crowd) = (node, inRack);
+            }
+
+            if (from == None || !HasNodeInRackWithAtMost(crowd - 2, replicas)) return;
+            assignment.Move(partition, from, BestTarget(partition, replicas));
+        }
+    }
+
+    private bool HasNodeInRackWithAtMost(int count, ReadOnlySpan<int> replicas)
+    {
+        foreach (var node in assignment.OpenNodes)
+        {
+            if (InRackOf(node, replicas) <= count && !replicas.Contains(node)) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>The least loaded node among those whose rack has the fewest of these replicas.</summary>
+    private int BestTarget(int partition, ReadOnlySpan<int> replicas)
+    {
+        var (best, bestRank) = (None, (int.MaxValue, 0, 0L));
+        foreach (var node in assignment.OpenNodes)
+        {
+            if (replicas.Contains(node)) continue;
+            var rank = (InRackOf(node, replicas), assignment.Counts[node], assignment.Bytes[node]);
+            var order = rank.CompareTo(bestRank);
+            if (order < 0 || (order == 0 && assignment.TopicCount(partition, node) < assignment.TopicCount(partition, best))) (best, bestRank) = (node, rank);
+        }
+
+        return best;
+    }
+
+    private int InRackOf(int node, ReadOnlySpan<int> replicas)
+    {
+        var count = 0;
+        foreach (var replica in replicas)
+        {
+            if (replica != None && _nodes[replica].Rack == _nodes[node].Rack) count++;
+        }
+
+        return count;
+    }
+}
