@@ -54,7 +54,7 @@ internal static class Apis
     public static Api<UnregisterBrokerRequest, UnregisterBrokerResponse> UnregisterBroker => field ??= new(0);
     public static Api<UnregisterControllerRequest, UnregisterControllerResponse> UnregisterController => field ??= new(0);
     public static Api<ElectLeadersRequest, ElectLeadersResponse> ElectLeaders => field ??= new(2);
-    public static Api<DescribeLogDirsRequest, DescribeLogDirsResponse> DescribeLogDirs => field ??= new(4);
+    public static Api<DescribeLogDirsRequest, DescribeLogDirsResponse> DescribeLogDirs => field ??= new(5);
     public static Api<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> AlterReplicaLogDirs => field ??= new(2);
     public static Api<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse> AlterPartitionReassignments => field ??= new(1);
     public static Api<ListTransactionsRequest, ListTransactionsResponse> ListTransactions => field ??= new(2);
