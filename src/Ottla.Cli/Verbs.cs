@@ -9,6 +9,7 @@ using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
 using Ottla.Cli.Tools.Moves;
 using Ottla.Cli.Tools.Performance;
+using Ottla.Cli.Tools.Rebalancing;
 using Ottla.Cli.Tools.Securing;
 using Ottla.Cli.Tools.Shares;
 using Ottla.Cli.Tools.Shell;
@@ -65,6 +66,7 @@ public static class Verbs
             new("broker-api-versions", "print the API versions that brokers support", static () => new BrokerApiVersions()),
             new("metadata-quorum", "describe the metadata quorum, add and remove controllers", static () => new MetadataQuorum()),
             new("leader-election", "run a preferred or unclean leader election", static () => new LeaderElection()),
+            new("rebalance", "even out replicas, leaders and bytes, or drain a broker", static () => new RebalanceTool(), IsOurs: true),
             new("reassign-partitions", "start, verify and cancel partition reassignments", static () => new ReassignPartitions()),
             new("log-dirs", "print the replicas in each log directory", static () => new LogDirs()),
             new("replica-verification", "compare the replicas of partitions and report their lag", static () => new ReplicaVerification()),

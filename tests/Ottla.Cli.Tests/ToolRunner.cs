@@ -16,6 +16,9 @@ internal sealed record ToolRunner
 
     public ITransport? Transport { get; init; }
 
+    /// <summary>Cancels the tool, as Ctrl-C does.</summary>
+    public CancellationToken Interrupt { get; init; }
+
     /// <summary>Creates standard output, given the action that cancels the tool when the output fails.</summary>
     public Func<Action, Stream>? Output { get; init; }
 
@@ -32,7 +35,7 @@ internal sealed record ToolRunner
         using var output = new MemoryStream();
         using var error = new MemoryStream();
         using var transport = new OsTransport();
-        using var cancellation = new CancellationTokenSource();
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(Interrupt);
         int status;
         using (var context = new CliContext(new MemoryStream(Input), Output?.Invoke(cancellation.Cancel) ?? output, error)
         {

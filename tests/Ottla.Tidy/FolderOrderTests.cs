@@ -10,6 +10,8 @@ public sealed class FolderOrderTests
     private static readonly Dictionary<string, string[]> Orders = new()
     {
         ["Ottla.Security"] = ["Principal.cs", "Settings/", "Authorization/", "Principals/", "KeyStores/", "Tls/", "Jaas/", "OAuth/", "Sasl/", "ClientSecurity.cs"],
+        ["Ottla.Balancing"] = ["Model/", "Planning/", "Execution/"],
+        ["Ottla.Balancing.Admin"] = ["ActiveMove.cs", "ReplicaCopies.cs", "ClusterSnapshot.cs ClusterThrottles.cs MoveBatch.cs", "PlanExecutor.cs"],
         ["Ottla.Coordination"] =
         [
             "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",

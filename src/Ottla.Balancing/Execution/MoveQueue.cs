@@ -6,7 +6,7 @@ namespace Ottla.Balancing.Execution;
 /// <remarks>Starting a whole plan at once would keep every moving replica on disk twice until the end, and an interruption would find nothing complete.</remarks>
 public sealed class MoveQueue(IEnumerable<PartitionMove> moves)
 {
-    /// <summary>Keeps a topic's list of throttled replicas below 32,767 characters, the limit for a config value.</summary>
+    /// <summary>Keeps a topic's list of throttled replicas well below the length limit for a config value.</summary>
     public const int BatchMax = 200;
 
     /// <summary>Copies that one broker writes at a time. They share its throttle, so more would only finish later.</summary>

@@ -15,6 +15,9 @@ public sealed class MoveThrottles
     private const string Separator = "2147483647:0";
     private const string AllReplicas = "*";
 
+    /// <summary>Kafka's limit for a config value. An operator's list that leaves no space is kept as it is.</summary>
+    private const int ValueCharsMax = short.MaxValue;
+
     /// <summary>The partition number that stands for the first of <see cref="ThrottleConfig.BrokerNames"/>; the others count down from it.</summary>
     private const int FirstRateMarker = int.MaxValue - 1;
 
@@ -56,7 +59,8 @@ public sealed class MoveThrottles
         void AddList(ThrottleConfig config, IEnumerable<string> entries)
         {
             var kept = OtherEntries(current.GetValueOrDefault(config));
-            if (kept is not [AllReplicas]) lists[config] = string.Join(',', kept.Append(Separator).Concat(entries).Distinct());
+            var list = string.Join(',', kept.Append(Separator).Concat(entries.Distinct()));
+            if (kept is not [AllReplicas] && list.Length <= ValueCharsMax) lists[config] = list;
         }
     }
 

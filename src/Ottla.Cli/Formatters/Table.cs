@@ -17,7 +17,7 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
     private static readonly HashSet<string> _texts = new(StringComparer.OrdinalIgnoreCase)
     {
         "TOPIC", "GROUP", "CONSUMER-ID", "CLIENT-ID", "HOST", "RACK", "TransactionalId", "ENTITY", "NAME", "VALUE", "REPLICAS", "ADDING", "REMOVING", "VOTERS",
-        "OBSERVERS",
+        "OBSERVERS", "TARGET",
     };
 
     private readonly List<string[]> _rows = [];

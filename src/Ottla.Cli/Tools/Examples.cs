@@ -107,6 +107,12 @@ internal static class Examples
             ("show replication lag", $"metadata-quorum {Node} describe --replication --human-readable"),
         ],
         LeaderElection => [("move leadership back to the preferred replicas", $"leader-election {Node} --election-type preferred --all-topic-partitions")],
+        Rebalancing.RebalanceTool =>
+        [
+            ("show the skew and the plan", $"rebalance {Node}"),
+            ("carry it out at 100 MB/s per broker", $"rebalance {Node} --execute --throttle 100000000"),
+            ("empty broker 4", $"rebalance {Node} --drain 4 --execute"),
+        ],
         ReassignPartitions =>
         [
             ("propose a reassignment", $"reassign-partitions {Node} --generate --topics-to-move-json-file topics.json --broker-list 1,2,3"),

@@ -1,16 +1,11 @@
 using Ottla.Client.Admin;
+using static Ottla.Balancing.Execution.ThrottleConfig;
 
 namespace Ottla.Cli.Tools.Moves;
 
 /// <summary>The configs that slow a reassignment down: rates of brokers, and which replicas of topics they are for.</summary>
 internal sealed class ReplicationThrottles(AdminClient admin, CliContext context)
 {
-    private const string LeaderRate = "leader.replication.throttled.rate";
-    private const string FollowerRate = "follower.replication.throttled.rate";
-    private const string DirectoryRate = "replica.alter.log.dirs.io.max.bytes.per.second";
-    private const string LeaderReplicas = "leader.replication.throttled.replicas";
-    private const string FollowerReplicas = "follower.replication.throttled.replicas";
-
     /// <summary>Bytes a second between brokers, for the replicas of these topics.</summary>
     public async Task Set(IEnumerable<int> brokers, IReadOnlyDictionary<string, (string Leaders, string Followers)> topics, long rate)
     {

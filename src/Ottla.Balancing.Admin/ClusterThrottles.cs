@@ -1,0 +1,86 @@
+using System.Globalization;
+using Ottla.Balancing.Execution;
+using Ottla.Balancing.Model;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Balancing.Admin;
+
+/// <summary>Applies <see cref="MoveThrottles"/> through the admin API.</summary>
+/// <remarks>The configs are read once and then tracked in memory: a broker that lags behind the controller would report a rate that was just removed, which would then
+/// look like an operator's. One caller at a time.</remarks>
+internal sealed class ClusterThrottles
+{
+    private readonly AdminClient _admin;
+    private readonly MoveThrottles _throttles = new();
+    private readonly Dictionary<ThrottleConfig, string> _current = [];
+
+    private ClusterThrottles(AdminClient admin) => _admin = admin;
+
+    public static async Task<ClusterThrottles> Read(AdminClient admin, ClusterMetadata metadata, CancellationToken cancellation)
+    {
+        var throttles = new ClusterThrottles(admin);
+        foreach (var topics in metadata.Topics.Keys.Chunk(MoveQueue.BatchMax))
+            await throttles.Read([.. topics.Select(topic => ThrottleConfig.OfTopic(topic, ""))], ThrottleConfig.TopicNames, cancellation).ConfigureAwait(false);
+        foreach (var broker in metadata.Brokers.Keys)
+            await throttles.Read([ThrottleConfig.OfBroker(broker, "")], ThrottleConfig.BrokerNames, cancellation).ConfigureAwait(false);
+        return throttles;
+    }
+
+    /// <inheritdoc cref="MoveThrottles.Covers"/>
+    public bool Covers(TopicPartition partition) => MoveThrottles.Covers(_current, partition);
+
+    /// <summary>Throttles these moves and no others. An offline broker is skipped, because only a broker itself accepts changes to its configs.</summary>
+    /// <returns>The offline brokers on which a rate could not be removed.</returns>
+    public async Task<List<int>> Update(IReadOnlyList<PartitionMove> moves, long bytesPerSecond, CancellationToken cancellation)
+    {
+        var online = (await _admin.DescribeCluster(cancellation).ConfigureAwait(false)).Brokers;
+        var changes = _throttles.Update(_current, moves, bytesPerSecond).ToLookup(change => change.Config.Topic is not null || online.ContainsKey(change.Config.Broker));
+        var request = new List<ThrottleChange>();
+        foreach (var change in changes[true])
+        {
+            // Consecutive changes of topics share a request, and so do those of one broker.
+            if (request is [var first, ..] && first.Config.Broker != change.Config.Broker) await Send(request, cancellation).ConfigureAwait(false);
+            request.Add(change);
+        }
+
+        if (request.Count > 0) await Send(request, cancellation).ConfigureAwait(false);
+        return [.. changes[false].Where(change => change.Value is null && _current.ContainsKey(change.Config)).Select(change => change.Config.Broker).Distinct()];
+    }
+
+    private static ConfigResource ResourceOf(ThrottleConfig config) => config.Topic is { } topic
+        ? new(ConfigResourceType.Topic, topic)
+        : new(ConfigResourceType.Broker, config.Broker.ToString(CultureInfo.InvariantCulture));
+
+    private async Task Read(List<ThrottleConfig> owners, IReadOnlyList<string> names, CancellationToken cancellation)
+    {
+        var byResource = owners.ToDictionary(ResourceOf);
+        foreach (var described in await _admin.DescribeConfigs(byResource.Keys, names, cancellation).ConfigureAwait(false))
+        {
+            if (described.Error != ErrorCode.UnknownTopicOrPartition) BrokerException.ThrowIf(described.Error, described.Message);
+            // Older Kafka versions report the rates as sensitive, without a value.
+            foreach (var entry in described.Entries.Where(entry => !entry.IsDefault && names.Contains(entry.Name)))
+                _current[byResource[described.Resource] with { Name = entry.Name }] = entry.Value ?? "";
+        }
+    }
+
+    private async Task Send(List<ThrottleChange> changes, CancellationToken cancellation)
+    {
+        var request = changes.GroupBy(change => ResourceOf(change.Config)).ToDictionary(resource => resource.Key, IReadOnlyList<ConfigChange> (resource) =>
+            [.. resource.Select(change => new ConfigChange(change.Config.Name, change.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, change.Value))]);
+        foreach (var result in await _admin.AlterConfigs(request, cancellation: cancellation).ConfigureAwait(false))
+        {
+            if (result.Error != ErrorCode.UnknownTopicOrPartition) result.ThrowIfFailed();
+        }
+
+        foreach (var (config, value) in changes)
+        {
+            if (value is null) _current.Remove(config);
+            else _current[config] = value;
+        }
+
+        changes.Clear();
+    }
+}

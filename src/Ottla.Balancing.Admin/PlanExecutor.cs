@@ -1,0 +1,145 @@
+using Ottla.Balancing.Execution;
+using Ottla.Balancing.Model;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Balancing.Admin;
+
+/// <summary>How far a list of moves is.</summary>
+public readonly record struct MoveProgress(int Completed, int Total, long CopiedBytes, long TotalBytes);
+
+/// <summary>Carries out moves in throttled batches, through Kafka's admin API alone.</summary>
+/// <remarks>
+/// It keeps no state outside of the cluster. If its process ends, the current batch continues with its throttle, and the next executor finishes it with
+/// <see cref="Resume"/> and removes the throttle. One caller at a time; a failed request throws <see cref="BrokerException"/>.
+/// </remarks>
+public sealed class PlanExecutor
+{
+    private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _pauseMax = TimeSpan.FromMilliseconds(500);
+
+    private readonly AdminClient _admin;
+    private readonly ClusterThrottles _throttles;
+    private readonly TimeProvider _time;
+    private readonly long _bytesPerSecond;
+
+    private PlanExecutor(AdminClient admin, ClusterThrottles throttles, TimeProvider time, long bytesPerSecond) =>
+        (_admin, _throttles, _time, _bytesPerSecond) = (admin, throttles, time, bytesPerSecond);
+
+    /// <summary>Called after each poll.</summary>
+    public Action<MoveProgress>? Progressed { get; set; }
+
+    /// <summary>Called with a sentence for the operator, such as what the moves wait for. The same sentence may come many times.</summary>
+    public Action<string>? Warned { get; set; }
+
+    public static async Task<PlanExecutor> Create(AdminClient admin, ClusterMetadata metadata, TimeProvider time, long bytesPerSecond, CancellationToken cancellation) =>
+        new(admin, await ClusterThrottles.Read(admin, metadata, cancellation).ConfigureAwait(false), time, bytesPerSecond);
+
+    /// <summary>Waits for moves that are in progress. Those of an earlier run get this run's throttle.</summary>
+    public async Task Resume(IReadOnlyList<ActiveMove> active, CancellationToken cancellation)
+    {
+        var moves = active.Select(found => found.Move).ToList();
+        await Throttle(moves.FindAll(move => _throttles.Covers(move.Partition)), cancellation).ConfigureAwait(false);
+        await Wait(new MoveBatch(_admin, moves), new(0, moves.Count, 0, moves.Sum(move => move.BytesToCopy)), cancellation).ConfigureAwait(false);
+    }
+
+    /// <returns>The number of moves that were left out, because their partition was deleted or reassigned after the plan was made.</returns>
+    public async Task<int> Execute(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
+    {
+        var progress = new MoveProgress(0, moves.Count, 0, moves.Sum(move => move.BytesToCopy));
+        for (var queue = new MoveQueue(moves); queue.Count > 0;)
+        {
+            var planned = queue.TakeBatch(_ => true);
+            var current = await MoveBatch.CurrentReplicas(_admin, planned, cancellation).ConfigureAwait(false);
+            planned.RemoveAll(move => !current.GetValueOrDefault(move.Partition, []).SequenceEqual(move.From));
+            await Throttle(planned, cancellation).ConfigureAwait(false);
+            var batch = new MoveBatch(_admin, planned);
+            await batch.Start(cancellation).ConfigureAwait(false);
+            progress = await Wait(batch, progress, cancellation).ConfigureAwait(false);
+            await ElectPreferred([.. batch.Completed.Select(move => move.Partition)], cancellation).ConfigureAwait(false);
+        }
+
+        return progress.Total - progress.Completed;
+    }
+
+    /// <summary>Gives leadership to the preferred replica wherever that is in sync and does not lead.</summary>
+    /// <returns>The number of leaders that changed.</returns>
+    public Task<int> ElectPreferred(ClusterMetadata metadata, CancellationToken cancellation) => ElectPreferred(
+        [
+            .. from topic in metadata.Topics.Values
+               from partition in topic.Partitions
+               where partition.Replicas is [var preferred, ..] && preferred != partition.Leader
+               select new TopicPartition(topic.Name, partition.Index),
+        ],
+        cancellation);
+
+    /// <summary>Cancels those of the moves that an executor or the controller's balancer started, and returns their number.</summary>
+    public async Task<int> Cancel(IReadOnlyList<ActiveMove> active, CancellationToken cancellation)
+    {
+        var own = active.Select(found => found.Move).Where(move => _throttles.Covers(move.Partition)).ToList();
+        var reassignments = own.Where(move => move.Adding.Any()).ToDictionary(move => move.Partition, IReadOnlyList<int>? (_) => null);
+        foreach (var result in (await _admin.Replicas.Reassign(reassignments, mayChangeFactor: true, cancellation).ConfigureAwait(false)).Values)
+        {
+            if (result.Error is not (ErrorCode.NoReassignmentInProgress or ErrorCode.UnknownTopicOrPartition)) result.ThrowIfFailed();
+        }
+
+        // Moving a replica to the directory that it is in cancels its move.
+        await _admin.Replicas.MoveToDirectories(
+            own.SelectMany(move => move.Disks, (move, disk) => KeyValuePair.Create(new PlacedReplica(move.Partition, disk.Broker), disk.From!)).ToDictionary(),
+            cancellation).ConfigureAwait(false);
+        return own.Count;
+    }
+
+    public Task RemoveThrottles(CancellationToken cancellation) => Throttle([], cancellation);
+
+    private async Task Throttle(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
+    {
+        foreach (var broker in await _throttles.Update(moves, _bytesPerSecond, cancellation).ConfigureAwait(false))
+            Warned?.Invoke($"Broker {broker} is offline, so its throttle rates were not removed. Remove them with ottla configs if it returns.");
+    }
+
+    private async Task<MoveProgress> Wait(MoveBatch batch, MoveProgress before, CancellationToken cancellation)
+    {
+        var progress = before;
+        for (var pause = _firstPause; batch.Running > 0; pause = pause * 2 < _pauseMax ? pause * 2 : _pauseMax)
+        {
+            await Task.Delay(pause, _time, cancellation).ConfigureAwait(false);
+            try
+            {
+                foreach (var broker in await batch.Poll(cancellation).ConfigureAwait(false)) Warned?.Invoke($"Waiting for broker {broker}, which is offline.");
+            }
+            catch (BrokerException failed) when (failed.IsRetriable)
+            {
+                // The moves continue while a broker or the controller restarts.
+                Warned?.Invoke($"Cannot read the progress, retrying: {failed.Message}");
+            }
+
+            progress = before with
+            {
+                Completed = before.Completed + batch.Completed.Count,
+                CopiedBytes = before.CopiedBytes + batch.Completed.Sum(move => move.BytesToCopy) + batch.CopiedBytes,
+            };
+            Progressed?.Invoke(progress);
+        }
+
+        return progress;
+    }
+
+    private async Task<int> ElectPreferred(TopicPartition[] partitions, CancellationToken cancellation)
+    {
+        var elected = 0;
+        foreach (var chunk in partitions.Chunk(MoveQueue.BatchMax))
+        {
+            foreach (var result in (await _admin.Replicas.ElectLeaders(ElectionType.Preferred, chunk, cancellation).ConfigureAwait(false)).Values)
+            {
+                if (result.Error == ErrorCode.None) elected++;
+                else if (result.Error is not (ErrorCode.ElectionNotNeeded or ErrorCode.PreferredLeaderNotAvailable or ErrorCode.UnknownTopicOrPartition))
+                    result.ThrowIfFailed();
+            }
+        }
+
+        return elected;
+    }
+}

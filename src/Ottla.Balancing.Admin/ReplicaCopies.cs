@@ -1,0 +1,55 @@
+using Ottla.Balancing.Model;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Balancing.Admin;
+
+/// <summary>DescribeLogDirs responses, indexed by partition: how large each is, and how far its new copies are.</summary>
+internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDirDescription>> directories)
+{
+    private readonly ILookup<TopicPartition, Copy> _copies = (
+        from broker in directories
+        from directory in broker.Value
+        from replica in directory.Replicas
+        select (replica.Partition, Copy: new Copy(broker.Key, directory.Path, replica.Bytes, replica.IsFuture))).ToLookup(found => found.Partition, found => found.Copy);
+
+    private readonly record struct Copy(int Broker, string Path, long Bytes, bool IsFuture);
+
+    /// <summary>The size of the largest replica.</summary>
+    public long SizeOf(TopicPartition partition) => _copies[partition].Select(copy => copy.Bytes).DefaultIfEmpty().Max();
+
+    public long CopiedBytes(PartitionMove move) => move.Receivers.Sum(broker =>
+        Math.Min(move.Bytes, _copies[move.Partition].Where(copy => copy.Broker == broker).Select(copy => copy.Bytes).DefaultIfEmpty().Min()));
+
+    /// <summary>Whether the replica is in its target directory and nowhere else on that broker.</summary>
+    public bool HasArrived(TopicPartition partition, DiskMove move) =>
+        _copies[partition].Where(copy => copy.Broker == move.Broker).ToList() is [{ IsFuture: false } only] && only.Path == move.To;
+
+    /// <summary>The reassignments, and the moves between log directories.</summary>
+    public List<ActiveMove> ActiveMoves(IReadOnlyDictionary<TopicPartition, Reassignment> reassignments, ClusterMetadata metadata) =>
+    [
+        .. from partition in reassignments.Keys.Union(_copies.Where(copies => copies.Any(copy => copy.IsFuture)).Select(copies => copies.Key))
+           let described = metadata.Partition(partition)
+           where described is not null
+           orderby partition.Topic, partition.Partition
+           let move = MoveOf(partition, reassignments.GetValueOrDefault(partition) ?? new(described.Replicas, [], []))
+           select new ActiveMove(move, CopiedBytes(move)),
+    ];
+
+    private PartitionMove MoveOf(TopicPartition partition, Reassignment reassignment)
+    {
+        var copies = _copies[partition].ToList();
+        var (replicas, adding, removing) = reassignment;
+        return new PartitionMove(partition, [.. replicas.Except(adding)], [.. replicas.Except(removing)], SizeOf(partition))
+        {
+            Disks =
+            [
+                .. from future in copies
+                   from current in copies
+                   where future.IsFuture && !current.IsFuture && future.Broker == current.Broker
+                   select new DiskMove(future.Broker, current.Path, future.Path),
+            ],
+        };
+    }
+}

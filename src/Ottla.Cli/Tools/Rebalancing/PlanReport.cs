@@ -1,0 +1,62 @@
+using System.Globalization;
+using Ottla.Balancing.Model;
+using Ottla.Cli.Formatters;
+
+namespace Ottla.Cli.Tools.Rebalancing;
+
+/// <summary>Prints a plan: a table and a summary for people, or one JSON object per row with exact byte counts.</summary>
+internal sealed class PlanReport(CliContext context)
+{
+    private static readonly string[] _units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+
+    private bool IsJson => context.Format == OutputFormat.Json;
+
+    public static string Count(int count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
+
+    public static string Size(long bytes)
+    {
+        var (value, unit) = ((double)bytes, 0);
+        for (; value >= 1024 && unit < _units.Length - 1; unit++) value /= 1024;
+        return string.Create(CultureInfo.InvariantCulture, $"{value:0.#} {_units[unit]}");
+    }
+
+    public void Write(BalancePlan plan, bool listsMoves)
+    {
+        (listsMoves ? Moves(plan) : Brokers(plan)).Write(context);
+        if (IsJson) return;
+        var (before, after) = (Skew.Of(plan, load => load.Before), Skew.Of(plan, load => load.After));
+        context.Out.WriteLine();
+        context.Out.WriteLine(
+            $"Skew: replicas {before.Replicas}% -> {after.Replicas}%, leaders {before.Leaders}% -> {after.Leaders}%, bytes {before.Bytes}% -> {after.Bytes}%.");
+        context.Out.WriteLine(plan.Moves.Count == 0 ? "No moves are needed."
+            : $"Plan for {Count(plan.Moves.Count, "partition")}: {Count(plan.ReplicaMoves, "replica move")}, {Count(plan.DiskMoves, "log directory move")}, "
+                + $"{Count(plan.LeaderChanges, "leader change")}, {Size(plan.BytesToCopy)} to copy.");
+    }
+
+    private Table Brokers(BalancePlan plan)
+    {
+        var table = new Table("  ", ("BROKER", 0), ("RACK", 0), ("DRAINING", 0), ("REPLICAS-NOW", 0), ("REPLICAS-AFTER", 0), ("LEADERS-NOW", 0),
+            ("LEADERS-AFTER", 0), ("BYTES-NOW", 0), ("BYTES-AFTER", 0));
+        foreach (var (broker, before, after) in plan.Brokers)
+        {
+            table.Add($"{broker.Id}", broker.Rack ?? "-", broker.IsDraining ? "true" : "false", $"{before.Replicas}", $"{after.Replicas}", $"{before.Leaders}",
+                $"{after.Leaders}", Bytes(before.Bytes), Bytes(after.Bytes));
+        }
+
+        return table;
+    }
+
+    private Table Moves(BalancePlan plan)
+    {
+        var table = new Table("  ", ("TOPIC", 0), ("PARTITION", 0), ("REPLICAS", 0), ("TARGET", 0), ("BYTES", 0), ("LOG-DIRS", 0));
+        foreach (var move in plan.Moves)
+        {
+            table.Add(move.Partition.Topic, $"{move.Partition.Partition}", string.Join(',', move.From), string.Join(',', move.To), Bytes(move.BytesToCopy),
+                move.Disks.Count == 0 ? "-" : string.Join(',', move.Disks.Select(disk => $"{disk.Broker}:{disk.To}")));
+        }
+
+        return table;
+    }
+
+    private string Bytes(long bytes) => IsJson ? $"{bytes}" : Size(bytes);
+}

@@ -1,0 +1,28 @@
+using Ottla.Balancing.Admin;
+
+namespace Ottla.Cli.Tools.Rebalancing;
+
+/// <summary>Shows how far the moves are: on a terminal in one line that is overwritten, otherwise in a new line every few seconds, for a log.</summary>
+internal sealed class ProgressReport(CliContext context) : IDisposable
+{
+    private static readonly TimeSpan _linePause = TimeSpan.FromSeconds(5);
+
+    private long _writtenAt = context.Time.GetTimestamp();
+
+    public void Show(MoveProgress progress)
+    {
+        var line = $"Moved {progress.Completed:N0} of {PlanReport.Count(progress.Total, "partition")}, "
+            + $"{PlanReport.Size(progress.CopiedBytes)} of {PlanReport.Size(progress.TotalBytes)}.";
+        var isComplete = progress.Completed == progress.Total;
+        if (context.IsErrorTerminal) context.Error.Write(Progress.Clear + (isComplete ? "" : line));
+        if (!isComplete && (context.IsErrorTerminal || context.Time.GetElapsedTime(_writtenAt) < _linePause)) return;
+        _writtenAt = context.Time.GetTimestamp();
+        context.Out.WriteLine(line);
+        context.Flush();
+    }
+
+    public void Dispose()
+    {
+        if (context.IsErrorTerminal) context.Error.Write(Progress.Clear);
+    }
+}

@@ -1,0 +1,64 @@
+using Ottla.Balancing.Planning;
+using Ottla.Cli.Formatters;
+using Ottla.Cli.Options;
+
+namespace Ottla.Cli.Tools.Rebalancing;
+
+/// <summary>`ottla rebalance`: its options. <see cref="RebalanceRun"/> does the work.</summary>
+internal sealed class RebalanceTool : OptionTool
+{
+    private readonly Option _server;
+    private readonly Option _config;
+    private readonly Option _execute;
+    private readonly Option _cancel;
+    private readonly Option _drain;
+    private readonly Option _throttle;
+    private readonly Option _tolerance;
+    private readonly Option _noRacks;
+    private readonly Option _moves;
+
+    public RebalanceTool()
+    {
+        _server = Parser.Value("bootstrap-server", "String: host:port", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the admin client.");
+        _execute = Parser.Flag("execute", "Carry out the plan and wait for it. Run the same command again to resume after an interruption.");
+        _cancel = Parser.Flag("cancel", "Cancel the moves that an interrupted run left in progress, and remove its throttles.");
+        _drain = Parser.Value("drain", "String: broker ids", "Move all replicas off these brokers, such as 4 or 4,5. Cordoned brokers and log directories are always drained.");
+        _throttle = Parser.Value("throttle", "Long: bytes per second", "With --execute: the limit for each broker's copying.", $"{50 << 20}");
+        _tolerance = Parser.Value("byte-tolerance", "Integer: percent", "Brokers or log directories whose bytes differ by at most this much are even. "
+            + "100 plans no moves for bytes alone.", $"{BalancePlanner.DefaultByteTolerance * 100:0}");
+        _noRacks = Parser.Flag("disable-rack-aware", "Ignore racks. Partitions may end up in fewer racks than before.");
+        _moves = Parser.Flag("moves", "List the move of each partition instead of the load of each broker.");
+        AddOutput();
+    }
+
+    protected override string Purpose => "Plans the fewest moves that even out replicas, leaders and bytes across brokers, racks and log directories. "
+        + "Nothing changes without --execute.";
+
+    protected override bool IsOurs => true;
+
+    protected override async Task<int> Run(ParsedOptions options, CliContext context)
+    {
+        options.Require(_server);
+        options.Exclude(_cancel, _execute, _drain, _throttle, _tolerance, _noRacks, _moves);
+        var settings = new RebalanceSettings(Drained(options), options.Has(_noRacks), Tolerance(options), Throttle(options), options.Has(_moves));
+        if (context.Format == OutputFormat.Json && (options.Has(_execute) || options.Has(_cancel)))
+            throw new OptionException("--output json prints a plan, and cannot be combined with --execute or --cancel.");
+        using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context);
+        var run = new RebalanceRun(admin, settings, context);
+        await (options.Has(_cancel) ? run.Cancel() : options.Has(_execute) ? run.Execute() : run.ShowPlan());
+        return 0;
+    }
+
+    private int[] Drained(ParsedOptions options) =>
+    [
+        .. options.All(_drain).SelectMany(list => list.Split(',')).Select(word => JavaSyntax.Int(word.Trim()) is >= 0 and var id
+            ? id : throw new OptionException($"--drain takes broker ids such as 4 or 4,5, not '{word}'.")).Distinct().Order(),
+    ];
+
+    private double Tolerance(ParsedOptions options) => options.Int(_tolerance) is >= 1 and <= 100 and { } percent
+        ? percent / 100.0 : throw new OptionException("--byte-tolerance must be a percentage from 1 to 100.");
+
+    private long Throttle(ParsedOptions options) => options.Long(_throttle) is > 0 and { } rate
+        ? rate : throw new OptionException("--throttle must be at least 1 byte per second.");
+}

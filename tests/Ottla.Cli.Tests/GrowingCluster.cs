@@ -1,0 +1,105 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Broker;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Settings;
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Metadata.Formatting;
+using Ottla.Network;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Cli.Tests;
+
+/// <summary>Brokers in this process that can be added and stopped one by one. Each has two log directories in memory, and broker 1 is the controller.</summary>
+internal sealed class GrowingCluster(params (string Name, string Value)[] configs) : IAsyncDisposable
+{
+    private readonly OsTransport _transport = new();
+    private readonly List<BrokerServer> _brokers = [];
+    private int _controllerPort;
+    private AdminClient? _admin;
+
+    public string Address => _brokers[0].Listeners[0].Split("://")[1];
+
+    public ClientOptions Client => new() { BootstrapServers = BootstrapServers.Parse(Address) };
+
+    public NetworkPlatform Platform => new(_transport, TimeProvider.System, new Random(1));
+
+    public AdminClient Admin => _admin ??= new AdminClient(Client, Platform);
+
+    public async Task GrowTo(int brokers)
+    {
+        if (_brokers.Count == 0)
+        {
+            using (var free = _transport.Listen("127.0.0.1", 0, 1)) _controllerPort = free.Port;
+            _brokers.Add(await Start(1));
+        }
+
+        _brokers.AddRange(await Task.WhenAll(Enumerable.Range(_brokers.Count + 1, brokers - _brokers.Count).Select(Start)));
+        await Patience.Until(() => Admin.DescribeCluster(), cluster => cluster.Brokers.Count == brokers);
+    }
+
+    public async Task StopLast()
+    {
+        await _brokers[^1].DisposeAsync();
+        _brokers.RemoveAt(_brokers.Count - 1);
+        await Patience.Until(() => Admin.DescribeCluster(), cluster => cluster.Brokers.Count == _brokers.Count);
+    }
+
+    public async Task Configure(ConfigResourceType type, string resource, string name, string value) => (await Admin.AlterConfigs(
+        new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [new(type, resource)] = [new(name, ConfigOperation.Set, value)] }))[0].ThrowIfFailed();
+
+    /// <summary>Waits until the throttle configs of all brokers and of the topic `t` are these, each as `resource name=value`.</summary>
+    public Task HasThrottles(params string[] expected) => Patience.Until(Throttles, found => found.SequenceEqual(expected));
+
+    public async Task<List<string>> Throttles()
+    {
+        ConfigResource[] resources = [new(ConfigResourceType.Topic, "t"), .. _brokers.Select((_, at) => new ConfigResource(ConfigResourceType.Broker, $"{at + 1}"))];
+        var described = await Task.WhenAll(resources.Select(resource => Admin.DescribeConfigs([resource])));
+        return
+        [
+            .. from configs in described
+               from entry in configs[0].Entries
+               where !entry.IsDefault && (entry.Name.Contains("throttled") || entry.Name.StartsWith("replica.alter"))
+               select $"{configs[0].Resource.Name} {entry.Name}={entry.Value}",
+        ];
+    }
+
+    /// <summary>Waits until each broker has these `replicas/leaders` of the topic `t`.</summary>
+    public Task HasLoad(string expected) => Patience.Until(Load, found => found == expected);
+
+    public async Task<string> Load()
+    {
+        var partitions = (await Admin.DescribeTopics(["t"]))[0].Partitions;
+        return string.Join(' ', Enumerable.Range(1, _brokers.Count).Select(id =>
+            $"{partitions.Count(partition => partition.Replicas.Contains(id))}/{partitions.Count(partition => partition.Leader == id)}"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _admin?.Dispose();
+        foreach (var broker in Enumerable.Reverse(_brokers)) await broker.DisposeAsync();
+        _transport.Dispose();
+    }
+
+    private Task<BrokerServer> Start(int id)
+    {
+        var disk = new MemoryFileSystem();
+        Assert.Null(StorageFormatter.Format(disk, TimeProvider.System, new Random(id), new()
+        {
+            ClusterId = "abcdefghijklmnopqrstuv", NodeId = new BrokerId(id), LogDirs = ["/a", "/b"], MetadataLogDir = "/a", HasStaticVoters = true,
+            IsOneOfSeveral = true, IsController = id == 1,
+        }).Error);
+        var loaded = BrokerSettings.Load(StaticConfig.Of(
+        [
+            ("process.roles", id == 1 ? "broker,controller" : "broker"), ("node.id", $"{id}"), ("log.dirs", "/a,/b"), ("controller.listener.names", "CONTROLLER"),
+            ("listeners", $"PLAINTEXT://127.0.0.1:0{(id == 1 ? $",CONTROLLER://127.0.0.1:{_controllerPort}" : "")}"),
+            ("controller.quorum.voters", $"1@127.0.0.1:{_controllerPort}"), ("replica.fetch.wait.max.ms", "50"), ("replica.fetch.backoff.ms", "50"), .. configs,
+        ]));
+        Assert.Empty(loaded.Errors);
+        return BrokerServer.Start(loaded.Settings!, new BrokerHost(
+            disk, _transport, TimeProvider.System, new Random(id), NullLoggerFactory.Instance, fault => Environment.FailFast(fault.ToString())));
+    }
+}
