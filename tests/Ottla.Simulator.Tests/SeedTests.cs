@@ -57,6 +57,14 @@ public sealed class SeedTests
         Assert.Equal(4, run.Runs.Count());
     }
 
+    [Fact, Long]
+    public async Task The_balancer_loses_no_record_and_completes_its_work_despite_faults()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "2..4", "--seconds", "20", "--nodes", "4", "--balancer", "--faults", "Kill,Stop,Freeze,Election,Isolation,Deposition");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(3, run.Runs.Count());
+    }
+
     [Fact]
     public async Task Clusters_keep_what_they_promised_under_every_seed_tried()
     {

@@ -150,6 +150,7 @@ internal sealed class NodeDirectories : IDisposable
         UncleanElectionIntervalMs = settings.Elections.UncleanIntervalMs,
         RebalanceEnable = settings.Elections.RebalanceEnable,
         ImbalanceCheckIntervalMs = settings.Elections.ImbalanceCheckIntervalSeconds * 1000,
+        Balancer = settings.Node.Balancer,
         IdleIntervalMs = settings.MetadataLog.MaxIdleIntervalMs,
     };
 

@@ -38,6 +38,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         var http = LoadHttpListener(OwnConfig.HttpListenerName, ports);
         var registry = isBroker && listeners is not null ? LoadRegistry(listeners.All, listeners.ControllerNames, listeners.InterBrokerName) : new();
         var metrics = MetricsSettings.Load(config.Static, findings);
+        var balancer = BalancerSettings.Load(config.Static, findings);
         var console = ConsoleSettings.Load(config.Static, findings);
         if (findings.Errors.Count > 0 || listeners is null) return null;
         return new NodeSettings
@@ -60,6 +61,7 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
             HttpUsesTls = http is not null && IsHttps(OwnConfig.HttpListenerName),
             NeedsHttpListener = http is not null && IsGiven(OwnConfig.HttpListenerName),
             Metrics = metrics,
+            Balancer = balancer,
             Console = console,
             Registry = registry,
             OwnLogDir = config.Static["ottla.log.dir"] is { Length: > 0 } directory ? directory : null,

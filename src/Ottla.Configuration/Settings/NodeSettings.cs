@@ -66,6 +66,8 @@ public sealed record NodeSettings
 
     public RegistrySettings Registry { get; init; } = new();
 
+    public BalancerSettings Balancer { get; init; } = new();
+
     /// <summary>`ottla.log.dir`: where the node's own log files go; null is standard output alone.</summary>
     public string? OwnLogDir { get; init; }
 

@@ -36,8 +36,8 @@ public sealed class Controller
         Controllers = new ControllerControl(_state);
         Directories = new DirectoryControl(_state, Elections);
         Heartbeats = new HeartbeatControl(_state, Elections, Directories);
-        Periodic = new PeriodicControl(_state, Heartbeats);
         Reassignments = new ReassignmentControl(_state, Partitions);
+        Periodic = new PeriodicControl(_state, Heartbeats, settings.Balancer is { IsEnabled: true } balancer ? new(_state, balancer, Reassignments, Elections) : null);
         Configs = new ConfigControl(_state);
         Features = new FeatureControl(_state);
         Quotas = new QuotaControl(_state);

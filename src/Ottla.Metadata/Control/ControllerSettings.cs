@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Settings;
@@ -23,6 +24,8 @@ public sealed record ControllerSettings
     public bool RebalanceEnable { get; init; } = true;
 
     public long ImbalanceCheckIntervalMs { get; init; } = 300_000;
+
+    public BalancerSettings Balancer { get; init; } = new();
 
     /// <summary>An idle leader writes a no-op record so often (`metadata.max.idle.interval.ms`), so that followers and brokers see its log
     /// grow; 0 is never.</summary>

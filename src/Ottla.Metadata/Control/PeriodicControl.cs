@@ -1,3 +1,4 @@
+using Ottla.Metadata.Control.Balancer;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.MetadataRecords;
@@ -17,19 +18,23 @@ public sealed class PeriodicControl
 
     private readonly ControlState _state;
     private readonly HeartbeatControl _heartbeats;
+    private readonly BalancerControl? _balancer;
     private long _nextUncleanMs;
     private long _nextBalanceMs;
 
-    internal PeriodicControl(ControlState state, HeartbeatControl heartbeats)
+    internal PeriodicControl(ControlState state, HeartbeatControl heartbeats, BalancerControl? balancer)
     {
         _state = state;
         _heartbeats = heartbeats;
+        _balancer = balancer;
         _nextUncleanMs = state.NowMs + state.Settings.UncleanElectionIntervalMs;
         _nextBalanceMs = state.NowMs + state.Settings.ImbalanceCheckIntervalMs;
     }
 
     /// <summary>When something is due next if nothing happens before, as <see cref="Controller.NowMs"/>; the largest number where nothing ever is.</summary>
-    public long NextMs => Math.Min(Math.Min(_heartbeats.NextSilenceMs, NextNoOpMs), Math.Min(_nextUncleanMs, NextBalanceMs));
+    public long NextMs => Math.Min(Math.Min(_heartbeats.NextSilenceMs, NextNoOpMs), Math.Min(Math.Min(_nextUncleanMs, NextBalanceMs), NextBalancerMs));
+
+    private long NextBalancerMs => _balancer?.NextMs ?? long.MaxValue;
 
     private long NextBalanceMs => _state.Settings.RebalanceEnable ? _nextBalanceMs : long.MaxValue;
 
@@ -37,11 +42,14 @@ public sealed class PeriodicControl
         _state.Settings.IdleIntervalMs > 0 ? _state.AppendedMs + _state.Settings.IdleIntervalMs : long.MaxValue;
 
     /// <summary>The decisions that are due, one after the other: each is to be replayed before the next is asked for.</summary>
-    public IEnumerable<MetadataDecision<Done>> Tick()
+    /// <param name="log">Receives the balancer's messages for the operator.</param>
+    public IEnumerable<MetadataDecision<Done>> Tick(Action<string>? log = null)
     {
         while (_state.NowMs >= _heartbeats.NextSilenceMs && _heartbeats.FenceSilent() is { } fencing) yield return fencing;
         if (_state.NowMs >= _nextUncleanMs) yield return ElectUnclean();
         if (_state.NowMs >= NextBalanceMs) yield return Balance();
+        foreach (var records in _state.NowMs >= NextBalancerMs ? _balancer!.Tick(log ?? (static _ => { })) : [])
+            yield return MetadataDecision.InParts(records, Done.Instance);
         // after all others: what they wrote is no idleness
         if (_state.NowMs >= NextNoOpMs) yield return MetadataDecision.Of([new(new NoOpRecord())], Done.Instance);
     }

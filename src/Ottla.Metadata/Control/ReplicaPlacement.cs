@@ -11,7 +11,7 @@ internal static class ReplicaPlacement
     {
         replicas = [];
         var open = cluster.Brokers.Values
-            .Where(broker => broker.CordonedDirectories is not { Count: > 0 } || broker.OpenDirectories.Count > 0).ToList();
+            .Where(broker => !broker.IsCordoned).ToList();
         if (factor > open.Count)
         {
             return $"The target replication factor of {factor} cannot be reached because only {open.Count} broker(s) are registered " +

@@ -40,6 +40,9 @@ public sealed record BrokerRegistration
 
     public bool IsActive => !Fenced && !InControlledShutdown;
 
+    /// <summary>All of its log directories are cordoned, so it accepts no new replicas.</summary>
+    public bool IsCordoned => CordonedDirectories is { Count: > 0 } && OpenDirectories.Count == 0;
+
     /// <summary>Whether a replica in this directory can be served, as far as anybody knows: one of which the broker has not told yet
     /// can.</summary>
     public bool CanServeFrom(Uuid directory) => CanServeFrom(directory, Directories);

@@ -166,7 +166,7 @@ internal sealed class ReplicatedMetadata
     {
         if (Active is not { } controller) return long.MaxValue;
         controller.NowMs = ElapsedMs;
-        foreach (var decision in controller.Periodic.Tick())
+        foreach (var decision in controller.Periodic.Tick(text => ServiceMessages.BalancerNotice(_options.Context.Logger, text)))
         {
             if (decision.Records.Count > 0) Take(decision);
         }

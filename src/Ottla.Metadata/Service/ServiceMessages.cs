@@ -28,6 +28,9 @@ internal static partial class ServiceMessages
     [LoggerMessage(4007, LogLevel.Warning, "No disk space for a metadata snapshot ({Fault}). Retrying in a minute; no data is lost.")]
     public static partial void NoRoomForSnapshot(ILogger logger, string fault);
 
+    [LoggerMessage(4008, LogLevel.Information, "{Text}")]
+    public static partial void BalancerNotice(ILogger logger, string text);
+
     /// <summary>The first lines of a fault: what it was and where it arose.</summary>
     public static string Brief(Exception fault)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs;
+using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.Runs.Faults;
 using Ottla.Simulator.World;
 
@@ -22,6 +23,7 @@ internal sealed record SimulatorOptions
           --faults A,B      only these kinds of things go wrong; else each seed chooses some
           --pace PACE       of the clients, Calm or Brisk; else one seed in 16 is brisk
           --share-group     adds share consumers and a dead-letter topic to the workload
+          --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
           --plant FAULT     plants a fault in production code, to see whether it is found
           --until-found     each process ends with its first finding
           --shrink          leaves out what a finding does not need
@@ -60,14 +62,14 @@ internal sealed record SimulatorOptions
         var options = new SimulatorOptions();
         for (var at = 0; at < args.Count; at++)
         {
-            var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--loud";
+            var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--balancer" or "--loud";
             if (!isFlag && at + 1 == args.Count) return null;
             var next = isFlag ? options.With(args[at]) : options.With(args[at], args[++at]);
             if (next is null) return null;
             options = next;
         }
 
-        return options;
+        return options.Run is { HasBalancer: true, Nodes: <= Cordoning.ReplicationFactor } ? null : options;
     }
 
     /// <summary>The arguments of one of several processes.</summary>
@@ -84,6 +86,7 @@ internal sealed record SimulatorOptions
         "--seconds", $"{run.FaultSeconds}", "--nodes", $"{run.Nodes}", .. run.Plant == Plant.None ? Array.Empty<string>() : ["--plant", $"{run.Plant}"],
         .. run.Pace is { } pace ? ["--pace", $"{pace}"] : Array.Empty<string>(),
         .. run.HasShareGroup ? ["--share-group"] : Array.Empty<string>(),
+        .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
         .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
         .. run.Without.Count == 0 ? Array.Empty<string>() : ["--without", string.Join(',', run.Without)], .. run.IsLoud ? ["--loud"] : Array.Empty<string>(),
     ];
@@ -92,6 +95,7 @@ internal sealed record SimulatorOptions
     {
         "--until-found" => this with { IsUntilFound = true },
         "--share-group" => this with { Run = Run with { HasShareGroup = true } },
+        "--balancer" => this with { Run = Run with { HasBalancer = true } },
         "--shrink" => this with { IsToShrink = true },
         _ => this with { Run = Run with { IsLoud = true } },
     };

@@ -42,6 +42,9 @@ internal sealed record RunOptions(int Seed)
     /// <summary>Adds a share group to the workload. Without it, a seed draws the same numbers as if share groups did not exist.</summary>
     public bool HasShareGroup { get; init; }
 
+    /// <summary>Turns the controller's balancer on and makes it work. Without it, a seed draws the same numbers as if the balancer did not exist.</summary>
+    public bool HasBalancer { get; init; }
+
     public bool IsLoud { get; init; }
 }
 
@@ -92,6 +95,8 @@ internal sealed class Run : IDisposable
         _universe.Trace.IsLoud = options.IsLoud;
         var network = new WorldNetwork(_universe);
         var layout = Layout.Draw(_universe.Random, options.Nodes).With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : []) with { IsSecured = options.IsSecured };
+        // The older releases that a seed may draw cannot cordon.
+        if (options.HasBalancer) layout = layout.With(Cordoning.NodeConfigs) with { Release = null };
         _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances), new WorkQueue(_cluster, Jobs));
@@ -100,7 +105,10 @@ internal sealed class Run : IDisposable
         _timetable = new Timetable(_universe, options.Without, _lastLook.HasAllCopies, () => _operator!.Spread());
         _nemesis = new Nemesis(_universe, _cluster, _timetable, options.Seed, options.Faults, _workload);
         _operator = new Operator(
-            _universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0), .. _shareGroup is null ? [] : QueueWorkload.All]);
+            _universe, _cluster, _timetable, options.Seed, [.. _workload.Partitions, new(Balances, 0), new(Jobs, 0), .. _shareGroup is null ? [] : QueueWorkload.All])
+        {
+            UsesBalancer = options.HasBalancer,
+        };
     }
 
     /// <summary>Plays a seed; blocks the calling thread, which is not the pool's.</summary>
@@ -143,6 +151,7 @@ internal sealed class Run : IDisposable
         _nemesis.End();
         access.IsToStop = true;
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync ({_lastLook.Ailment})").ConfigureAwait(false)) return;
+        if (_options.HasBalancer && !await DrainsAndRefills().ConfigureAwait(false)) return;
         var acknowledged = _history.Acknowledged;
         if (!await Within(HealMsMax, () => _history.Acknowledged > acknowledged, "nothing more was acknowledged").ConfigureAwait(false)) return;
         _workload.StopWriting();
@@ -195,6 +204,23 @@ internal sealed class Run : IDisposable
         return false;
     }
 
+    /// <summary>Whatever the faults have left, the balancer empties the last node and fills it again.</summary>
+    private async Task<bool> DrainsAndRefills()
+    {
+        // The first round only ends whatever is pending: a topic that was created after the last rebalance may be placed unevenly.
+        await _operator.Cordoning.Set(false).ConfigureAwait(false);
+        await _universe.Pass(HealMsMax / 4).ConfigureAwait(false);
+        foreach (var isCordoned in (bool[])[true, false])
+        {
+            string? unfinished = null;
+            await _operator.Cordoning.Set(isCordoned).ConfigureAwait(false);
+            if (!await Within(HealMsMax, () => (unfinished = _operator.Cordoning.Unfinished(isCordoned, _history.Topics)) is null, () => unfinished!).ConfigureAwait(false))
+                return false;
+        }
+
+        return true;
+    }
+
     /// <summary>What the controller answered outlives the loss of all power.</summary>
     private async Task<bool> OutlivesBlackout()
     {
@@ -209,7 +235,8 @@ internal sealed class Run : IDisposable
         using var admin = new AdminClient(options, platform);
         var topic = new NewTopic(name)
         {
-            Partitions = partitions, ReplicationFactor = (short)_options.Nodes, Configs = configs.ToDictionary(config => config.Name, config => config.Value),
+            Partitions = partitions, ReplicationFactor = (short)(_options.HasBalancer ? Cordoning.ReplicationFactor : _options.Nodes),
+            Configs = configs.ToDictionary(config => config.Name, config => config.Value),
         };
         var created = await admin.CreateTopics([topic]).ConfigureAwait(false);
         created[0].ThrowIfFailed();

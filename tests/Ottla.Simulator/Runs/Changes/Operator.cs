@@ -36,16 +36,22 @@ internal sealed class Operator : IDisposable
         _admin = new AdminClient(options with { ApiTimeoutMs = PatienceMs, RequestTimeoutMs = PatienceMs / 2 }, platform);
         _spares = new SpareTopics(_admin, Promises, cluster.Nodes.Count);
         _placement = new Placement(_admin, Promises, cluster, known);
+        Cordoning = new Cordoning(_admin, cluster);
         _tuning = new Tuning(_admin, Promises, known[0].Topic);
         _voters = new Voters(universe, _admin, cluster);
     }
 
     public Promises Promises { get; }
 
+    /// <summary>Leaves the placement of replicas to the controller's balancer, and cordons a node instead.</summary>
+    public bool UsesBalancer { get; init; }
+
+    public Cordoning Cordoning { get; }
+
     public Task Run(long untilTicks) => _timetable.Row(untilTicks, _chance, PauseMsMax, Draw);
 
     /// <summary>Gives all that is written and read to every node again.</summary>
-    public Task Spread() => _placement.Spread();
+    public Task Spread() => UsesBalancer ? Task.CompletedTask : _placement.Spread();
 
     public void Dispose() => _admin.Dispose();
 
@@ -57,6 +63,7 @@ internal sealed class Operator : IDisposable
             0 or 1 => () => _spares.Create(own),
             2 => () => _spares.Delete(own),
             3 => () => _spares.Grow(own),
+            4 or 5 or 6 when UsesBalancer => () => Cordoning.Set(own.Next(2) == 0),
             4 or 5 or 6 => () => _placement.Move(own),
             7 => _placement.Elect,
             8 => () => _tuning.ChangeTopic(own),

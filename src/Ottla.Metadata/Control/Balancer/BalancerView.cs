@@ -1,0 +1,65 @@
+using Ottla.Balancing.Execution;
+using Ottla.Balancing.Model;
+using Ottla.Configuration.Effective;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Control.Balancer;
+
+/// <summary>One metadata image in the balancer's terms.</summary>
+internal sealed class BalancerView(MetadataImage image)
+{
+    public BalancerState Stored { get; } = BalancerState.Of(image);
+
+    /// <summary>The brokers that the cluster is balanced for. Before the first record, those that have replicas.</summary>
+    public int[] Balanced => Stored.Brokers ?? Holders;
+
+    /// <summary>The brokers that should have replicas. A fenced broker stays one of them, so a restart does not change this set.</summary>
+    public int[] Wanted => field ??=
+    [
+        .. image.Cluster.Brokers.Values
+            .Where(broker => !broker.IsCordoned && (!broker.Fenced || Balanced.Contains(broker.Id.Value) || Holders.Contains(broker.Id.Value)))
+            .Select(broker => broker.Id.Value).Order(),
+    ];
+
+    private int[] Holders => field ??= [.. Partitions().SelectMany(found => found.Registration.Replicas).Distinct().Order()];
+
+    public IEnumerable<(TopicPartition Partition, PartitionRegistration Registration)> Partitions()
+    {
+        foreach (var topic in image.Topics.ById.Values)
+        {
+            for (var number = 0; number < topic.PartitionCount; number++)
+            {
+                if (topic.Partition(number) is { } partition) yield return (new(topic.Name, number), partition);
+            }
+        }
+    }
+
+    /// <summary>Cordoned and unregistered brokers are drained. The metadata has no sizes, so bytes and log directories are left out.</summary>
+    public ClusterLayout Layout() => new(
+        [.. Wanted.Union(Holders).Order().Select(id => new BrokerLayout(id, image.Cluster.Broker(new BrokerId(id))?.Rack, !Wanted.Contains(id)))],
+        [.. Partitions().Select(found => new PartitionLayout(found.Partition, found.Registration.Replicas))]);
+
+    public Dictionary<ThrottleConfig, string> Throttles()
+    {
+        var throttles = new Dictionary<ThrottleConfig, string>();
+        foreach (var (resource, configs) in image.Configs.ByResource)
+        {
+            foreach (var name in resource.Type == ConfigResourceType.Topic ? ThrottleConfig.TopicNames : [])
+            {
+                if (configs.TryGetValue(name, out var list)) throttles[ThrottleConfig.OfTopic(resource.Name, name)] = list;
+            }
+        }
+
+        foreach (var id in Balanced.Union(Holders).Union(image.Cluster.Brokers.Values.Select(broker => broker.Id.Value)))
+        {
+            foreach (var name in ThrottleConfig.BrokerNames)
+            {
+                if ((image.Configs.Value(ConfigResource.Broker(new BrokerId(id)), name) ?? image.Configs.Value(ConfigResource.DefaultBroker, name)) is { } rate)
+                    throttles[ThrottleConfig.OfBroker(id, name)] = rate;
+            }
+        }
+
+        return throttles;
+    }
+}

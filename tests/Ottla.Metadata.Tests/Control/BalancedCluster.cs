@@ -1,0 +1,142 @@
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Control;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Tests.Control;
+
+/// <summary>A controller with the balancer, and brokers that do what real ones would: send heartbeats, and report replicas that have caught up.</summary>
+internal sealed class BalancedCluster
+{
+    public const int DelayMs = 3_000;
+
+    private readonly ControllerSettings _settings;
+    private readonly List<int> _running = [];
+    private Brain _brain;
+    private long _nowMs;
+
+    /// <param name="racks">Of the brokers from 1 on.</param>
+    public BalancedCluster(bool isEnabled = true, params string?[] racks)
+    {
+        // The controller is node 0, so that any broker can stop.
+        _settings = Brain.Settings with
+        {
+            NodeId = new BrokerId(0), Balancer = new BalancerSettings { IsEnabled = isEnabled, DelayMs = DelayMs, BytesPerSecond = 1000 },
+        };
+        _brain = new Brain(formatted: false, settings: _settings);
+        _brain.Do(Controller.Features.Bootstrap(Metadata.Formatting.BootstrapRecords.Latest()));
+        for (var id = 1; id <= Math.Max(3, racks.Length); id++) Start(id, racks.ElementAtOrDefault(id - 1));
+        Run(500);
+    }
+
+    public List<string> Messages { get; } = [];
+
+    public MetadataImage Image => _brain.Image;
+
+    public PartitionRegistration[] Partitions => [.. Image.Topics.Find("t")?.Partitions.ToArray().OfType<PartitionRegistration>() ?? []];
+
+    /// <summary>How often a replica list has changed.</summary>
+    public int Reassignments => _brain.Log.Count(record => record.Record is PartitionChangeRecord { Replicas: not null });
+
+    public IEnumerable<string> Throttles => Image.Configs.ByResource.Values.SelectMany(configs => configs.Keys).Where(name => name.Contains("throttled"));
+
+    private Controller Controller => _brain.Controller;
+
+    public int[] ReplicaCounts(int brokers) => [.. Enumerable.Range(1, brokers).Select(id => Partitions.Count(partition => partition.Replicas.Contains(id)))];
+
+    public int[] LeaderCounts(int brokers) => [.. Enumerable.Range(1, brokers).Select(id => Partitions.Count(partition => partition.Leader == id))];
+
+    public void CreateTopic(int partitions, Func<int, int[]> replicas) => Assert.Equal(ErrorCode.None, _brain.Do(Controller.Topics.CreateTopics(new()
+    {
+        Topics =
+        [
+            new()
+            {
+                Name = "t", NumPartitions = -1, ReplicationFactor = -1,
+                Assignments = [.. Enumerable.Range(0, partitions).Select(number =>
+                    new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = number, BrokerIds = [.. replicas(number)] })],
+            },
+        ],
+    })).Topics[0].ErrorCode);
+
+    public void Start(int id, string? rack = null)
+    {
+        var request = Brain.Registration(id, [DirectoryOf(id)]);
+        (request.Rack, request.IncarnationId) = (rack, new Uuid(1, (ulong)_brain.Log.Count));
+        Assert.Equal(ErrorCode.None, _brain.Do(Controller.Brokers.RegisterBroker(request)).ErrorCode);
+        _running.Add(id);
+        Heartbeat(id);
+    }
+
+    public void Kill(int id)
+    {
+        _running.Remove(id);
+        _brain.Do(Controller.Heartbeats.FenceDead(new BrokerId(id), Image.Cluster.Brokers[id].Epoch));
+    }
+
+    public void Unregister(int id) => _brain.Do(Controller.Brokers.UnregisterBroker(new() { BrokerId = id }));
+
+    public void Cordon(int id, bool isCordoned = true) => Heartbeat(id, isCordoned ? [DirectoryOf(id)] : []);
+
+    /// <summary>Another controller takes over, with nothing but the log.</summary>
+    public void FailOver()
+    {
+        var log = _brain.Log;
+        _brain = new Brain(formatted: false, settings: _settings);
+        Controller.NowMs = _nowMs;
+        _brain.Take(log);
+        _running.ForEach(id => Heartbeat(id));
+    }
+
+    /// <summary>Lets time pass. At every step, each partition must still have its replication factor, and each new replica a throttle.</summary>
+    public void Run(int ms = 20_000, bool catchesUp = true)
+    {
+        for (var end = _nowMs + ms; _nowMs < end;)
+        {
+            var factors = Factors();
+            Controller.NowMs = _nowMs += 500;
+            _running.ForEach(id => Heartbeat(id));
+            foreach (var decision in Controller.Periodic.NextMs <= _nowMs ? Controller.Periodic.Tick(Messages.Add) : []) _brain.Do(decision);
+            Assert.Equal(factors, Factors());
+            foreach (var (number, partition) in Partitions.Index())
+            {
+                foreach (var id in partition.AddingReplicas)
+                {
+                    Assert.Contains($"{number}:{id}", Image.Configs.Value(ConfigResource.Topic("t"), "follower.replication.throttled.replicas")!.Split(','));
+                    Assert.Equal("1000", Image.Configs.Value(ConfigResource.Broker(new BrokerId(id)), "follower.replication.throttled.rate"));
+                }
+
+                if (catchesUp) CatchUp(number, partition);
+            }
+        }
+
+        int[] Factors() => [.. Partitions.Select(partition => partition.Replicas.Length - partition.AddingReplicas.Length)];
+    }
+
+    private static Uuid DirectoryOf(int id) => new(7, (ulong)id);
+
+    private void Heartbeat(int id, List<Uuid>? cordoned = null) => _brain.Do(Controller.Heartbeats.BrokerHeartbeat(new()
+    {
+        BrokerId = id, BrokerEpoch = Image.Cluster.Brokers[id].Epoch.Value, CurrentMetadataOffset = Controller.NextOffset.Value, CordonedLogDirs = cordoned,
+    }));
+
+    private void CatchUp(int number, PartitionRegistration partition)
+    {
+        var isr = partition.Replicas.Where(_running.Contains).ToList();
+        if (!partition.HasLeader || isr.TrueForAll(partition.Isr.Contains)) return;
+        var change = new AlterPartitionRequest.PartitionData
+        {
+            PartitionIndex = number, LeaderEpoch = partition.LeaderEpoch.Value, PartitionEpoch = partition.PartitionEpoch,
+            NewIsrWithEpochs = isr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = Image.Cluster.Brokers[id].Epoch.Value }),
+        };
+        _brain.Do(Controller.InSync.AlterPartition(
+            new()
+            {
+                BrokerId = partition.Leader, BrokerEpoch = Image.Cluster.Brokers[partition.Leader].Epoch.Value,
+                Topics = [new() { TopicId = Image.Topics.Find("t")!.Id, Partitions = [change] }],
+            },
+            3));
+    }
+}

@@ -1,0 +1,137 @@
+namespace Ottla.Metadata.Tests.Control;
+
+public sealed class BalancerTests
+{
+    [Fact]
+    public void Brokers_that_join_together_get_their_share_with_one_plan_and_then_nothing_moves()
+    {
+        var cluster = ThreeBrokers();
+        cluster.Start(4);
+        cluster.Run(BalancedCluster.DelayMs - 1000);
+        cluster.Start(5);
+        cluster.Run(BalancedCluster.DelayMs - 1000);
+        Assert.Equal(0, cluster.Reassignments);
+        cluster.Run();
+        AssertEven(cluster, 5);
+        Assert.Collection(
+            cluster.Messages, plan => Assert.StartsWith("Rebalancing for brokers 1, 2, 3, 4, 5: 72 replica moves", plan), end => Assert.EndsWith("is complete.", end));
+
+        var before = cluster.Reassignments;
+        cluster.FailOver();
+        cluster.Run();
+        Assert.Equal(before, cluster.Reassignments);
+    }
+
+    [Fact]
+    public void A_disabled_balancer_moves_nothing_and_stores_nothing()
+    {
+        var cluster = ThreeBrokers(isEnabled: false);
+        cluster.Start(4);
+        cluster.Run();
+        Assert.Equal(0, cluster.Reassignments);
+        Assert.DoesNotContain(cluster.Image.Configs.ByResource.Values.SelectMany(configs => configs.Keys), name => name.StartsWith("ottla."));
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_restart_moves_nothing_although_the_cluster_is_skewed(int restarted)
+    {
+        var cluster = new BalancedCluster();
+        cluster.CreateTopic(6, _ => [1, 2]);
+        cluster.Kill(restarted);
+        cluster.Run();
+        cluster.FailOver();
+        cluster.Start(restarted);
+        cluster.Run();
+        Assert.Equal(0, cluster.Reassignments);
+    }
+
+    [Fact]
+    public void A_cordoned_broker_is_drained_and_refilled_when_it_is_uncordoned()
+    {
+        var cluster = ThreeBrokers();
+        cluster.Start(4);
+        cluster.Run();
+        cluster.Cordon(2);
+        cluster.Run();
+        Assert.Equal([60, 0, 60, 60], cluster.ReplicaCounts(4));
+        Assert.Equal([20, 0, 20, 20], cluster.LeaderCounts(4));
+        cluster.Cordon(2, false);
+        cluster.Run();
+        AssertEven(cluster, 4);
+    }
+
+    [Theory]
+    [InlineData("replication factor", null, null, null)]
+    [InlineData("rack spread", "a", "b", "c", "a")]
+    public void A_cordoned_broker_keeps_its_replicas_until_a_suitable_broker_joins(string reason, params string?[] racks)
+    {
+        var cluster = new BalancedCluster(true, racks);
+        cluster.CreateTopic(6, _ => [1, 2, 3]);
+        cluster.Run();
+        cluster.Cordon(3);
+        cluster.Run();
+        Assert.Equal(0, cluster.Reassignments);
+        Assert.Single(cluster.Messages, message => message.Contains($"to keep their {reason}"));
+        cluster.Start(5, racks[2]);
+        cluster.Run();
+        Assert.All(cluster.Partitions, partition => Assert.Equal((true, false), (partition.Replicas.Contains(5), partition.Replicas.Contains(3))));
+    }
+
+    [Fact]
+    public void The_next_controller_finishes_the_rebalance_whenever_the_failover_happens()
+    {
+        for (var ms = 500; ms <= BalancedCluster.DelayMs + 2_500; ms += 500)
+        {
+            var cluster = ThreeBrokers();
+            cluster.Start(4);
+            cluster.Run(ms);
+            cluster.FailOver();
+            cluster.Run(8_000);
+            AssertEven(cluster, 4);
+        }
+    }
+
+    [Fact]
+    public void No_move_starts_while_a_broker_is_offline_or_out_of_sync()
+    {
+        var cluster = ThreeBrokers();
+        cluster.Kill(2);
+        cluster.Start(4);
+        cluster.Run();
+        Assert.StartsWith("The rebalance waits for broker 2", Assert.Single(cluster.Messages));
+        cluster.Start(2);
+        cluster.Run(catchesUp: false);
+        Assert.Equal(0, cluster.Reassignments);
+        cluster.Run();
+        AssertEven(cluster, 4);
+    }
+
+    [Fact]
+    public void Moves_to_a_broker_that_is_unregistered_are_cancelled()
+    {
+        var cluster = ThreeBrokers();
+        cluster.Start(4);
+        cluster.Run(catchesUp: false);
+        Assert.Contains(cluster.Partitions, partition => partition.AddingReplicas is [4]);
+        cluster.Kill(4);
+        cluster.Unregister(4);
+        cluster.Run();
+        AssertEven(cluster, 3);
+    }
+
+    private static BalancedCluster ThreeBrokers(bool isEnabled = true)
+    {
+        var cluster = new BalancedCluster(isEnabled);
+        cluster.CreateTopic(60, number => [(number % 3) + 1, ((number + 1) % 3) + 1, ((number + 2) % 3) + 1]);
+        return cluster;
+    }
+
+    private static void AssertEven(BalancedCluster cluster, int brokers)
+    {
+        Assert.Equal(Enumerable.Repeat(180 / brokers, brokers), cluster.ReplicaCounts(brokers));
+        Assert.Equal(Enumerable.Repeat(60 / brokers, brokers), cluster.LeaderCounts(brokers));
+        Assert.Empty(cluster.Throttles);
+    }
+}
