@@ -15,13 +15,14 @@ internal static class FreePorts
 
     private const int Step = 10;
 
-    public static IReadOnlyList<NodePorts> Find(ITransport transport, int nodes)
+    /// <param name="first">How many nodes the lab has already.</param>
+    public static IReadOnlyList<NodePorts> Find(ITransport transport, int nodes, int first = 0)
     {
         var held = new List<IServerSocket>();
         try
         {
             var ports = new List<NodePorts>();
-            for (var at = 0; at < nodes; at++)
+            for (var at = first; at < first + nodes; at++)
             {
                 var client = Hold(transport, FirstClientPort + (at * Step), held);
                 var controller = Hold(transport, FirstClientPort + (at * Step) + 1, held);

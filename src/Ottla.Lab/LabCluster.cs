@@ -10,18 +10,24 @@ internal sealed class LabCluster : IDisposable
 {
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly ILabProbe _probe;
+    private readonly Func<NodePlan, LabNode> _createNode;
+    private readonly Func<LabPlan, Task<LabPlan>> _prepareNode;
     private readonly TaskCompletionSource _quit = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public LabCluster(LabPlan plan, IProcesses processes, TimeProvider time, ILabProbe probe)
+    /// <param name="prepareNode">Creates the files of one more node, and returns the plan with it.</param>
+    public LabCluster(LabPlan plan, IProcesses processes, TimeProvider time, ILabProbe probe, Func<LabPlan, Task<LabPlan>> prepareNode)
     {
         Plan = plan;
-        Nodes = [.. plan.Nodes.Select(node => new LabNode(node, processes, time))];
+        _createNode = node => new LabNode(node, processes, time);
+        _prepareNode = prepareNode;
+        Nodes = [.. plan.Nodes.Select(_createNode)];
         _probe = probe;
     }
 
-    public LabPlan Plan { get; }
+    public LabPlan Plan { get; private set; }
 
-    public IReadOnlyList<LabNode> Nodes { get; }
+    /// <summary>Replaced, never changed, so any thread may read it.</summary>
+    public IReadOnlyList<LabNode> Nodes { get; private set; }
 
     /// <summary>Ends when somebody said `quit`.</summary>
     public Task Quit => _quit.Task;
@@ -40,6 +46,7 @@ internal sealed class LabCluster : IDisposable
                 case LabAction.Stop: return await node!.Stop().ConfigureAwait(false);
                 case LabAction.Start: return node!.Start();
                 case LabAction.Freeze: return node!.Freeze();
+                case LabAction.Add: return await Add().ConfigureAwait(false);
                 case LabAction.Status: return await Status().ConfigureAwait(false);
                 case LabAction.Help: return LabCommand.Usage;
                 default:
@@ -75,6 +82,15 @@ internal sealed class LabCluster : IDisposable
     {
         foreach (var node in Nodes) node.Dispose();
         _one.Dispose();
+    }
+
+    private async Task<string> Add()
+    {
+        if (Nodes.Count == LabPlan.NodesMax) return $"A lab has at most {LabPlan.NodesMax} nodes.";
+        Plan = await _prepareNode(Plan).ConfigureAwait(false);
+        var node = _createNode(Plan.Nodes[^1]);
+        Nodes = [.. Nodes, node];
+        return $"{node.Start()} It listens on {node.Plan.Address}, and receives its share of the partitions in a few seconds.";
     }
 
     private async Task<string> Status()

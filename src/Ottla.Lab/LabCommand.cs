@@ -9,6 +9,7 @@ internal enum LabAction
     Stop,
     Start,
     Freeze,
+    Add,
     Status,
     Help,
     Quit,
@@ -24,6 +25,7 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
         stop N     stop node N gracefully
         freeze N   suspend node N: its connections stay open but it does not respond
         start N    restart node N, or resume it if frozen
+        add        add a broker; the controller then moves partitions to it
         status     show each node's state and whether the partitions are in sync
         quit       stop all nodes (same as Ctrl-C)
         """;
@@ -62,6 +64,7 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
         "stop" => LabAction.Stop,
         "start" => LabAction.Start,
         "freeze" => LabAction.Freeze,
+        "add" => LabAction.Add,
         "status" => LabAction.Status,
         "help" => LabAction.Help,
         "quit" or "exit" => LabAction.Quit,

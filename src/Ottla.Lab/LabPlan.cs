@@ -12,6 +12,8 @@ internal sealed record NodePlan(int Id, int ClientPort, int ControllerPort, int 
 
     public string DataDirectory => Path.Combine(Directory, "data");
 
+    public string MetaFile => Path.Combine(DataDirectory, "meta.properties");
+
     /// <summary>What the node says, from each of its starts.</summary>
     public string OutputFile => Path.Combine(Directory, "output.log");
 }
@@ -21,7 +23,8 @@ internal sealed record NodePorts(int Client, int Controller, int Http);
 
 /// <summary>The cluster of a lab, before anything is started. Pure.</summary>
 /// <remarks>The first three nodes are controllers beside their being brokers, the others brokers alone: so any one node may be killed from three
-/// nodes on, as in a cluster that people would run. Internal topics have as many replicas as there are nodes, up to three.</remarks>
+/// nodes on, as in a cluster that people would run. Nodes that are added later are brokers only, because the voters are static. Topics have
+/// as many replicas as there are controllers.</remarks>
 internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
 {
     public const string Host = "127.0.0.1";
@@ -30,14 +33,19 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
     public const int NodesMax = 9;
 
     private const int ControllersMax = 3;
-    private const int ReplicasMax = 3;
+    private const string BrokerOnly = "broker";
 
-    public static LabPlan Of(string directory, IReadOnlyList<NodePorts> ports) => new(
-        directory,
-        [
-            .. ports.Select((port, at) => new NodePlan(
-                at + 1, port.Client, port.Controller, port.Http, at < ControllersMax, Path.Combine(directory, $"node-{at + 1}"))),
-        ]);
+    /// <summary>The balancer starts soon and copies slowly, so that a student can watch it.</summary>
+    private const int BalancerDelayMs = 2_000;
+    private const int BalancerBytesPerSecond = 5 << 20;
+
+    public static LabPlan Of(string directory, IReadOnlyList<NodePorts> ports, int controllers = ControllersMax) =>
+        new(directory, [.. ports.Select((port, at) => NodeOf(directory, at + 1, port, at < controllers))]);
+
+    /// <summary>Where <see cref="ToText"/> is kept.</summary>
+    public static string FileIn(string directory) => Path.Combine(directory, "lab.txt");
+
+    public LabPlan WithBroker(NodePorts ports) => this with { Nodes = [.. Nodes, NodeOf(Directory, Nodes.Count + 1, ports, isController: false)] };
 
     /// <summary>All addresses for clients, as `--bootstrap-server` takes them.</summary>
     public string BootstrapServers => string.Join(',', Nodes.Select(node => node.Address));
@@ -45,7 +53,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
     /// <summary>The certificates and credentials of `--secure`; null for a lab without security.</summary>
     public SecuritySetup? Security { get; init; }
 
-    public int Replicas => Math.Min(ReplicasMax, Nodes.Count);
+    public int Replicas => Nodes.Count(node => node.IsController);
 
     /// <summary>The properties file of a node.</summary>
     public string PropertiesOf(NodePlan node)
@@ -70,27 +78,35 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             share.coordinator.state.topic.replication.factor={Replicas}
             share.coordinator.state.topic.min.isr={inSync}
             group.initial.rebalance.delay.ms=0
+            ottla.balancer.enable=true
+            ottla.balancer.delay.ms={BalancerDelayMs}
+            ottla.balancer.throttle.bytes.per.second={BalancerBytesPerSecond}
             ottla.http.listener={Host}:{node.HttpPort}
             {Security?.SettingsOf(node.Id)}
             """;
     }
 
     /// <summary>What is kept beside the nodes' folders, so that the same lab can be started again.</summary>
-    public string ToText() => string.Concat(Nodes.Select(node => $"{node.Id} {node.ClientPort} {node.ControllerPort} {node.HttpPort}\n"));
+    public string ToText() => string.Concat(Nodes.Select(node =>
+        $"{node.Id} {node.ClientPort} {node.ControllerPort} {node.HttpPort}{(node.IsController || node.Id > ControllersMax ? "" : $" {BrokerOnly}")}\n"));
 
     /// <summary>Reads <see cref="ToText"/>; null where the text is none.</summary>
     public static LabPlan? Read(string directory, string text)
     {
-        var ports = new List<NodePorts>();
+        var (ports, controllers) = (new List<NodePorts>(), ControllersMax);
         foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             var words = line.Split(' ');
+            if (words is [_, _, _, _, BrokerOnly]) (words, controllers) = (words[..^1], Math.Min(controllers, ports.Count));
             if (words.Length != 4 || !IsPort(words[1], out var client) || !IsPort(words[2], out var controller) || !IsPort(words[3], out var http)) return null;
             ports.Add(new NodePorts(client, controller, http));
         }
 
-        return ports.Count is 0 or > NodesMax ? null : Of(directory, ports);
+        return ports.Count is 0 or > NodesMax || controllers == 0 ? null : Of(directory, ports, controllers);
     }
+
+    private static NodePlan NodeOf(string directory, int id, NodePorts ports, bool isController) =>
+        new(id, ports.Client, ports.Controller, ports.Http, isController, Path.Combine(directory, $"node-{id}"));
 
     private static bool IsPort(string word, out int port) =>
         int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port is > 0 and <= ushort.MaxValue;

@@ -23,7 +23,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
 
     /// <summary>A node that does not start has said a few lines; one that has said more than this has them in its file.</summary>
     private const int OutputBytesMax = 1 << 20;
-    private const string Usage = "usage: ottla lab [NODES] [--keep DIR] [--secure]     or, while one runs: ottla lab kill|stop|start|freeze N, ottla lab status";
+    private const string Usage = "usage: ottla lab [NODES] [--keep DIR] [--secure]     or, while one runs: ottla lab kill|stop|start|freeze N, ottla lab add|status";
 
     private const string Help = $"""
         usage: ottla lab [NODES] [--keep DIR] [--secure]
@@ -128,14 +128,14 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         }
 
         var files = context.Files;
-        if (await Prepare(plan, context).ConfigureAwait(false) is { } refused)
+        if (await LabFiles.Prepare(plan, plan.Nodes, context).ConfigureAwait(false) is { } refused)
         {
             context.Error.WriteLine(refused);
             return Failed;
         }
 
         var probe = new ClusterProbe(context, plan.Security?.AdminFile);
-        using var cluster = new LabCluster(plan, processes, context.Time, probe);
+        using var cluster = new LabCluster(plan, processes, context.Time, probe, current => LabFiles.AddNode(current, context));
         using var door = new LabDoor(context.Transport, cluster, context.Time);
         files.Replace(PortFile, Encoding.UTF8.GetBytes(door.Port.ToString(CultureInfo.InvariantCulture)));
         try
@@ -177,7 +177,7 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
     /// <summary>The lab that is kept in the directory, or a new one with free ports.</summary>
     private static string? Plan(string directory, int? nodes, bool secure, CliContext context, out LabPlan plan)
     {
-        var file = Path.Combine(directory, "lab.txt");
+        var file = LabPlan.FileIn(directory);
         var security = new SecuritySetup(directory, context);
         plan = LabPlan.Of(directory, []);
         if (context.Files.FileExists(file))
@@ -195,30 +195,6 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         context.Files.CreateDirectory(directory);
         plan.Security?.Create([.. plan.Nodes.Select(_ => LabPlan.Host)], plan.BootstrapServers, SecuritySetup.DefaultAdmin);
         context.Files.Replace(file, Encoding.UTF8.GetBytes(plan.ToText()));
-        return null;
-    }
-
-    /// <summary>Writes the properties files, and formats what is not formatted; null, or why that failed.</summary>
-    private static async Task<string?> Prepare(LabPlan plan, CliContext context)
-    {
-        var clusterId = Protocol.Primitives.Uuid.Random(context.Random).ToString();
-        foreach (var node in plan.Nodes)
-        {
-            context.Files.CreateDirectory(node.Directory);
-            if (plan.Security is { } security) security.WriteSecret(node.PropertiesFile, plan.PropertiesOf(node));
-            else context.Files.Replace(node.PropertiesFile, Encoding.UTF8.GetBytes(plan.PropertiesOf(node)));
-            if (context.Files.FileExists(Path.Combine(node.DataDirectory, "meta.properties"))) continue;
-            using var output = new MemoryStream();
-            using var error = new MemoryStream();
-            using var quiet = new CliContext(Stream.Null, output, error)
-            {
-                Transport = context.Transport, Files = context.Files, Time = context.Time, Random = context.Random,
-                Program = context.Program,
-            };
-            var status = await Verbs.Find("storage")!.Run(["format", "-t", clusterId, "-c", node.PropertiesFile], quiet).ConfigureAwait(false);
-            if (status != 0) return $"Cannot format node {node.Id}: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
-        }
-
         return null;
     }
 

@@ -19,8 +19,8 @@ public sealed class LabView
     /// <summary>Each node and what it does: `running`, `frozen`, `stopped`, `killed` or `ended`.</summary>
     public IReadOnlyList<(int Id, string State)> Nodes => [.. _cluster.Nodes.Select(node => (node.Plan.Id, NameOf(node.State)))];
 
-    /// <summary>Does one of `kill`, `stop`, `freeze` and `start` to a node; the answer is for people.</summary>
-    public Task<string> Run(string action, int node) => _cluster.Run(string.Create(CultureInfo.InvariantCulture, $"{action} {node}"));
+    /// <summary>Does one of `kill`, `stop`, `freeze` and `start` to a node, or `add`, which takes none; the answer is for people.</summary>
+    public Task<string> Run(string action, int node) => _cluster.Run(action == "add" ? action : string.Create(CultureInfo.InvariantCulture, $"{action} {node}"));
 
     private static string NameOf(NodeState state) => state switch
     {

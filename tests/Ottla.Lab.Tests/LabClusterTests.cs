@@ -8,8 +8,9 @@ public sealed class LabClusterTests : IDisposable
     private readonly ScriptedProcesses _processes = new();
     private readonly LabCluster _lab;
 
-    public LabClusterTests() =>
-        _lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080), new(9102, 9103, 8081), new(9112, 9113, 8082)]), _processes, TimeProvider.System, new SilentProbe());
+    public LabClusterTests() => _lab = new LabCluster(
+        LabPlan.Of("/lab", [new(9092, 9093, 8080), new(9102, 9103, 8081), new(9112, 9113, 8082)]), _processes, TimeProvider.System, new SilentProbe(),
+        plan => Task.FromResult(plan.WithBroker(new(9122, 9123, 8083))));
 
     public void Dispose() => _lab.Dispose();
 
@@ -23,6 +24,25 @@ public sealed class LabClusterTests : IDisposable
         Assert.Equal("Node 2 is starting as process 101.", await _lab.Run("start 2"));
         Assert.Equal(["start", "/lab/node-2/server.properties"], _processes.Children[1].Arguments);
         Assert.Equal([ProcessSignal.Kill], _processes.Children[0].Signals);
+    }
+
+    [Fact]
+    public async Task An_added_node_is_started_and_takes_commands_until_the_lab_is_full()
+    {
+        Assert.StartsWith("Node 4 is starting as process 100. It listens on 127.0.0.1:9122", await _lab.Run("add"));
+        Assert.Equal(["start", "/lab/node-4/server.properties"], _processes.Children[0].Arguments);
+        Assert.Equal("Node 4 was killed.", await _lab.Run("kill 4"));
+        for (var node = 5; node <= LabPlan.NodesMax; node++) await _lab.Run("add");
+        Assert.Equal("A lab has at most 9 nodes.", await _lab.Run("add"));
+    }
+
+    [Fact]
+    public void A_node_added_to_a_small_lab_is_still_no_controller_when_the_lab_is_resumed()
+    {
+        var grown = LabPlan.Of("/lab", [new(9092, 9093, 8080)]).WithBroker(new(9102, 9103, 8081));
+        var resumed = LabPlan.Read("/lab", grown.ToText())!;
+        Assert.Equal([true, false], resumed.Nodes.Select(node => node.IsController));
+        Assert.Contains("controller.quorum.voters=1@127.0.0.1:9093\n", resumed.PropertiesOf(resumed.Nodes[1]));
     }
 
     [Fact]

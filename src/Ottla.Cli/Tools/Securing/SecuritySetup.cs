@@ -24,6 +24,8 @@ public sealed class SecuritySetup(string directory, CliContext context)
     public const string NodeUser = "ottla-node";
     public const int ValidDays = 825;
 
+    private const string KeyStoreName = "ssl.keystore.location";
+    private const string TrustStoreName = "ssl.truststore.location";
     private const int AuthorityValidDays = 3650;
     private const int PasswordBytes = 18;
     private const int FileBytesMax = 1 << 20;
@@ -62,7 +64,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
         for (var node = 1; node <= hosts.Count; node++)
         {
             context.Files.CreateDirectory(DirectoryOf(node));
-            var (keyStore, trustStore) = (Path.Combine(DirectoryOf(node), "keystore.pem"), Path.Combine(DirectoryOf(node), "ca.pem"));
+            var (keyStore, trustStore) = (KeyStoreOf(node), TrustStoreOf(node));
             WriteSecret(keyStore, authority.Issue(NodeUser, NamesOf([hosts[node - 1]]), TimeSpan.FromDays(ValidDays)));
             context.Files.Replace(trustStore, Encoding.ASCII.GetBytes(authority.CertificatePem));
             var users = JaasModule.Format(
@@ -72,6 +74,17 @@ public sealed class SecuritySetup(string directory, CliContext context)
 
         WriteClientFiles(bootstrapServers, admin, adminPassword);
         WriteSecret(AuthorityKeyFile, authority.KeyPem);
+    }
+
+    /// <summary>Writes the files of one more node, with the credentials that node 1 has.</summary>
+    /// <exception cref="IOException">A file cannot be read or written.</exception>
+    public void AddNode(int node, string host)
+    {
+        context.Files.CreateDirectory(DirectoryOf(node));
+        Issue(NodeUser, [host], ValidDays, KeyStoreOf(node));
+        context.Files.Replace(TrustStoreOf(node), Encoding.ASCII.GetBytes(Read(AuthorityFile)));
+        var shared = SettingsOf(1).Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.Split('=')[0] is not (KeyStoreName or TrustStoreName));
+        WriteSecret(SettingsFile(node), $"{string.Join('\n', shared)}\n{Lines((KeyStoreName, KeyStoreOf(node)), (TrustStoreName, TrustStoreOf(node)))}");
     }
 
     /// <summary>Writes a key store with a new certificate of the directory's authority.</summary>
@@ -115,9 +128,9 @@ public sealed class SecuritySetup(string directory, CliContext context)
             ("listener.security.protocol.map", $"{ClientListener}:SASL_SSL,{ControllerListener}:SSL"),
             ("inter.broker.listener.name", ClientListener),
             ("ssl.keystore.type", "PEM"),
-            ("ssl.keystore.location", keyStore),
+            (KeyStoreName, keyStore),
             ("ssl.truststore.type", "PEM"),
-            ("ssl.truststore.location", trustStore),
+            (TrustStoreName, trustStore),
             ("listener.name.controller.ssl.client.auth", "required"),
             ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"),
             ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
@@ -154,6 +167,10 @@ public sealed class SecuritySetup(string directory, CliContext context)
     /// <summary>Escapes only what Java would misread, so that the file stays easy to edit.</summary>
     public static string Lines(params (string Name, string Value)[] properties) => string.Concat(properties.Select(property =>
         $"{property.Name}={string.Concat(property.Value.Select(letter => letter == '\\' ? @"\\" : letter is < ' ' or > '~' ? $@"\u{(int)letter:X4}" : $"{letter}"))}\n"));
+
+    private string KeyStoreOf(int node) => Path.Combine(DirectoryOf(node), "keystore.pem");
+
+    private string TrustStoreOf(int node) => Path.Combine(DirectoryOf(node), "ca.pem");
 
     private string SettingsFile(int node) => Path.Combine(DirectoryOf(node), "security.properties");
 

@@ -1,0 +1,47 @@
+using System.Text;
+using Ottla.Cli;
+using Ottla.Cli.Options;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Lab;
+
+/// <summary>Writes the properties of a lab's nodes and formats their directories.</summary>
+internal static class LabFiles
+{
+    /// <summary>Formats only the nodes that are not formatted yet. Returns null, or why that failed.</summary>
+    public static async Task<string?> Prepare(LabPlan plan, IEnumerable<NodePlan> nodes, CliContext context)
+    {
+        var clusterId = plan.Nodes.Select(node => node.MetaFile).Where(context.Files.FileExists)
+            .Select(file => PropertyList.ReadFile(file, context).GetValueOrDefault("cluster.id")).FirstOrDefault() ?? Uuid.Random(context.Random).ToString();
+        foreach (var node in nodes)
+        {
+            context.Files.CreateDirectory(node.Directory);
+            if (plan.Security is { } security) security.WriteSecret(node.PropertiesFile, plan.PropertiesOf(node));
+            else context.Files.Replace(node.PropertiesFile, Encoding.UTF8.GetBytes(plan.PropertiesOf(node)));
+            if (context.Files.FileExists(node.MetaFile)) continue;
+            using var output = new MemoryStream();
+            using var error = new MemoryStream();
+            using var quiet = new CliContext(Stream.Null, output, error)
+            {
+                Transport = context.Transport, Files = context.Files, Time = context.Time, Random = context.Random,
+                Program = context.Program,
+            };
+            var status = await Verbs.Find("storage")!.Run(["format", "-t", clusterId, "-c", node.PropertiesFile], quiet).ConfigureAwait(false);
+            if (status != 0) return $"Cannot format node {node.Id}: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
+        }
+
+        return null;
+    }
+
+    /// <summary>Prepares one more broker. The lab's file is written last, so a kept lab never lists a node that cannot start.</summary>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public static async Task<LabPlan> AddNode(LabPlan plan, CliContext context)
+    {
+        var grown = plan.WithBroker(FreePorts.Find(context.Transport, 1, first: plan.Nodes.Count)[0]);
+        var node = grown.Nodes[^1];
+        plan.Security?.AddNode(node.Id, LabPlan.Host);
+        if (await Prepare(grown, [node], context).ConfigureAwait(false) is { } problem) throw new IOException(problem);
+        context.Files.Replace(LabPlan.FileIn(plan.Directory), Encoding.UTF8.GetBytes(grown.ToText()));
+        return grown;
+    }
+}
