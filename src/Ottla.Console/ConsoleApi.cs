@@ -44,6 +44,7 @@ internal static class ConsoleApi
             .Get("/api/quorum", Api.Answer(AnswerJson.Default.QuorumAnswer, quorum.Describe))
             .Get("/api/history", Api.Answer(AnswerJson.Default.HistoryPointArray, new ClusterHistory(cluster, traffic, groups).List))
             .Get("/api/broker", Api.Answer(AnswerJson.Default.BrokerAnswer, broker.Describe))
+            .Get("/api/balance", Api.Answer(AnswerJson.Default.BalanceAnswer, new BalanceApi(cluster).Describe))
             .Post("/api/broker/unregister", api.Change(AnswerJson.Default.BrokerRequest, broker.Unregister))
             .Post("/api/voters/add", api.Change(AnswerJson.Default.VoterRequest, voters.Add))
             .Post("/api/voters/remove", api.Change(AnswerJson.Default.VoterRequest, voters.Remove))

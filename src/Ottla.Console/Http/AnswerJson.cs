@@ -27,6 +27,7 @@ internal sealed record NameRequest(string Name);
 [JsonSerializable(typeof(LoginRequest))]
 [JsonSerializable(typeof(OverviewAnswer))]
 [JsonSerializable(typeof(QuorumAnswer))]
+[JsonSerializable(typeof(BalanceAnswer))]
 [JsonSerializable(typeof(HistoryPoint[]))]
 [JsonSerializable(typeof(BrokerAnswer))]
 [JsonSerializable(typeof(BrokerRequest))]

@@ -15,6 +15,7 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
     [InlineData("/groups", "Groups")]
     [InlineData("/brokers", "Brokers")]
     [InlineData("/broker/1", "Broker 1")]
+    [InlineData("/balance", "Balance")]
     [InlineData("/live", "Live")]
     [InlineData("/transactions", "Transactions")]
     [InlineData("/access", "Quotas and ACLs")]

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import './app.css';
 import { change, loggedOut, type Overview, type QuorumStatus, url, useData } from './api';
 import { toMain, Toast } from './parts';
+import { BalancePage } from './balance/balance';
 import { AccessPage } from './pages/access';
 import { BrokersPage, BrokerPage } from './pages/brokers';
 import { GroupPage } from './pages/group';
@@ -44,6 +45,7 @@ function page(path: string) {
     }
     case 'transactions': return { at: '/transactions', title: 'Transactions', body: <TransactionsPage /> };
     case 'brokers': return { at: '/brokers', title: 'Brokers', body: <BrokersPage /> };
+    case 'balance': return { at: '/brokers', title: 'Balance', body: <BalancePage /> };
     case 'broker': return { at: '/brokers', title: `Broker ${name}`, body: <BrokerPage key={name} id={name} /> };
     case 'access': return { at: '/access', title: 'Quotas and ACLs', body: <AccessPage /> };
     case 'live': return { at: '/live', title: 'Live', body: <LivePage /> };

@@ -31,6 +31,7 @@ export function BrokersPage() {
   const { overview } = useDesk();
   return <><h1>Brokers</h1><Shown from={overview}>{data => <>
     <BrokerTable brokers={data.brokers} controller={data.controller} />
+    <p><Link to="/balance">Balance: skew, planned moves and their progress</Link></p>
     <Quorum canChange={!data.readOnly} />
   </>}</Shown></>;
 }

@@ -32,7 +32,10 @@ function Lab() {
         <button key={action} aria-label={`${action} node ${node.id}`} onClick={() => act(action, node.id)}>{action[0]!.toUpperCase() + action.slice(1)}</button>
       ))}</div>
     </li>
-  ))}</ul>;
+  ))}<li>
+    <Link to="/balance">Balance</Link>
+    <div class="buttons"><button onClick={() => act('add', 0)}>Add node</button></div>
+  </li></ul>;
 }
 
 /** Brokers as columns, partitions as rows: who leads, who is in sync, where records arrive. */

@@ -1,0 +1,56 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Balancing.Admin;
+using Ottla.Balancing.Model;
+using Ottla.Balancing.Planning;
+
+namespace Ottla.Console.Clusters;
+
+/// <param name="Now">Moves in progress count as complete.</param>
+internal sealed record BalanceBrokerRow(int Id, string? Rack, bool IsDraining, bool IsOffline, Load Now, Load Planned);
+
+/// <param name="Bytes">To copy.</param>
+/// <param name="Copied">Null for a move that has not started.</param>
+internal sealed record BalanceMoveRow(string Topic, int Partition, IReadOnlyList<int> From, IReadOnlyList<int> To, IReadOnlyList<DiskMove> Disks, long Bytes, long? Copied);
+
+/// <param name="Count">Of all moves; <paramref name="Rows"/> has only the first ones.</param>
+internal sealed record BalanceMoves(int Count, long Bytes, long Copied, BalanceMoveRow[] Rows);
+
+/// <param name="Planned">Null while a broker is offline: the plan would count on it.</param>
+/// <param name="Blocked">Partitions that cannot leave a cordoned broker.</param>
+internal sealed record BalanceAnswer(BalanceBrokerRow[] Brokers, Skew Skew, Skew PlannedSkew, BalanceMoves Active, BalanceMoves? Planned, int Blocked);
+
+/// <summary>The cluster's skew, the moves in progress, and the plan that `ottla rebalance` would make now. It changes nothing.</summary>
+internal sealed class BalanceApi(ConsoleCluster cluster)
+{
+    /// <summary>A plan can have 100,000 moves, and the page asks every few seconds.</summary>
+    private const int RowsMax = 500;
+
+    private readonly Recent<BalanceAnswer> _recent = new(cluster.Time);
+
+    public Task<BalanceAnswer> Describe(HttpRequest request, CancellationToken cancellation) => _recent.Get(Read, cancellation);
+
+    private static BalanceMoves Moves(List<(PartitionMove Move, long? Copied)> moves) => new(
+        moves.Count, moves.Sum(found => found.Move.BytesToCopy), moves.Sum(found => found.Copied ?? 0),
+        [
+            .. from found in moves.Take(RowsMax)
+               let move = found.Move
+               select new BalanceMoveRow(move.Partition.Topic, move.Partition.Partition, move.From, move.To, move.Disks, move.BytesToCopy, found.Copied),
+        ]);
+
+    private async Task<BalanceAnswer> Read()
+    {
+        var snapshot = await ClusterSnapshot.Read(cluster.Admin, CancellationToken.None).ConfigureAwait(false);
+        var plan = BalancePlanner.Plan(snapshot.Layout([]));
+        var hasPlan = snapshot.OfflineBrokers.Count == 0;
+        return new BalanceAnswer(
+            [
+                .. plan.Brokers.Select(load => new BalanceBrokerRow(
+                    load.Broker.Id, load.Broker.Rack, load.Broker.IsDraining, snapshot.OfflineBrokers.Contains(load.Broker.Id), load.Before, Planned(load))),
+            ],
+            Skew.Of(plan, load => load.Before), Skew.Of(plan, Planned),
+            Moves([.. snapshot.Active.Select(active => (active.Move, (long?)active.CopiedBytes))]),
+            hasPlan ? Moves([.. plan.Moves.Select(move => (move, (long?)null))]) : null, plan.Blocked.Count);
+
+        Load Planned(BrokerLoad load) => hasPlan ? load.After : load.Before;
+    }
+}

@@ -1,0 +1,48 @@
+using Microsoft.Playwright;
+using Ottla.Client.Admin;
+using Ottla.Client.Producing;
+using Ottla.Client.Settings;
+using Ottla.Protocol.Primitives;
+using static Microsoft.Playwright.Assertions;
+
+namespace Ottla.Console.Tests.Pages;
+
+[Long]
+public sealed class BalancePageTests(ConsoleInBrowser console) : IClassFixture<ConsoleInBrowser>
+{
+    private static readonly LocatorAssertionsToContainTextOptions Patiently = new() { Timeout = 60_000 };
+
+    [Fact]
+    public async Task The_page_shows_the_skew_the_plan_and_a_move_in_progress()
+    {
+        Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
+        await using var cluster = await TwoBrokers.Start();
+        var client = new Client.ClientOptions { BootstrapServers = BootstrapServers.Parse(cluster.Address) };
+        await using var web = console.Serve(options => options with { BootstrapServers = () => client.BootstrapServers });
+        using var admin = new AdminClient(client, console.Node.Platform);
+        var throttled = new Dictionary<string, string?> { ["follower.replication.throttled.replicas"] = "*" };
+        (await admin.CreateTopics([new NewTopic("lopsided") { Assignment = [[1], [1]], Configs = throttled }]))[0].ThrowIfFailed();
+        await using var producer = new Producer(client, new ProducerOptions(), console.Node.Platform);
+        await Task.WhenAll(Enumerable.Range(0, 16).Select(number => producer.Send(new ProducerRecord("lopsided") { Partition = number % 2, Value = new byte[512 << 10] })));
+
+        var (page, complaints) = await console.Visit("/brokers", of: web);
+        await page.GetByRole(AriaRole.Link, new() { Name = "Balance" }).ClickAsync();
+        await Expect(page.Locator(".figures")).ToContainTextAsync("Replica skew100%0% after the plan", Patiently);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Planned moves" })).ToContainTextAsync("1 → 24.0 MiB");
+
+        await SetRate(admin, "1");
+        await admin.Replicas.Reassign(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("lopsided", 0)] = [2] }, mayChangeFactor: false);
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Moves in progress" })).ToContainTextAsync("of 4.0 MiB", Patiently);
+        await Expect(page.GetByText("No further moves are needed.")).ToBeVisibleAsync();
+
+        await SetRate(admin, "1000000000");
+        await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync("No moves are needed.", Patiently);
+        await Expect(page.Locator(".figures")).ToHaveTextAsync("Replica skew0%Leader skew0%Size skew0%");
+        Assert.Empty(complaints);
+    }
+
+    private static async Task SetRate(AdminClient admin, string rate) => (await admin.AlterConfigs(new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+    {
+        [new(ConfigResourceType.Broker, "2")] = [new("follower.replication.throttled.rate", ConfigOperation.Set, rate)],
+    }))[0].ThrowIfFailed();
+}
