@@ -20,14 +20,11 @@ internal readonly record struct Item(int Index, string Topic, long Bytes, int[] 
 /// <remarks>Partitions are numbered in ascending order of size, so a sorted list of numbers is also sorted by size. Not thread-safe.</remarks>
 internal sealed class Assignment
 {
-    /// <summary>The replica lists back to back, and where each starts. Planning reads them at random, and one array per partition made it twice as slow.</summary>
+    /// <summary>All replica lists, back to back. Planning reads partitions at random, so its time depends on how few cache lines each takes.</summary>
     private readonly int[] _replicas;
-    private readonly int[] _starts;
-    private readonly long[] _sizes;
-    private readonly bool[] _isPinned;
+    private readonly Row[] _rows;
     private readonly List<int>[] _held;
     private readonly List<int>[] _arrived;
-    private readonly int[] _topics;
     private readonly int[] _rackChangers;
     private readonly int[][] _topicCounts;
 
@@ -41,17 +38,15 @@ internal sealed class Assignment
         Counts = new int[nodes.Length];
         Bytes = new long[nodes.Length];
         _replicas = [.. Items.SelectMany(item => item.Nodes)];
-        _starts = new int[Items.Length + 1];
-        _sizes = Array.ConvertAll(Items, item => item.Bytes);
-        _isPinned = new bool[Items.Length];
         _held = Array.ConvertAll(nodes, _ => new List<int>());
         _arrived = Array.ConvertAll(nodes, _ => new List<int>());
         var topics = new Numbering();
-        _topics = Array.ConvertAll(Items, item => topics.Of(item.Topic));
+        _rows = new Row[Items.Length];
+        for (int partition = 0, start = 0; partition < Items.Length; start += Items[partition++].Nodes.Length)
+            _rows[partition] = new Row(Items[partition].Bytes, topics.Of(Items[partition].Topic), start, Items[partition].Nodes.Length);
         _topicCounts = Array.ConvertAll(nodes, _ => new int[topics.Count]);
         for (var partition = 0; partition < Items.Length; partition++)
         {
-            _starts[partition + 1] = _starts[partition] + Items[partition].Nodes.Length;
             foreach (var node in ReplicasOf(partition))
             {
                 _held[node].Add(partition);
@@ -61,6 +56,8 @@ internal sealed class Assignment
 
         MeanReplicaBytes = Bytes.Sum() / Math.Max(1, Counts.Sum());
     }
+
+    private record struct Row(long Bytes, int Topic, int Start, int Length, bool IsPinned = false);
 
     public Node[] Nodes { get; }
 
@@ -77,9 +74,9 @@ internal sealed class Assignment
 
     public long MeanReplicaBytes { get; }
 
-    public ReadOnlySpan<int> ReplicasOf(int partition) => _replicas.AsSpan(_starts[partition].._starts[partition + 1]);
+    public ReadOnlySpan<int> ReplicasOf(int partition) => _replicas.AsSpan(_rows[partition].Start, _rows[partition].Length);
 
-    public long SizeOf(int partition) => _sizes[partition];
+    public long SizeOf(int partition) => _rows[partition].Bytes;
 
     /// <summary>The partitions on a node, smallest first.</summary>
     public List<int> HeldBy(int node) => _held[node];
@@ -88,12 +85,12 @@ internal sealed class Assignment
     public List<int> ArrivedAt(int node) => _arrived[node];
 
     /// <summary>How many replicas of the partition's topic are on a node.</summary>
-    public int TopicCount(int partition, int node) => _topicCounts[node][_topics[partition]];
+    public int TopicCount(int partition, int node) => _topicCounts[node][_rows[partition].Topic];
 
     /// <summary>Excludes a partition from all later steps.</summary>
-    public void Pin(int partition) => _isPinned[partition] = true;
+    public void Pin(int partition) => _rows[partition].IsPinned = true;
 
-    public bool IsPinned(int partition) => _isPinned[partition];
+    public bool IsPinned(int partition) => _rows[partition].IsPinned;
 
     /// <summary>Saves a search that cannot succeed: once a partition has one replica in every rack, none of them can change its rack.</summary>
     public bool MayMoveAny(int from, int to) => Nodes[from].Rack == Nodes[to].Rack || _rackChangers[from] > 0;
@@ -109,14 +106,14 @@ internal sealed class Assignment
             else if (Nodes[node].Rack == toRack) surplus--;
         }
 
-        return surplus > 0 && !_isPinned[partition];
+        return surplus > 0 && !IsPinned(partition);
     }
 
     public void Move(int partition, int from, int to)
     {
         var replicas = ReplicasOf(partition);
-        Invariant.That(Nodes[to].IsOpen && !replicas.Contains(to) && !_isPinned[partition]);
-        _replicas[_starts[partition] + replicas.IndexOf(from)] = to;
+        Invariant.That(Nodes[to].IsOpen && !replicas.Contains(to) && !IsPinned(partition));
+        _replicas[_rows[partition].Start + replicas.IndexOf(from)] = to;
         _held[from].RemoveAt(_held[from].BinarySearch(partition));
         _held[to].Insert(~_held[to].BinarySearch(partition), partition);
         if (_arrived[from].BinarySearch(partition) is >= 0 and var at) _arrived[from].RemoveAt(at);
@@ -143,7 +140,7 @@ internal sealed class Assignment
     {
         Counts[node] += sign;
         if (ReplicasOf(partition).Length != OpenRacks) _rackChangers[node] += sign;
-        Bytes[node] += sign * _sizes[partition];
-        _topicCounts[node][_topics[partition]] += sign;
+        Bytes[node] += sign * SizeOf(partition);
+        _topicCounts[node][_rows[partition].Topic] += sign;
     }
 }

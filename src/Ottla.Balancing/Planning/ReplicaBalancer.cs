@@ -3,8 +3,10 @@ namespace Ottla.Balancing.Planning;
 /// <summary>Evens out the number of replicas. It picks the replicas that also even out bytes and each topic, which costs no additional move.</summary>
 internal sealed class ReplicaBalancer(Assignment assignment) : CountBalancer(assignment.OpenNodes, assignment.Counts, assignment.Bytes)
 {
-    /// <summary>Candidates compared for one move. Comparing all replicas of a node would make planning quadratic.</summary>
-    private const int CandidatesMax = 16;
+    private const int LargePlanPartitions = 10_000;
+
+    /// <summary>Candidates compared for one move. Comparing all would make planning quadratic, and in a large plan later moves make up for a poor choice.</summary>
+    private readonly int _candidatesMax = assignment.Items.Length < LargePlanPartitions ? 16 : 8;
 
     private long _cursor;
 
@@ -22,14 +24,14 @@ internal sealed class ReplicaBalancer(Assignment assignment) : CountBalancer(ass
         // Moves of this size would close the gap in bytes together with the gap in replicas.
         var idealBytes = (double)(assignment.Bytes[from] - assignment.Bytes[to]) / Math.Max(1, assignment.Counts[from] - assignment.Counts[to]);
         var (best, bestCost, candidates) = (None, double.MaxValue, 0);
-        foreach (var at in new ScatteredRange(partitions.Count, _cursor += CandidatesMax))
+        foreach (var at in new ScatteredRange(partitions.Count, _cursor += _candidatesMax))
         {
             var partition = partitions[at];
             if (!assignment.CanMove(partition, from, to)) continue;
             var cost = (Math.Abs(assignment.SizeOf(partition) - idealBytes) / Math.Max(1, assignment.MeanReplicaBytes))
                 + assignment.TopicCount(partition, to) - assignment.TopicCount(partition, from);
             if (cost < bestCost) (best, bestCost) = (partition, cost);
-            if (++candidates == CandidatesMax) break;
+            if (++candidates == _candidatesMax) break;
         }
 
         return best;
