@@ -55,6 +55,6 @@ internal sealed partial record Step(int Line, string Command, IReadOnlyList<stri
     [GeneratedRegex("^((out/)?ottla|dotnet run .* --) (start|lab [0-9]|console --)|kafka-server-start")]
     private static partial Regex StayingUp();
 
-    [GeneratedRegex("^(ottla|kafka).* (--describe|--list|--explain|status)( |$)|^ottla get-offsets")]
+    [GeneratedRegex("^(ottla|kafka).* (--describe|--list|--explain|status)( |$)|^ottla get-offsets|^ottla rebalance (?!.*--(execute|cancel))")]
     private static partial Regex Looking();
 }
