@@ -59,6 +59,13 @@ public sealed class PlantTests
     [InlineData("DeadLettersNotWritten", 2)]
     public Task A_planted_fault_of_share_groups_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--share-group"]);
 
+    [Theory]
+    [InlineData("LocalDeletedBeforeCopy")]
+    [InlineData("RemoteBytesTrusted")]
+    [InlineData("RemoteAbortsForgotten")]
+    [InlineData("OrphansKept")]
+    public Task A_planted_fault_of_tiered_storage_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--tiered"]);
+
     private static async Task AssertFound(string plant, int first, string[] options)
     {
         var run = await SimulatorProgram.Run(["--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found", .. options]);

@@ -65,6 +65,15 @@ public sealed class SeedTests
         Assert.Equal(3, run.Runs.Count());
     }
 
+    /// <summary>These seeds found a producer snapshot that a power failure had torn, and objects of an abandoned upload.</summary>
+    [Fact, Long]
+    public async Task A_faulty_object_store_loses_no_record_and_serves_no_wrong_one()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "16", "--also", "82,302", "--tiered");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(3, run.Runs.Count());
+    }
+
     [Fact]
     public async Task Clusters_keep_what_they_promised_under_every_seed_tried()
     {

@@ -20,6 +20,12 @@ public sealed class FolderOrderTests
         ],
         ["Ottla.Schemas"] = ["Text/", "Values/", "Schema.cs", "Avro/", "Protobuf/", "Json/", "SchemaLoader.cs", "Remote/"],
         ["Ottla.Registry"] = ["Records/", "State/", "Rest/", "Store/", "RegistryService.cs", "Serving/"],
+        ["Ottla.Tiering"] =
+        [
+            "TieringHost.cs IReplica.cs TieringMessages.cs", "RemoteActivity.cs", "Stores/", "Segments/", "Metadata/", "Objects/", "Reading/",
+            "Following/", "Leading/", "TieredPartition.cs", "RemoteLogManager.cs",
+        ],
+        ["Ottla.Tiering.S3"] = ["ContentStream.cs", "S3Store.cs"],
         ["Ottla.Testing"] =
         [
             "EmbeddedKafkaException.cs", "Time/", "Nodes/", "Requests/", "Setup/", "Operations/", "EmbeddedBroker.cs EmbeddedFaults.cs", "EmbeddedKafka.cs",

@@ -20,7 +20,9 @@ public sealed class LayerTests
         ["Ottla.Coordination"] = ["Ottla.Log", "Ottla.Configuration"],
         ["Ottla.Schemas"] = ["Ottla.Network"],
         ["Ottla.Registry"] = ["Ottla.Schemas"],
-        ["Ottla.Broker"] = ["Ottla.Coordination", "Ottla.Metadata", "Ottla.Registry"],
+        ["Ottla.Tiering"] = ["Ottla.Metadata"],
+        ["Ottla.Tiering.S3"] = ["Ottla.Tiering"],
+        ["Ottla.Broker"] = ["Ottla.Coordination", "Ottla.Metadata", "Ottla.Registry", "Ottla.Tiering"],
         ["Ottla.Client"] = ["Ottla.Network"],
         ["Ottla.Balancing.Admin"] = ["Ottla.Balancing", "Ottla.Client"],
         ["Ottla.Cli"] = ["Ottla.Client", "Ottla.Metadata", "Ottla.Schemas", "Ottla.Balancing.Admin"],
@@ -31,7 +33,7 @@ public sealed class LayerTests
         ["Ottla.Testing.WebConsole"] = ["Ottla.Testing", "Ottla.Console"],
         ["Ottla.Extensions.Hosting"] = ["Ottla.Client"],
         ["Ottla.Aspire.Hosting"] = [],
-        ["Ottla"] = ["Ottla.Broker", "Ottla.Cli", "Ottla.Lab", "Ottla.Web", "Ottla.Console"],
+        ["Ottla"] = ["Ottla.Broker", "Ottla.Cli", "Ottla.Lab", "Ottla.Web", "Ottla.Console", "Ottla.Tiering.S3"],
     };
 
     public static TheoryData<string> Rooms => [.. Allowed.Keys];

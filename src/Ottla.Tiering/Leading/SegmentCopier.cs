@@ -150,7 +150,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     {
         try
         {
-            await context.Objects.Upload(attempt.Segment, local, attempt.Blocks, context.Stopping).ConfigureAwait(false);
+            await context.Objects.Upload(attempt.Segment, local, attempt.Blocks, IsWanted, context.Stopping).ConfigureAwait(false);
             if (replica.LeadingEpoch == attempt.Epoch) return attempt.IsUploaded = true;
         }
         catch (RemoteStorageException) when (replica.LeadingEpoch != attempt.Epoch)
@@ -161,6 +161,8 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         _attempt = null;
         await context.Objects.Delete(attempt.Segment, context.Stopping).ConfigureAwait(false);
         return false;
+
+        bool IsWanted() => replica.LeadingEpoch == attempt.Epoch && context.Metadata.Catalog.Of(key).StateOf(attempt.Segment.Id) == SegmentState.CopyStarted;
     }
 
     private Task<SegmentList> Commit(byte[] record) => context.Metadata.Write(key, [record], context.Stopping);

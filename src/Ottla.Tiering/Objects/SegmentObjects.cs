@@ -19,7 +19,8 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
     private const int ManifestBytesMax = 512 << 10;
 
     /// <summary>Uploads the manifest last and reads it back, which shows that this broker may read what it writes.</summary>
-    public async Task Upload(RemoteSegment segment, ClosedSegment local, BlockRange[] blocks, CancellationToken cancellation)
+    /// <remarks>It stops when `isWanted` is false: a new leader deletes the unfinished copy, and would miss objects that come later.</remarks>
+    public async Task Upload(RemoteSegment segment, ClosedSegment local, BlockRange[] blocks, Func<bool> isWanted, CancellationToken cancellation)
     {
         ReadOnlyMemory<byte>[] parts = [local.OffsetIndex, local.TimeIndex, local.Producers, LeaderEpochCheckpoint.Format(local.Epochs), local.TransactionIndex];
         var (indexes, ranges) = (new ArrayBufferWriter<byte>(parts.Sum(static part => part.Length)), new IndexRange[parts.Length]);
@@ -31,9 +32,13 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
 
         var keys = KeysOf(segment);
         var manifest = new SegmentManifest(ranges, blocks).Format(segment, settings.ChunkBytes);
-        await store.Put(keys.Log, new(local.File, local.Bytes), cancellation).ConfigureAwait(false);
-        await store.Put(keys.Indexes, new(indexes.WrittenMemory), cancellation).ConfigureAwait(false);
-        await store.Put(keys.Manifest, new(manifest), cancellation).ConfigureAwait(false);
+        (string, ObjectContent)[] objects = [(keys.Log, new(local.File, local.Bytes)), (keys.Indexes, new(indexes.WrittenMemory)), (keys.Manifest, new(manifest))];
+        foreach (var (key, content) in objects)
+        {
+            if (!isWanted()) throw new RemoteStorageException($"the copy of segment {segment} was abandoned");
+            await store.Put(key, content, cancellation).ConfigureAwait(false);
+        }
+
         var stored = await ReadManifestBytes(keys, cancellation).ConfigureAwait(false);
         if (!stored.AsSpan().SequenceEqual(manifest)) throw new RemoteStorageException($"the store returned wrong bytes for {keys.Manifest}, which was just written");
     }

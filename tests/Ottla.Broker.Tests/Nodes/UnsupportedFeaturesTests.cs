@@ -19,7 +19,6 @@ public sealed class UnsupportedFeaturesTests
         using var client = await node.Connect();
         await client.CreateTopic("events", 3, ("preallocate", "true"));
         await client.SetConfig(TopicResource, "events", "retention.ms", "1000");
-        await client.SetConfig(TopicResource, "events", "local.retention.ms", "500");
         await client.SetConfig(BrokerResource, "1", "num.io.threads", "9");
         await client.SetConfig(BrokerResource, "", "log.retension.ms", "9");
         await client.SetConfig(GroupResource, "workers", "share.delivery.count.limit", "3");
@@ -27,7 +26,6 @@ public sealed class UnsupportedFeaturesTests
         Assert.Collection(
             node.Logged().Split('\n').Where(line => line.Contains("has no effect", StringComparison.Ordinal)),
             line => Assert.Matches("WARN.*preallocate on topic events has no effect", line),
-            line => Assert.Matches("WARN.*local.retention.ms on topic events has no effect: .*tiered storage", line),
             line => Assert.Matches("WARN.*num.io.threads on broker 1 has no effect", line),
             line => Assert.Matches("WARN.*log.retension.ms on all brokers has no effect: .*Did you mean log.retention.ms", line),
             line => Assert.Matches("WARN.*streams.assignor.name on group workers has no effect", line));

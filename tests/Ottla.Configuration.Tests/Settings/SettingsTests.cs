@@ -171,9 +171,9 @@ public sealed class SettingsTests
     [Fact]
     public void A_config_that_does_nothing_is_accepted_with_the_reason()
     {
-        var loaded = Load(OneNode + "\nremote.log.reader.threads=4");
+        var loaded = Load(OneNode + "\nremote.log.storage.manager.class.path=/opt");
         Assert.NotNull(loaded.Settings);
-        Assert.Equal(["remote.log.reader.threads has no effect: tiered storage is not supported yet. (f, line 7)"], loaded.WithoutEffect);
+        Assert.Equal(["remote.log.storage.manager.class.path has no effect: tiered storage is built in. (f, line 7)"], loaded.WithoutEffect);
     }
 
     [Theory]
@@ -199,7 +199,10 @@ public sealed class SettingsTests
     }
 
     [Theory]
-    [InlineData("remote.log.storage.system.enable=true", "does not support tiered storage")]
+    [InlineData("remote.log.storage.system.enable=true", "needs either rsm.config.storage.s3.bucket.name or rsm.config.storage.root")]
+    [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.compression.enabled=true", "compression.enabled=true")]
+    [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.encryption.enabled=true", "encryption.enabled=true")]
+    [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.backend.class=com.example.Gcs", "com.example.Gcs")]
     [InlineData("remote.log.storage.system.enable=TRUE\nremote.log.storage.manager.class.name=com.example.S3", "com.example.S3")]
     [InlineData("principal.builder.class=com.example.ByAddress", "Java class")]
     [InlineData("authorizer.class.name=com.example.Ranger\nallow.everyone.if.no.acl.found=true", "Java class")]
