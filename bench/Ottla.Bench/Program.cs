@@ -11,6 +11,7 @@ else if (args is ["client", var server, var records]) await ClientLoad.Run(serve
 else if (args is ["failover", var address, var node, var process]) await Failover.Run(address, Number(node), Number(process));
 else if (args is ["balance"]) BalancePlanning.Run();
 else if (args is ["registry", var program]) await RegistryLoad.Run(program);
+else if (args is ["tiered", var published]) await TieredRead.Run(published);
 else if (args is ["broker", var work, var at, var pid] && Works.All.TryGetValue(work, out var run)) await run(new BrokerUnderLoad(at, Number(pid)));
 else if (args is ["console", var figure, var ottla] && ConsoleFigures.All.TryGetValue(figure, out var measure)) await measure(ottla);
 else BenchmarkSwitcher.FromAssembly(typeof(FileTransfer).Assembly).Run(args);

@@ -47,6 +47,8 @@ export default defineConfig({
           { text: 'Messages in the console', link: '/docs/console-messages' },
           { text: 'Share groups and streams groups', link: '/docs/queues' },
           { text: 'Schema registry', link: '/docs/schema-registry' },
+          { text: 'Tiered storage', link: '/docs/tiered-storage' },
+          { text: 'Adding and removing brokers', link: '/docs/balancing' },
           { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'Kafka in a .NET test', link: '/docs/testing' },

@@ -10,7 +10,7 @@ internal static class MetricsPage
     public static async Task<string> Write(Reader reader)
     {
         // A quota's metrics disappear when its window is empty, which takes 11 s by default.
-        await reader.Starts("ottla start --override quota.window.num=600");
+        await reader.Starts("ottla start --override quota.window.num=600 --override remote.log.storage.system.enable=true --override rsm.config.storage.root=.");
         // a node at rest says nothing of connections, topics, groups and quotas
         using var connection = new TcpClient();
         await connection.ConnectAsync(IPEndPoint.Parse(reader.Real("127.0.0.1:9092")));
@@ -20,7 +20,7 @@ internal static class MetricsPage
 
             Set `ottla.http.listener=ADDRESS` in the node's properties to serve metrics at `http://ADDRESS/metrics`.
             The names match those that the Prometheus JMX exporter's example configuration produces from Kafka's MBeans.
-            Metrics that currently have no series are omitted. This list comes from a single node. In a cluster, a broker also reports follower metrics
+            Metrics that currently have no series are omitted. This list comes from a single node with tiered storage. In a cluster, a broker also reports follower metrics
             (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag of partitions on other brokers.
 
             | Metric | Type | Description |
