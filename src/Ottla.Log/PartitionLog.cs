@@ -303,7 +303,7 @@ public sealed class PartitionLog
     public void TruncateFullyAndStartAt(Offset offset) => LogTruncation.TruncateFully(_log, offset.Value, offset.Value);
 
     /// <summary>Writer: drops everything, and continues after records that are in remote storage.</summary>
-    public void RestartAfter(Tiering.RemotePrefix prefix) => Tiering.LogRestart.After(_log, prefix);
+    public void RestartAfter(Tiering.RemotePrefix prefix) => LogRestart.After(_log, prefix);
 
     /// <summary>Writer: nothing below <paramref name="upTo"/> is served any more; segments that lie below go with the next retention.</summary>
     /// <param name="upTo">At most the high watermark.</param>

@@ -49,7 +49,7 @@ internal static class LogOpening
         log.Producers.Found(found.Snapshots);
         if (found.Segments.Count > 0) return TakeSegments(log, found, known);
         log.BeginAt(known.LogStart, known.LogStart);
-        if (log.Settings.IsTiered) Tiering.LogRestart.DiscardIncomplete(log);
+        if (log.Settings.IsTiered) LogRestart.DiscardIncomplete(log);
         log.Durability.Begin(known.LogStart);
         return default;
     }

@@ -67,7 +67,7 @@ internal static class LogTruncation
             foreach (var segment in log.Segments) segment.Delete(log.Settings.FileDeleteDelayMs);
             log.Producers.Forget(log);
             log.Epochs.Clear();
-            if (prefix is not null) Tiering.LogRestart.WriteState(log, prefix);
+            if (prefix is not null) LogRestart.WriteState(log, prefix);
             log.BeginAt(offset, start);
             if (prefix is null) log.StartRemoteAt(long.MaxValue);
             log.Epochs.Save(log.Context, log.Folder, durable: true);

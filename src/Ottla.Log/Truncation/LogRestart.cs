@@ -1,7 +1,7 @@
-using Ottla.Log.Truncation;
+using Ottla.Log.Tiering;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Log.Tiering;
+namespace Ottla.Log.Truncation;
 
 /// <summary>Restarts a log after a <see cref="RemotePrefix"/>. Writer.</summary>
 /// <remarks>
