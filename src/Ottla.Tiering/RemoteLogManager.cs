@@ -87,12 +87,20 @@ public sealed class RemoteLogManager : IAsyncDisposable
     private async Task Run(Func<IEnumerable<TieredPartition>> partitions)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (_host.Settings().Store.Directory is { } root) Unawaited.Watch(_leading.Disk.Run(() => WarnIfMissing(root), _stopping.Token), _host.Fault);
         for (var failures = 0; ;)
         {
             failures = await Step([.. partitions()], isQuiet: failures < 2).ConfigureAwait(false) ? 0 : failures + 1;
             var pauseMs = Math.Min(_host.Settings().TaskIntervalMs, failures > 0 ? RetryMsMax : int.MaxValue);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _host.Time, _stopping.Token).ConfigureAwait(false);
         }
+    }
+
+    private bool WarnIfMissing(string root)
+    {
+        var isMissing = !_host.Files.DirectoryExists(root);
+        if (isMissing) TieringMessages.RootMissing(_host.Log, root);
+        return isMissing;
     }
 
     /// <param name="partitions">The replicas here.</param>

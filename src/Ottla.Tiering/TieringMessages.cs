@@ -21,6 +21,10 @@ internal static partial class TieringMessages
     [LoggerMessage(EventId = 2204, Level = LogLevel.Warning, Message = "Cannot write {Path}: {Why}. Nothing is lost; the next start reads more of __remote_log_metadata")]
     public static partial void SnapshotNotSaved(ILogger logger, string path, string why);
 
+    [LoggerMessage(EventId = 2206, Level = LogLevel.Warning, Message =
+        "The directory for tiered storage, {Path} (rsm.config.storage.root), does not exist. Segments stay on the local disk until it does")]
+    public static partial void RootMissing(ILogger logger, string path);
+
     [LoggerMessage(EventId = 2205, Level = LogLevel.Warning, Message = "__remote_log_metadata-{Partition}: ignored the invalid record at offset {Offset}: {Why}")]
     public static partial void MetadataRecordIgnored(ILogger logger, int partition, long offset, string why);
 }

@@ -23,6 +23,25 @@ public sealed class CopyTests
     }
 
     [Fact]
+    public async Task Nothing_is_copied_into_an_empty_mount_point()
+    {
+        await using var cluster = await TieredCluster.Start();
+        var topic = cluster.Topic;
+        await topic.Create([1]);
+        await topic.Write(8);
+        await Patience.Until(() => topic.OffsetAt(EarliestLocal), start => start == 7);
+        var mounted = Assert.Single(Directory.GetDirectories(cluster.Root));
+        Directory.Move(mounted, mounted + "-unmounted");
+        await topic.Write(10);
+        await Patience.Until(() => cluster.Log.Contains("copying to remote storage failed") || Directory.Exists(mounted));
+        Assert.False(Directory.Exists(mounted));
+
+        Directory.Move(mounted + "-unmounted", mounted);
+        await Patience.Until(() => topic.OffsetAt(EarliestLocal), start => start == 14);
+        await topic.AssertReadable();
+    }
+
+    [Fact]
     public async Task A_new_follower_copies_only_the_local_tail_and_serves_everything_as_leader()
     {
         await using var cluster = await TieredCluster.Start(3);

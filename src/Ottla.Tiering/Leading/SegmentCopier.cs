@@ -126,6 +126,10 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         if (_attempt is { } earlier && earlier.Epoch == epoch && earlier.Segment.BaseOffset == local.BaseOffset
             && context.Metadata.Catalog.Of(key).StateOf(earlier.Segment.Id) == SegmentState.CopyStarted)
             return earlier;
+
+        // A store that lacks the previous segment is the wrong one, such as an empty mount point. A copy there would be lost.
+        if (local.BaseOffset > log.LogStartOffset.Value && context.Metadata.Catalog.Of(key).Find(local.BaseOffset - 1, Lineage.Of(log)) is { } previous)
+            await context.Objects.Probe(previous.Segment, context.Stopping).ConfigureAwait(false);
         var blocks = await context.Disk.Run(() => SegmentBlocks.OfLocal(local, context.Stopping), context.Stopping).ConfigureAwait(false);
         var segment = new RemoteSegment
         {

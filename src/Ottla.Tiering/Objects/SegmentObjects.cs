@@ -43,6 +43,9 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
         if (!stored.AsSpan().SequenceEqual(manifest)) throw new RemoteStorageException($"the store returned wrong bytes for {keys.Manifest}, which was just written");
     }
 
+    /// <summary>Throws if the store does not have the segment's manifest.</summary>
+    public Task Probe(RemoteSegment segment, CancellationToken cancellation) => store.Read(KeysOf(segment).Manifest, 0, new byte[1], cancellation);
+
     public async Task Delete(RemoteSegment segment, CancellationToken cancellation)
     {
         var keys = KeysOf(segment);

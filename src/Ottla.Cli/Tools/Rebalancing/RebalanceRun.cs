@@ -26,7 +26,12 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         var plan = Plan(snapshot);
         _report.Write(plan, settings.ListsMoves);
         if (context.Format == OutputFormat.Json) return;
-        if (snapshot.Active.Count > 0) context.Out.WriteLine($"{PlanReport.Count(snapshot.Active.Count, "move")} in progress. The plan counts them as complete.");
+        if (snapshot.Active.Count > 0)
+        {
+            context.Out.WriteLine($"{PlanReport.Count(snapshot.Active.Count, "move")} in progress. The plan counts them as complete.");
+            context.Out.WriteLine("If a rebalance was interrupted, its throttles remain: resume it with --execute, or end it with --cancel.");
+        }
+
         if (plan.Moves.Count > 0) context.Out.WriteLine("Nothing was changed. Add --execute to carry out this plan.");
     }
 
