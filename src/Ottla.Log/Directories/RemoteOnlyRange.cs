@@ -5,10 +5,10 @@ using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Directories;
 
-/// <summary>Offsets of a tiered partition (KIP-405) that Apache Kafka has copied to remote storage and removed from the local disk.</summary>
+/// <summary>Offsets of a tiered partition (KIP-405) that were copied to remote storage and removed from the local disk.</summary>
 /// <remarks>
-/// Such a log must not be opened. Opening moves its start to the first local segment and drops the older leader epochs, and Apache Kafka deletes
-/// the remote segments for either reason.
+/// A broker without tiered storage must not open such a log. That moves its start to the first local segment and drops the older leader epochs,
+/// and a later leader then deletes the remote segments.
 /// </remarks>
 /// <param name="Partition">The tiered partition.</param>
 /// <param name="Directory">Its local directory.</param>
