@@ -105,7 +105,7 @@ internal sealed class Lz4(bool anyHeaderChecksum = false, bool managed = false) 
 
     private int DecompressBlock(ReadOnlySpan<byte> block, bool stored, Span<byte> target)
     {
-        if (!stored) return _native ? Lz4Library.Decompress(block, target) : LZ4Codec.Decode(block, target);
+        if (!stored) return _native ? Lz4Library.Decompress(block, target) : ManagedLz4Block.Decompress(block, target);
         if (block.Length > target.Length) return -1;
         block.CopyTo(target);
         return block.Length;

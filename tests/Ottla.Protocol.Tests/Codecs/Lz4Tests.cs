@@ -48,6 +48,24 @@ public sealed class Lz4Tests
         Assert.Equal(CodecOutcome.Malformed, Codec.Decompress(CompressionType.Lz4, frame, new ArrayBufferWriter<byte>(), 1000));
     }
 
+    /// <summary>The buffer is pooled, so what it held before can be another client's records.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_match_with_offset_zero_does_not_expose_the_previous_content_of_the_buffer(bool managed)
+    {
+        const byte Previous = 0xee;
+        foreach (var start in (byte[][])[[0xff, 17, .. new byte[32], 0, 0, 90], [0x14, 1, 0, 0], [0xff, 1, .. new byte[16], 1, 0, 255, 3, 0x0f, 0, 0, 200]])
+        {
+            byte[] block = [.. start, 0xe0, .. "fourteen bytes"u8];
+            byte[] frame = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82, (byte)block.Length, 0, 0, 0, .. block, 0, 0, 0, 0];
+            var buffer = Enumerable.Repeat(Previous, 1 << 16).ToArray();
+            var outcome = new Lz4(managed: managed).Decompress(frame, buffer, out var written);
+            Assert.DoesNotContain(Previous, buffer[..written]);
+            if (managed) Assert.Equal(CodecOutcome.Malformed, outcome);
+        }
+    }
+
     [Fact]
     public void Frames_that_no_consumer_of_Kafka_can_read_are_refused()
     {
