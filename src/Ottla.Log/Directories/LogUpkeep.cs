@@ -1,3 +1,5 @@
+using Ottla.Log.Retention;
+
 namespace Ottla.Log.Directories;
 
 /// <summary>What happens by itself: flushing, checkpoints, retention, forgetting producers, removing files. At rest a tick compares a few clocks.</summary>
@@ -50,13 +52,13 @@ internal sealed class LogUpkeep
         if (_highWatermarks.IsDue(now)) _checkpoints.WriteHighWatermarks();
         if (_recoveryPoints.IsDue(now) | _logStarts.IsDue(now)) _checkpoints.Write();
         else _checkpoints.WriteUrgent();
-        if (_retention.IsDue(now)) ApplyRetention();
+        if (_retention.IsDue(now)) ApplyRetention(isPeriodic: true);
         if (_producers.IsDue(now)) ExpireProducers();
         return _moving.CopySome(CopyingMsMax);
     }
 
     /// <summary>Applies retention to every log now.</summary>
-    public void ApplyRetention()
+    public void ApplyRetention(bool isPeriodic = false)
     {
         foreach (var hosted in _hosted.Logs.All)
         {
@@ -65,6 +67,7 @@ internal sealed class LogUpkeep
             {
                 // most logs have nothing to delete; that is seen without keeping their writers out
                 if (log.DeletableSegments(hosted.HighWatermark) == 0) return;
+                if (isPeriodic && RetentionRules.IsBackfillStarting(log.State.Segments, log.Settings, _hosted.Context.NowMs)) return;
                 lock (hosted.Writer)
                 {
                     if (hosted.Log == log) log.ApplyRetention(hosted.HighWatermark);

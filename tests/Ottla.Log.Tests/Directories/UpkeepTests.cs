@@ -147,6 +147,28 @@ public sealed class UpkeepTests
         Assert.DoesNotContain(_node.Names("/a/weather-0"), n => n.EndsWith(".deleted", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(0, 1_500)]
+    [InlineData(3_600_000, 3_000)]
+    public void The_first_segment_expires_on_time_unless_a_backfill_has_just_begun(long recordAgeMs, long deletedAfterMs)
+    {
+        _node.Options = _node.Options with { RetentionCheckIntervalMs = 500 };
+        _node.Settings = _node.Settings with { RetentionMs = 1_000 };
+        var directories = _node.Start();
+        var hosted = _node.Log(directories, 0);
+        hosted.Log.AppendOne(Batches.At(_node.Clock.NowMs - recordAgeMs, "one"));
+        hosted.HighWatermark = hosted.Log.LogEndOffset;
+        for (var elapsedMs = 0; elapsedMs < deletedAfterMs; elapsedMs += 500)
+        {
+            directories.Tick();
+            Assert.Equal(Offset.Zero, hosted.Log.LogStartOffset);
+            _node.Advance(500);
+        }
+
+        directories.Tick();
+        Assert.Equal(hosted.Log.LogEndOffset, hosted.Log.LogStartOffset);
+    }
+
     [Fact]
     public void Many_new_partitions_become_durable_with_one_flush_of_the_volume()
     {
