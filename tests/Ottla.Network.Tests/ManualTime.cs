@@ -1,8 +1,13 @@
+using System.Runtime.CompilerServices;
+
 namespace Ottla.Network.Tests;
 
 /// <summary>A clock that stands until a test moves it; timers run inside of <see cref="Advance"/>.</summary>
 internal sealed class ManualTime : TimeProvider
 {
+    /// <summary>Above the longest default backoff with its jitter, and below every default timeout.</summary>
+    private const int BackoffMsMax = 1_500;
+
     private readonly List<ManualTimer> _timers = [];
     private long _nowMs;
 
@@ -33,6 +38,17 @@ internal sealed class ManualTime : TimeProvider
         lock (_timers) due = [.. _timers.Where(t => t.DueAt <= now).OrderBy(t => t.DueAt)];
         foreach (var timer in due) timer.Run();
     }
+
+    /// <summary>Waits for a condition, and skips the backoffs on the way. The clock stands otherwise, so a slow machine causes no timeout.</summary>
+    public Task SkipBackoffsUntil(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string expression = "") =>
+        Patience.Until(() =>
+        {
+            if (condition()) return true;
+            long? waitMs;
+            lock (_timers) waitMs = _timers.Min(timer => timer.DueAt) - GetTimestamp();
+            if (waitMs <= BackoffMsMax) Advance((int)Math.Max(0, waitMs.Value));
+            return false;
+        }, expression);
 
     private sealed class ManualTimer(ManualTime time, TimerCallback callback, object? state) : ITimer
     {

@@ -74,13 +74,16 @@ internal sealed class ScriptedPeer(Func<RequestHeader, ReadOnlyMemory<byte>, byt
     internal sealed class PeerStream(ScriptedPeer peer, Func<RequestHeader, ReadOnlyMemory<byte>, byte[]?> answer) : IByteStream
     {
         private readonly Channel<byte[]> _answers = Channel.CreateUnbounded<byte[]>();
-        private readonly TaskCompletionSource _closed = new();
+        private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private ReadOnlyMemory<byte> _rest;
         private int _given;
         private bool _isBroken;
 
         /// <summary>The largest buffer that a receive offered: what the other side made room for.</summary>
         public int RoomMax { get; private set; }
+
+        /// <summary>Completes when the client has closed its side.</summary>
+        public Task Closed => _closed.Task;
 
         public string RemoteHost => "scripted";
 

@@ -74,17 +74,18 @@ public sealed class RebootstrapTests
         Assert.Equal(ErrorCode.BrokerNotAvailable, await Refresh(cluster));
     }
 
-    /// <summary>What went wrong. Time passes, a second at a time, until it is known.</summary>
+    /// <summary>Returns the error of a refresh. Only a request that gets no response times out.</summary>
     private async Task<ErrorCode?> Refresh(Cluster cluster)
     {
+        var peers = cluster.Platform.Transport as Peers;
+        var ignored = peers?.IgnoredRequests;
         var refresh = cluster.Refresh(null, autoCreate: false, TestContext.Current.CancellationToken);
-        // an answer that is on its way may take a while on a busy machine
-        for (var patienceMs = 500; !refresh.IsCompleted; patienceMs = 20)
-        {
-            await Task.WhenAny(refresh, Task.Delay(patienceMs, TestContext.Current.CancellationToken));
-            if (!refresh.IsCompleted) _time.Advance(1_000);
-        }
+        await _time.SkipBackoffsUntil(() => refresh.IsCompleted || peers?.IgnoredRequests != ignored);
+        if (peers?.IgnoredRequests != ignored) _time.Advance(Options.RequestTimeoutMs);
+        await _time.SkipBackoffsUntil(() => refresh.IsCompleted);
 
+        // The client sees the response before the close. Until then, it would send the next request on the same connection.
+        if (peers is not null) await peers.BootstrapClosed.WaitAsync(Patience.Long);
         return (refresh.Exception?.InnerException as BrokerException)?.Code;
     }
 
@@ -92,6 +93,10 @@ public sealed class RebootstrapTests
     private sealed class Peers(MetadataResponse? second) : ITransport
     {
         public List<int> Asked { get; } = [];
+
+        public int IgnoredRequests { get; private set; }
+
+        public Task BootstrapClosed { get; private set; } = Task.CompletedTask;
 
         /// <summary>Whom broker 2 takes itself for.</summary>
         public int SecondIsNode { get; init; } = 2;
@@ -105,9 +110,11 @@ public sealed class RebootstrapTests
             {
                 if (header.ApiKey == ApiKey.ApiVersions) return ScriptedPeer.Frame(header, IsElsewhere(port, header, body) ? Elsewhere : Versions, header.ApiVersion);
                 Asked.Add(port);
+                if (port == 2 && second is null) IgnoredRequests++;
                 if (port == 2) return second is null ? null : ScriptedPeer.Frame(header, second, header.ApiVersion);
                 var first = new MetadataResponse { ClusterId = "cluster", Brokers = [new() { NodeId = 2, Host = host, Port = 2 }] };
-                peer!.Last.Push(ScriptedPeer.Frame(header, first, header.ApiVersion));
+                BootstrapClosed = peer!.Last.Closed;
+                peer.Last.Push(ScriptedPeer.Frame(header, first, header.ApiVersion));
                 peer.Last.End(isReset: false);
                 return null;
             });

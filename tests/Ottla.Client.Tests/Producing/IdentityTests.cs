@@ -23,12 +23,7 @@ public sealed class IdentityTests
         var options = new ClientOptions { BootstrapServers = [new("scripted", 1)] };
         await using var producer = new Producer(options, new ProducerOptions { LingerMs = 0 }, new(cluster, time, new Random(1)));
         var sending = producer.Send(new ProducerRecord("t") { Value = "v"u8.ToArray() }, TestContext.Current.CancellationToken);
-        for (var passedMs = 0; !sending.IsCompleted && passedMs < PatienceMs; passedMs += 100)
-        {
-            time.Advance(100);
-            await Task.Delay(10, TestContext.Current.CancellationToken);
-        }
-
+        await time.SkipBackoffsUntil(() => sending.IsCompleted || time.GetTimestamp() >= PatienceMs);
         Assert.True(sending.IsCompleted, $"Nothing was sent after {PatienceMs} ms; the id was asked for {asked} times.");
         Assert.Equal(7, (await sending).Offset.Value);
     }

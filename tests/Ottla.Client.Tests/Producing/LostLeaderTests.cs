@@ -19,13 +19,9 @@ public sealed class LostLeaderTests
         var options = new ClientOptions { BootstrapServers = [new("scripted", 2)] };
         await using var producer = new Producer(options, new ProducerOptions { LingerMs = 0 }, new(cluster, time, new Random(1)));
         var sending = producer.Send(new ProducerRecord("t") { Value = "v"u8.ToArray() }, TestContext.Current.CancellationToken);
-        for (var passedMs = 0; !sending.IsCompleted && passedMs < 20_000; passedMs += 100)
-        {
-            if (passedMs == 2_000) cluster.Named = [1, 2];
-            time.Advance(100);
-            await Task.Delay(10, TestContext.Current.CancellationToken);
-        }
-
+        await time.SkipBackoffsUntil(() => time.GetTimestamp() >= 2_000 && cluster.MetadataRequests >= 2);
+        cluster.Named = [1, 2];
+        await time.SkipBackoffsUntil(() => sending.IsCompleted || time.GetTimestamp() >= 20_000);
         Assert.True(sending.IsCompleted, "The record was never sent.");
         Assert.Equal(7, (await sending).Offset.Value);
         Assert.True(cluster.MetadataRequests > 2, "Nobody asked who leads now.");
