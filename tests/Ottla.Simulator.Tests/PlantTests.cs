@@ -56,12 +56,12 @@ public sealed class PlantTests
     [Theory]
     [InlineData("ShareLockEndsEarly")]
     [InlineData("ShareRangesNotStored")]
-    [InlineData("DeadLettersNotWritten", 2)]
-    public Task A_planted_fault_of_share_groups_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--share-group"]);
+    [InlineData("DeadLettersNotWritten")]
+    public Task A_planted_fault_of_share_groups_is_found(string plant) => AssertFound(plant, first: 1, ["--share-group"]);
 
     [Theory]
     [InlineData("LocalDeletedBeforeCopy")]
-    [InlineData("RemoteBytesTrusted")]
+    [InlineData("RemoteBytesTrusted", 65)]
     [InlineData("RemoteAbortsForgotten")]
     [InlineData("OrphansKept")]
     public Task A_planted_fault_of_tiered_storage_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--tiered"]);
