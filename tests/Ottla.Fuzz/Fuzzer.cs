@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 
 namespace Ottla.Fuzz;
 
@@ -14,18 +13,13 @@ public static class Fuzzer
     /// <summary>What a run may allocate whatever its input: messages, lists, exceptions with their stack traces.</summary>
     public const int AllocatedFreely = 128 << 10;
 
-    /// <summary>How long a target is to be searched; nothing in a run of the tests.</summary>
-    public static readonly TimeSpan Longer = TimeSpan.FromSeconds(
-        double.Parse(Environment.GetEnvironmentVariable("OTTLA_FUZZ_SECONDS") ?? "0", CultureInfo.InvariantCulture));
-
     public static void Run(FuzzTarget target, IReadOnlyList<byte[]> corpus, int runs)
     {
         Assert.NotEmpty(corpus);
         foreach (var input in corpus) RunOne(target, input);
-        var seed = Longer > TimeSpan.Zero ? Environment.TickCount : 1;
-        var mutator = new Mutator(new Random(seed), corpus);
+        var mutator = new Mutator(new Random(Seeds.First), corpus);
         var clock = Stopwatch.StartNew();
-        for (var run = 0; run < runs || clock.Elapsed < Longer; run++) RunOne(target, mutator.Next());
+        for (var run = 0; run < runs || clock.Elapsed < Seeds.SearchTime; run++) RunOne(target, mutator.Next());
     }
 
     private static void RunOne(FuzzTarget target, byte[] input)

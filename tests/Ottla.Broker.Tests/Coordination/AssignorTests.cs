@@ -56,7 +56,7 @@ public sealed class AssignorTests
                 if (members.Any(m => !first[m.Item1].IsSameAs(again[m.Item1]))) return false;
             }
             return true;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
         static bool IsSound(Dictionary<string, PartitionSet> answer, TopicInfo[] topics, (string Id, int[] Topics)[] members)
         {
@@ -79,7 +79,7 @@ public sealed class AssignorTests
             var must = before.Sum(b => after.ContainsKey(b.Key) ? Math.Max(0, b.Value.Count - most) : 0);
             var slack = after.Count;
             return most - after.Values.Min(p => p.Count) <= 1 && moved <= must + slack;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
         static IEnumerable<(string, int[])> Members(int count) => Enumerable.Range(0, count).Select(i => ("m" + i, new[] { 0 }));
     }

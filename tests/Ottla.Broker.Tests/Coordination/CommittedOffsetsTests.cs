@@ -290,6 +290,6 @@ public sealed class CommittedOffsetsTests
                 brain.Restart();
                 return brain.Shard.Offsets.Store.Count == model.Count
                     && model.All(m => brain.Committed(m.Key.Item1, "t", m.Key.Item2).CommittedOffset == m.Value);
-            }).QuickCheckThrowOnFailure();
+            }).CheckSeeded();
     }
 }

@@ -25,7 +25,7 @@ public sealed class HoldingsTests
             for (var number = 0; number < 32; number++)
                 Assert.Equal(table.TryGetValue(Partition(number), out var since) ? since : null, holdings.Since(Partition(number)));
             Assert.True(holdings.Where(p => p.Partition < 3).And(holdings.Where(p => p.Partition >= 3)).IsSameAs(holdings));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
         static TopicIdPartition Partition(int number) => new(new Uuid((ulong)number % 2, (ulong)number / 2 % 2), number / 4 % 8);
     }

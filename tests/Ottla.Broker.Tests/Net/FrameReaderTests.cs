@@ -23,7 +23,7 @@ public sealed class FrameReaderTests
             var memory = Memory.Of(1 << 20);
             using var reader = new FrameReader(new ScriptedStream(pieces), memory, FrameBytesMax);
             return frames.All(frame => Next(reader)!.AsSpan().SequenceEqual(frame)) && Next(reader) is null;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void Every_cut_of_two_small_frames_gives_the_same_two()

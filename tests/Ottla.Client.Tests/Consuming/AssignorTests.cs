@@ -45,7 +45,7 @@ public sealed class AssignorTests
             var all = dealt.Values.SelectMany(p => p).ToList();
             return all.Count == all.Distinct().Count() && all.ToHashSet().SetEquals(wanted)
                 && dealt.All(d => d.Value.All(p => members.Single(m => m.MemberId == d.Key).Topics.Contains(p.Topic)));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     [Fact]

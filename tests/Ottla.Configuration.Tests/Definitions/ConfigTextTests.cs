@@ -29,7 +29,7 @@ public sealed class ConfigTextTests
         {
             ConfigText.Read(ConfigType.Double, ConfigText.Write(value.Get), out var read);
             return read.AsDouble().Equals(value.Get);
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Theory]
     [InlineData("", "")]

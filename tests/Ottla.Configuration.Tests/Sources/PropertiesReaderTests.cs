@@ -50,7 +50,7 @@ public sealed class PropertiesReaderTests
     [Fact]
     public void No_bytes_become_the_letter_that_stands_for_unreadable_ones() =>
         Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), bytes => !PropertiesReader.Decode([0xff, .. bytes ?? []]).Contains('\uFFFD'))
-            .QuickCheckThrowOnFailure();
+            .CheckSeeded();
 
     [Fact]
     public void Comments_and_empty_lines_are_passed_over_and_lines_are_counted_from_one()
@@ -68,7 +68,7 @@ public sealed class PropertiesReaderTests
 
     [Fact]
     public void No_text_breaks_the_reader() =>
-        Prop.ForAll(ArbMap.Default.ArbFor<string>(), text => PropertiesReader.Read(text ?? "").Count() >= 0).QuickCheckThrowOnFailure();
+        Prop.ForAll(ArbMap.Default.ArbFor<string>(), text => PropertiesReader.Read(text ?? "").Count() >= 0).CheckSeeded();
 
     [Fact]
     public void Plain_names_and_values_read_back_as_written() =>
@@ -77,5 +77,5 @@ public sealed class PropertiesReaderTests
             var text = string.Concat(numbers.Select((number, at) => $"name.{at} = {number.Get}\n"));
             var values = PropertiesReader.Read(text).Select(property => property.Value);
             return values.SequenceEqual(numbers.Select(number => number.Get.ToString()));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 }

@@ -19,7 +19,7 @@ public sealed class HostileNodeTests
     [Fact]
     public async Task Requests_with_several_fields_at_edges()
     {
-        var seed = Fuzzer.Longer > TimeSpan.Zero ? Environment.TickCount : 1;
+        var seed = Seeds.First;
         var random = new Random(seed);
         await Besiege(seed, (node, apis) =>
         {
@@ -31,7 +31,7 @@ public sealed class HostileNodeTests
     [Fact]
     public async Task Frames_that_are_damaged()
     {
-        var seed = Fuzzer.Longer > TimeSpan.Zero ? Environment.TickCount : 1;
+        var seed = Seeds.First;
         var random = new Random(seed);
         Mutator? mutator = null;
         await Besiege(seed, (node, apis) =>
@@ -67,7 +67,7 @@ public sealed class HostileNodeTests
             var since = new List<HostileRequest>();
             // where the node does not even stop afterwards, that is all that would be heard of
             using var told = new Told(() => $"seed {seed}: {string.Join("; ", since)}");
-            for (var run = 0; run < Runs || clock.Elapsed < Fuzzer.Longer; run++)
+            for (var run = 0; run < Runs || clock.Elapsed < Seeds.SearchTime; run++)
             {
                 if (next(node, apis) is not { } request) continue;
                 await node.Suffer(request);

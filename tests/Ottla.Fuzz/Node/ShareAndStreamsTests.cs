@@ -16,7 +16,7 @@ public sealed class ShareAndStreamsTests
 
     private static readonly long[] Edges = [-1, 0, 1, int.MaxValue, long.MaxValue - 1, long.MaxValue, long.MinValue];
 
-    private readonly int _seed = Fuzzer.Longer > TimeSpan.Zero ? Environment.TickCount : 1;
+    private readonly int _seed = Seeds.First;
 
     [Fact]
     public async Task Share_sessions_with_arbitrary_limits_and_acknowledgements_leave_the_queue_usable()
@@ -29,7 +29,7 @@ public sealed class ShareAndStreamsTests
         await ShareClient.CreateGroup(client, "g", topic, ("share.auto.offset.reset", "earliest"), (DeadLetters.TopicConfig, "dlq.jobs"));
         var (epochs, held) = (new int[3], new (long First, long Last)[3]);
         var (confirmed, clock) = (0, System.Diagnostics.Stopwatch.StartNew());
-        for (var run = 0; run < Runs || confirmed == 0 || clock.Elapsed < Fuzzer.Longer; run++)
+        for (var run = 0; run < Runs || confirmed == 0 || clock.Elapsed < Seeds.SearchTime; run++)
         {
             if (run % 10 == 0) await client.Produce(topic, Batch.Of([.. Enumerable.Repeat("x", random.Next(1, 9))]));
             var member = random.Next(epochs.Length);
@@ -42,7 +42,7 @@ public sealed class ShareAndStreamsTests
                 if (request.Topics[0].Partitions[0].AcknowledgementBatches.Count > 0 && partition.AcknowledgeErrorCode == ErrorCode.None) confirmed++;
             }
 
-            Assert.True(node.Faults.IsEmpty && clock.Elapsed < Fuzzer.Longer + Patience.Long, $"seed {_seed}, run {run}: {node.Faults.FirstOrDefault()}");
+            Assert.True(node.Faults.IsEmpty && clock.Elapsed < Seeds.SearchTime + Patience.Long, $"seed {_seed}, run {run}: {node.Faults.FirstOrDefault()}");
         }
 
         client.Dispose();

@@ -54,10 +54,10 @@ public sealed class OffsetCheckpointTests
         {
             var written = pairs.Select((pair, i) => KeyValuePair.Create(new TopicPartition($"t.{i}_x-", pair.Item1.Get), new Offset(pair.Item2.Get))).ToDictionary();
             return OffsetCheckpoint.TryParse(OffsetCheckpoint.Format(written), out var read, out _) && read.Count == written.Count && !read.Except(written).Any();
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void Any_bytes_are_read_or_refused_without_an_exception() => Prop.ForAll(
         ArbMap.Default.ArbFor<byte[]>(),
-        bytes => OffsetCheckpoint.TryParse([.. "0\n"u8, .. bytes], out _, out var problem) == (problem is null)).QuickCheckThrowOnFailure();
+        bytes => OffsetCheckpoint.TryParse([.. "0\n"u8, .. bytes], out _, out var problem) == (problem is null)).CheckSeeded();
 }

@@ -145,7 +145,7 @@ public sealed class LogDirectoriesModelTests
 
     [Fact]
     public void Any_sequence_of_appends_moves_deletions_stops_and_crashes_reads_back_as_the_model() =>
-        Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed => new Run(seed).Go(60)).QuickCheckThrowOnFailure();
+        Prop.ForAll(ArbMap.Default.ArbFor<int>(), seed => new Run(seed).Go(60)).CheckSeeded();
 
     /// <summary>More seeds than FsCheck's small numbers give.</summary>
     [Fact]

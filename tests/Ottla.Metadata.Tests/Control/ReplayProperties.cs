@@ -13,14 +13,14 @@ public sealed class ReplayProperties
     {
         var brain = Play(requests);
         Assert.Equal(ImageText.Of(brain.Image), ImageText.Of(Brain.Replayed(brain.Log)));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void A_snapshot_of_any_state_gives_the_same_state() => Prop.ForAll(Requests(), requests =>
     {
         var brain = Play(requests);
         Assert.Equal(ImageText.Of(brain.Image), ImageText.Of(Brain.Replayed(ImageRecords.Of(brain.Image))));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void A_request_that_was_only_decided_changes_nothing() => Prop.ForAll(Requests(), requests =>
@@ -29,7 +29,7 @@ public sealed class ReplayProperties
         var before = brain.Image;
         foreach (var request in requests) _ = Decide(brain, request);
         Assert.Same(before, brain.Image);
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void Names_and_ids_lead_to_the_same_topics() => Prop.ForAll(Requests(), requests =>
@@ -37,7 +37,7 @@ public sealed class ReplayProperties
         var topics = Play(requests).Image.Topics;
         Assert.Equal(topics.ByName.Count, topics.ById.Count);
         Assert.All(topics.ByName, pair => Assert.Same(pair.Value, topics.Find(pair.Value.Id)));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     /// <summary>Kind, topic and a number: few names, so that requests meet what others made.</summary>
     private static Arbitrary<(int Kind, int Topic, int Number)[]> Requests() => Gen.Choose(0, 6)

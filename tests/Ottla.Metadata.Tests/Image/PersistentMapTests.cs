@@ -21,7 +21,7 @@ public sealed class PersistentMapTests
         Assert.Equal(model.Count, map.Count);
         Assert.Equal(model.OrderBy(pair => pair.Key).Select(pair => (pair.Key, pair.Value)), map.OrderBy(entry => entry.Key.Id).Select(entry => (entry.Key.Id, entry.Value)));
         for (var key = 0; key < 80; key++) Assert.Equal(model.GetValueOrDefault(key), map.GetValueOrDefault(new Key(key)));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void A_change_leaves_the_map_before_as_it_was() => Prop.ForAll(Changes(), changes =>
@@ -34,7 +34,7 @@ public sealed class PersistentMapTests
         }
 
         Assert.All(maps, pair => Assert.Equal(pair.Told, Tell(pair.Map)));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void The_order_of_a_walk_tells_nothing_of_what_was_there_before() => Prop.ForAll(Changes(), changes =>
@@ -43,7 +43,7 @@ public sealed class PersistentMapTests
         foreach (var (isRemoval, key, value) in changes) map = isRemoval ? map.Remove($"{key}") : map.SetItem($"{key}", value);
         foreach (var key in map.Keys.Order(StringComparer.Ordinal)) fresh = fresh.SetItem(key, map[key]);
         Assert.Equal(fresh.Keys, map.Keys);
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void Thousands_of_keys_are_found_again()

@@ -17,7 +17,7 @@ public sealed class CrashTests
 
     [Fact]
     public void Whatever_was_flushed_survives_any_crash_and_nothing_comes_that_was_not_appended() =>
-        Prop.ForAll(Gen.Choose(0, StepKinds * 1000 - 1).ArrayOf().ToArbitrary(), Run).QuickCheckThrowOnFailure();
+        Prop.ForAll(Gen.Choose(0, StepKinds * 1000 - 1).ArrayOf().ToArbitrary(), Run).CheckSeeded();
 
     private static void Run(int[] script)
     {

@@ -201,7 +201,7 @@ public sealed class BatchValidatorTests
         Assert.False(verdict.NeedsTimestamp);
         Assert.Equal(Now - records.Min(record => Math.Abs((long)record.Item1)), verdict.MaxTimestamp);
         Assert.Equal(records.Length, RecordReaderTests.Count(batch));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     private static byte[] Good(CompressionType compression)
     {

@@ -86,7 +86,7 @@ public sealed class CodecTests
         byte[] sample = [.. Enumerable.Repeat(unit ?? [], Math.Abs(times) + 1).SelectMany(part => part)];
         using var compressed = Compressed(codec, sample, Codec.DefaultLevel(codec.Type));
         AssertComesBack(codec, compressed.Written.ToArray(), sample);
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Theory, MemberData(nameof(Names))]
     public void A_bomb_stops_at_the_bound(string name)

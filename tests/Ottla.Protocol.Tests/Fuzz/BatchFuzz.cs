@@ -8,14 +8,10 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Protocol.Tests.Fuzz;
 
-/// <summary>
-/// Golden batches and compressed data, changed at random for a bounded time. A finding prints its seed; the only exception that may come
-/// out is named in each test.
-/// </summary>
+/// <summary>Golden batches and compressed data, changed at random. A finding prints its seed; each test names the exception that it allows.</summary>
 public sealed class BatchFuzz
 {
-    private static readonly TimeSpan s_time =
-        TimeSpan.FromSeconds(int.Parse(Environment.GetEnvironmentVariable("OTTLA_FUZZ_SECONDS") ?? "1"));
+    private const int Runs = 10_000;
 
     [Fact]
     public void Bytes_for_the_validator_never_throw() => Fuzz(GoldenCase.All.Select(golden => golden.Bytes), (bytes, random) =>
@@ -70,7 +66,7 @@ public sealed class BatchFuzz
     {
         byte[][] samples = [.. corpus];
         var started = Stopwatch.GetTimestamp();
-        for (var seed = Environment.TickCount; Stopwatch.GetElapsedTime(started) < s_time; seed++)
+        for (var seed = Seeds.First; seed - Seeds.First < Runs || Stopwatch.GetElapsedTime(started) < Seeds.SearchTime; seed++)
         {
             var random = new Random(seed);
             var bytes = Mutate(samples, random);

@@ -15,7 +15,7 @@ public sealed class UuidTests
             var bytes = new byte[Uuid.Size];
             id.Write(bytes);
             return id.ToString() == Base64Url.EncodeToString(bytes) && Uuid.TryParse(id.ToString(), out var read) && read == id;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Theory]
     [InlineData("AAAAAAAAAAAAAAAAAAAAAQ", 0UL, 1UL)]

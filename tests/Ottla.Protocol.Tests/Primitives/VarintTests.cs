@@ -38,7 +38,7 @@ public sealed class VarintTests
             Assert.True(Varint.TryReadUnsigned(bytes, ref position, out var unsigned));
             Assert.Equal(((uint)number, length, length), (unsigned, position, Varint.SizeOfUnsigned((uint)number)));
         }
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void Every_long_reads_back_and_has_the_size_that_was_said() => Prop.ForAll<long>(value =>
@@ -51,7 +51,7 @@ public sealed class VarintTests
             Assert.True(Varint.TryRead(bytes, ref position, out long read));
             Assert.Equal((number, length, length), (read, position, Varint.SizeOf(number)));
         }
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Fact]
     public void A_number_that_is_cut_or_too_long_is_refused()

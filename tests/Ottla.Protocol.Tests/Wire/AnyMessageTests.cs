@@ -24,7 +24,7 @@ public sealed class AnyMessageTests
                     from version in Gen.Elements(type.EveryVersion().ToArray())
                     from seed in Gen.Choose(0, int.MaxValue)
                     select (type, version, seed);
-        Prop.ForAll(cases.ToArbitrary(), any => AssertRoundTrip(any.type, any.version, any.seed)).QuickCheckThrowOnFailure();
+        Prop.ForAll(cases.ToArbitrary(), any => AssertRoundTrip(any.type, any.version, any.seed)).CheckSeeded();
     }
 
     [Theory, MemberData(nameof(MessageType.Names), MemberType = typeof(MessageType))]
