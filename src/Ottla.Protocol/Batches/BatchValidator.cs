@@ -99,6 +99,8 @@ public static class BatchValidator
             {
                 var outcome = codec.Decompress(records, buffer, out var written);
                 if (outcome != CodecOutcome.Done) return outcome;
+                // Older versions of libzstd limit a block's content only in the streaming decoder, which consumers use.
+                if (written > bound) return CodecOutcome.Malformed;
                 if (written > bytesMax) return CodecOutcome.TooLarge;
                 var cursor = new SpanCursor(buffer.AsSpan(0, written));
                 walk.Run(ref cursor);

@@ -24,6 +24,22 @@ public sealed class BatchFuzz
     });
 
     [Fact]
+    public void A_zstd_block_whose_content_exceeds_the_window_is_refused()
+    {
+        const int WindowDescriptorPosition = BatchHeader.Size + 5;
+        var batch = GoldenCase.Named("zstd magic 2 10 records").Bytes.ToArray();
+        Assert.True(IsValidWithWindow(log2: 14));
+        Assert.False(IsValidWithWindow(log2: 13));
+
+        bool IsValidWithWindow(int log2)
+        {
+            batch[WindowDescriptorPosition] = (byte)((log2 - 10) << 3);
+            MakeWhole(batch);
+            return BatchValidator.Validate(batch, new BatchRules(), 1_700_000_000_000).IsValid;
+        }
+    }
+
+    [Fact]
     public void Bytes_for_readers_of_batches_throw_nothing_but_malformed() =>
         Fuzz(GoldenCase.All.Select(golden => golden.Bytes), (bytes, random) =>
     {
