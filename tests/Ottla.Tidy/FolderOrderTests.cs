@@ -55,7 +55,7 @@ public sealed class FolderOrderTests
         ["Ottla.Configuration"] = 2,
         ["Ottla.Console"] = 8,
         ["Ottla.Lab"] = 0,
-        ["Ottla.Log"] = 4,
+        ["Ottla.Log"] = 3,
         ["Ottla.Metadata"] = 3,
         ["Ottla.Network"] = 1,
         ["Ottla.Protocol"] = 1,

@@ -1,4 +1,5 @@
 using Ottla.Log.Producers;
+using Ottla.Log.Segments;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Appending;

@@ -1,3 +1,4 @@
+using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
@@ -209,8 +210,3 @@ internal sealed partial class ProducerState
         return first;
     }
 }
-
-/// <summary>A transaction whose marker is in the log; it holds the last stable offset back until the marker lies below the high
-/// watermark.</summary>
-internal readonly record struct CompletedTransaction(long ProducerId, long FirstOffset, long MarkerOffset, long LastStableOffset,
-    bool IsAborted);

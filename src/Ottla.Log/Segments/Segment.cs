@@ -1,6 +1,5 @@
 using System.Buffers;
 using Ottla.Log.Handles;
-using Ottla.Log.Producers;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
