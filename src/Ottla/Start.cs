@@ -39,6 +39,9 @@ internal static partial class Start
 
         if (arguments.AsksForHealth) return await HealthCheck.Run(settings);
 
+        // The AWS SDK hashes segments and makes blocking reads on whichever thread completes its previous read.
+        if (settings.Tiering?.Store.S3 is not null) OsTransport.UseThreadPoolCompletions();
+
         // opened now: with no descriptor left it could not be opened to say so
         using var standardError = System.Console.OpenStandardError();
         using var logs = new LogSink(TimeProvider.System, LogLevel.Information, Outputs(settings, files, out var withoutFile));

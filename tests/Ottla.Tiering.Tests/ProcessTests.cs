@@ -63,6 +63,26 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     }
 
     [Fact]
+    public async Task An_error_whose_body_comes_after_its_headers_is_logged_with_its_code()
+    {
+        using var server = new ThrottlingServer();
+        var port = _ports.Reserve(1);
+        await using var node = Node(1, port, _ports.Reserve(1), new()
+        {
+            ["rsm.config.storage.s3.endpoint.url"] = server.Endpoint,
+            ["rsm.config.storage.s3.bucket.name"] = S3Server.Bucket,
+            ["rsm.config.storage.aws.access.key.id"] = S3Server.AccessKey,
+            ["rsm.config.storage.aws.secret.access.key"] = S3Server.Secret,
+        });
+        await node.StartOttla(Ottla);
+        using var topic = new TieredTopic($"127.0.0.1:{port}") { ValueBytes = 200_000 };
+        await topic.Create([1]);
+        await topic.Write(10);
+        await node.Running.WaitForOutput("SlowDown: Reduce your request rate");
+        Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
+    }
+
+    [Fact]
     public async Task Ottla_and_Apache_Kafka_each_read_and_continue_what_the_other_tiered()
     {
         Assert.SkipUnless(Directory.Exists(NodeProcess.KafkaHome), $"There is no Apache Kafka at {NodeProcess.KafkaHome}; set KAFKA_HOME");

@@ -15,6 +15,8 @@ namespace Ottla.Runtime.Platform;
 /// <param name="polls">Whether to use a poller of our own where the system has epoll.</param>
 public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 {
+    private const string InlineVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+
     /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
     private readonly bool _polls = polls && OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
@@ -23,7 +25,11 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     private bool _isDisposed;
 
     /// <summary>Must run first thing in Main: the runtime reads the setting once, with the first socket.</summary>
-    public static void InlineCompletions() => Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+    public static void InlineCompletions() => Environment.SetEnvironmentVariable(InlineVariable, "1");
+
+    /// <summary>Undoes <see cref="InlineCompletions"/>, for a process with a library that blocks after an await. Must precede the first socket.</summary>
+    /// <remarks>Connections of our own poller still continue inline.</remarks>
+    public static void UseThreadPoolCompletions() => Environment.SetEnvironmentVariable(InlineVariable, "0");
 
     public IServerSocket Listen(string host, int port, int backlog) => Listen(host, port, backlog, default);
 
