@@ -11,7 +11,8 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, Findings finding
     private const string S3Backend = Aiven + "storage.s3.S3Storage";
     private const string DirectoryBackend = Aiven + "storage.filesystem.FileSystemStorage";
     private const string DefaultCredentials = "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider";
-    private const string KeepKafka = "Run Apache Kafka on the brokers that have replicas of tiered topics";
+    private const string KeepKafka =
+        "Remove this setting if no segment was copied with it. Otherwise run Apache Kafka on the brokers that have replicas of tiered topics";
 
     private readonly string _store = config.ValueOf("remote.log.storage.manager.impl.prefix").AsText()!;
     private readonly string _metadata = config.ValueOf("remote.log.metadata.manager.impl.prefix").AsText()!;
@@ -87,6 +88,9 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, Findings finding
                 return false;
             case null when hasBucket != hasRoot:
                 return hasBucket;
+            case null when hasBucket:
+                findings.Refuse(_store + "storage.root", $"{_store}storage.s3.bucket.name is also set. Remove one of the two");
+                return null;
             case null:
                 findings.Refuse(TieringSettings.EnableName, $"it needs either {_store}storage.s3.bucket.name or {_store}storage.root (a directory)");
                 return null;

@@ -200,6 +200,7 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("remote.log.storage.system.enable=true", "needs either rsm.config.storage.s3.bucket.name or rsm.config.storage.root")]
+    [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.storage.s3.bucket.name=b", "Remove one of the two")]
     [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.compression.enabled=true", "compression.enabled=true")]
     [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.encryption.enabled=true", "encryption.enabled=true")]
     [InlineData("remote.log.storage.system.enable=true\nrsm.config.storage.backend.class=com.example.Gcs", "com.example.Gcs")]
