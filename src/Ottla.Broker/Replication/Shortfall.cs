@@ -23,8 +23,9 @@ internal sealed class Shortfall
         if (!partition.IsLeader || partition.Registration is not { Replicas.Length: > 1 } registration) return;
         Led++;
         var isr = partition.Isr;
-        if (isr.Length >= registration.Replicas.Length) return;
         var isUnder = isr.Length < Math.Min(registration.Replicas.Length, partition.Topic.Policy.MinInsyncReplicas);
+        // As in the metrics, a replica that a reassignment is still copying is not missing (KIP-352).
+        if (!isUnder && isr.Length >= registration.Replicas.Length - registration.AddingReplicas.Length) return;
         if (UnderReplicated++ == 0 || (isUnder && UnderMinIsr == 0)) Example = partition.Name.ToString();
         if (isUnder) UnderMinIsr++;
         foreach (var replica in registration.Replicas)

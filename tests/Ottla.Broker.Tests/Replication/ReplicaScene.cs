@@ -75,17 +75,19 @@ internal sealed class ReplicaScene : IIsrChanges
         return partition;
     }
 
-    public void Apply(Partition partition, int[] replicas, int[] isr, int leader, int epoch, int partitionEpoch = 0, sbyte recovery = 0)
+    public void Apply(Partition partition, int[] replicas, int[] isr, int leader, int epoch, int partitionEpoch = 0, sbyte recovery = 0,
+        int[]? adding = null)
     {
         var (hosted, error) = _directories.GetOrCreate(partition.Name, Id, _policy.Log, null);
         Assert.Equal(ErrorCode.None, error);
-        partition.Apply(Registration(replicas, isr, leader, epoch, partitionEpoch, recovery), hosted);
+        partition.Apply(Registration(replicas, isr, leader, epoch, partitionEpoch, recovery, adding), hosted);
     }
 
-    public static PartitionRegistration Registration(int[] replicas, int[] isr, int leader, int epoch, int partitionEpoch = 0, sbyte recovery = 0) => new()
+    public static PartitionRegistration Registration(int[] replicas, int[] isr, int leader, int epoch, int partitionEpoch = 0, sbyte recovery = 0,
+        int[]? adding = null) => new()
     {
         Replicas = replicas, Isr = isr, Directories = [.. replicas.Select(_ => Directory)], Leader = leader, LeaderEpoch = new LeaderEpoch(epoch),
-        PartitionEpoch = partitionEpoch, LeaderRecoveryState = recovery,
+        PartitionEpoch = partitionEpoch, LeaderRecoveryState = recovery, AddingReplicas = adding ?? [],
     };
 
     public static PartitionAppend Append(Partition partition, params string[] values)

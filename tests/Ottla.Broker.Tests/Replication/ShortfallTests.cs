@@ -22,4 +22,17 @@ public sealed class ShortfallTests
         Assert.False(found.IsAs(new Shortfall()));
         Assert.True(found.IsAs(found));
     }
+
+    [Theory]
+    [InlineData(new[] { 1, 2 }, 0)]
+    [InlineData(new[] { 1 }, 1)]
+    public void A_reassignment_alone_does_not_make_a_partition_under_replicated(int[] isr, int expected)
+    {
+        var scene = new ReplicaScene(new MemoryFileSystem());
+        var partition = scene.Host("moving", [1, 2]);
+        scene.Apply(partition, [1, 2, 3], isr, leader: 1, epoch: 0, partitionEpoch: 1, adding: [3]);
+        var found = new Shortfall();
+        found.Add(partition);
+        Assert.Equal(expected, found.UnderReplicated);
+    }
 }
