@@ -40,7 +40,7 @@ public sealed class SlowDiskTests : IDisposable
         await _disk.WhenBlocked(1);
 
         await IsServed(await Connect(node), fast);
-        Assert.DoesNotContain(waiting, answer => answer.IsCompleted);
+        Assert.Empty(waiting.Where(answer => answer.IsCompleted).Select(answer => answer.Result.ErrorCode));
         Assert.Equal(1, _disk.Blocked);
         _disk.Release();
         Assert.Equal(Enumerable.Range(1, Crowd), (await Task.WhenAll(waiting)).Select(answer => (int)answer.BaseOffset).Order());

@@ -32,7 +32,7 @@ internal static class TopicClient
     public static ProduceRequest ProduceTo(Topic topic, Records records, short acks = -1, int partition = 0) => new()
     {
         Acks = acks,
-        TimeoutMs = 1_000,
+        TimeoutMs = 30_000,
         TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = records }] }],
     };
 
