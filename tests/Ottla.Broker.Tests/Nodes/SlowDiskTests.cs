@@ -41,7 +41,9 @@ public sealed class SlowDiskTests : IDisposable
 
         await IsServed(await Connect(node), fast);
         Assert.Empty(waiting.Where(answer => answer.IsCompleted).Select(answer => answer.Result.ErrorCode));
-        Assert.Equal(1, _disk.Blocked);
+
+        // All producers share one thread. Within a second, the upkeep loop also starts to flush the segment that was rolled.
+        Assert.InRange(_disk.Blocked, 1, operation == FileOperation.Flush ? 2 : 1);
         _disk.Release();
         Assert.Equal(Enumerable.Range(1, Crowd), (await Task.WhenAll(waiting)).Select(answer => (int)answer.BaseOffset).Order());
     }
