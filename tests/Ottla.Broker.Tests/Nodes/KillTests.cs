@@ -66,7 +66,14 @@ public sealed class KillTests : IDisposable
         }
 
         using var reader = await _node.Connect();
-        await Patience.Until(() => Read(reader, _compacted, 0), records => records.Count < _keys.Sum(key => key.Acknowledged));
+        await Patience.Until(ProduceAndRead, records => records.Count < _keys.Sum(key => key.Acknowledged));
+
+        // The active segment is never compacted and can hold most of the records. Only an append rolls it.
+        async Task<List<string>> ProduceAndRead()
+        {
+            await ProduceKey(reader);
+            return await Read(reader, _compacted, 0);
+        }
     }
 
     /// <summary>Does something again and again, each time when it was acknowledged, until the node is killed.</summary>
