@@ -77,7 +77,9 @@ public sealed class HostilePeerTests
             ? WithLength(cut) : null));
         var refused = await connection.Send(Metadata, new MetadataRequest());
         Assert.Equal(LinkFailure.Malformed, refused.Error?.Failure);
-        Assert.False(connection.IsOpen);
+
+        // The request fails first, and the reader then closes the connection.
+        await Patience.Until(() => !connection.IsOpen);
     }
 
     /// <summary>From the first byte of the first answer to the last one of the second.</summary>
