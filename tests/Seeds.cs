@@ -12,7 +12,8 @@ internal static class Seeds
 
     public static readonly int First = SearchTime > TimeSpan.Zero ? Random.Shared.Next() : 1;
 
-    /// <summary>Checks a property on 100 inputs. A failure shows the smallest input and the seed.</summary>
-    public static void CheckSeeded(this Property property) =>
-        Check.One(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithReplay(new Replay(new Rnd((ulong)First), null)), property);
+    /// <summary>Checks a property on generated inputs. A failure shows the smallest input and the seed.</summary>
+    public static void CheckSeeded(this Property property, int inputs = 100, int sizeMax = 100) => Check.One(
+        Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(inputs).WithEndSize(sizeMax).WithReplay(new Replay(new Rnd((ulong)First), null)),
+        property);
 }

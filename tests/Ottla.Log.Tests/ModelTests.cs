@@ -1,5 +1,4 @@
 using System.Text;
-using FsCheck;
 using FsCheck.Fluent;
 using Ottla.Log.Recovery;
 using Ottla.Protocol.Primitives;
@@ -12,7 +11,7 @@ public sealed class ModelTests
     [Fact]
     public void Any_sequence_of_appends_truncations_deletions_and_crashes_reads_back_as_the_model() =>
         Prop.ForAll(ArbMap.Default.ArbFor<Tuple<byte, ushort>[]>(),
-            script => new Run().Play(script)).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(120));
+            script => new Run().Play(script)).CheckSeeded(inputs: 300, sizeMax: 120);
 
     /// <summary>The last batch had lost the end of its header, and looked like one that compaction had been at: a hole before it was served.</summary>
     [Fact]
@@ -29,6 +28,14 @@ public sealed class ModelTests
             new(0, 0), new(159, 0), new(246, 0), new(0, 0), new(148, 0),
             new(0, 0), new(206, 0), new(156, 0), new(0, 0), new(154, 0),
         ]));
+
+    [Fact]
+    public void Truncating_every_record_also_empties_the_epoch_checkpoint() => Assert.True(new Run().Play(
+        [new(0, 0), new(0, 0), new(102, 0), new(41, 1), new(0, 0), new(11, 0), new(0, 0), new(39, 0)]));
+
+    [Fact]
+    public void An_epoch_checkpoint_that_a_killed_process_wrote_is_flushed_with_its_records() => Assert.True(new Run().Play(
+        [new(0, 643), new(15, 0), new(10, 0), new(0, 1044), new(10, 2), new(0, 1095), new(16, 0), new(15, 0), new(18, 1209)]));
 
     private sealed record Batch(long BaseOffset, long NextOffset, int Epoch, int Sequence, string[] Values);
 
@@ -73,6 +80,7 @@ public sealed class ModelTests
             {
                 case < 9: Append(1 + how % 4, how); break;
                 case 9: _log.Roll(); break;
+                case 10 when how % 3 == 2: _log.WriteEpochs(); break;
                 case 10: _epoch++; break;
                 case 11: Truncate(how); break;
                 case 12: DeleteRecords(_start + how % (_end - _start + 1)); break;

@@ -17,8 +17,8 @@ internal sealed class LeaderEpochCache
     private readonly Lock _saving = new();
     private EpochStart[] _entries = [];
     private EpochStart[] _saved = [];
-    private EpochStart[] _durable = [];
     private EpochStart[] _told = [];
+    private bool _needsFlush;
 
     /// <summary>As they are now; an array that nobody changes any more.</summary>
     public EpochStart[] Entries => Volatile.Read(ref _entries);
@@ -42,9 +42,12 @@ internal sealed class LeaderEpochCache
         if (bytes.Length > 0 && bytes[^1] != (byte)'\n') return "its last line is incomplete";
         EpochStart[] found = [.. epochs];
         if (!Rise(found)) return "its epochs are not increasing";
-        _entries = _saved = _durable = found;
+        _entries = _saved = found;
         return null;
     }
+
+    /// <summary>After a crash the file may be in the page cache only, so the next durable save must write it even if nothing changed.</summary>
+    public void MarkUnflushed() => _needsFlush = true;
 
     /// <summary>Notes that <paramref name="epoch"/> begins at <paramref name="offset"/>; entries that can't be true beside it go.</summary>
     public void Assign(LeaderEpoch epoch, Offset offset)
@@ -165,13 +168,13 @@ internal sealed class LeaderEpochCache
         lock (_saving)
         {
             var entries = Volatile.Read(ref _entries);
-            if (ReferenceEquals(entries, durable ? _durable : _saved)) return;
+            if (ReferenceEquals(entries, _saved) && !(durable && _needsFlush)) return;
             var (path, bytes) = (folder.File(LeaderEpochCheckpoint.FileName), LeaderEpochCheckpoint.Format(entries));
             if (!durable && !IsFileAhead) context.Files.Overwrite(path, bytes);
             else context.Files.Replace(path, bytes, durable);
             IsSaved = true;
             _saved = entries;
-            if (durable) _durable = entries;
+            _needsFlush = !durable;
         }
     }
 }

@@ -26,6 +26,7 @@ internal static class CrashRecovery
 
         // of records that were lost: after the next crash they would count for others in their place
         if (log.Epochs.IsFileAhead) log.Epochs.Save(log.Context, log.Folder, durable: true);
+        else if (log.HasEpochFile && log.End != recoveryPoint) log.Epochs.MarkUnflushed();
         return recovery;
     }
 
