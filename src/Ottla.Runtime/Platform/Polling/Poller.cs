@@ -34,6 +34,7 @@ internal sealed class Poller : IDisposable
     private readonly PollerWatch _watch;
     private readonly int _helpersMax;
     private int _helpers;
+    private int _polling;
     private long _ids;
     private volatile bool _stopping;
 
@@ -95,6 +96,7 @@ internal sealed class Poller : IDisposable
     /// <param name="helpMs">How long to serve without leading.</param>
     private void Poll(bool leads, PollRound? blocked, int helpMs = 0)
     {
+        lock (_gate) _polling++;
         var round = new PollRound(_epoll, _sockets);
         _watch.Add(round, leads);
         if (blocked is not null) round.Finish(blocked, _watch);
@@ -102,16 +104,19 @@ internal sealed class Poller : IDisposable
         while (!_stopping && (leads ? _watch.Leads(round) : Stopwatch.GetElapsedTime(begun).TotalMilliseconds < helpMs))
             round.Serve(round.Wait(leads ? Timeout.Infinite : PollerWatch.PeriodMs), _watch);
         _watch.Remove(round);
-        if (!_watch.Depose(round)) return;
+        Leave();
+        if (_watch.Depose(round)) _stopped.SetResult();
+    }
 
-        // Only now: closing the eventfd removes it from the epoll set, together with a wake-up that this thread has not seen yet.
+    /// <summary>The last thread closes the descriptors: closing the eventfd removes a wake-up that a former leader may not have seen yet.</summary>
+    private void Leave()
+    {
         lock (_gate)
         {
+            if (--_polling > 0 || !_stopping) return;
             _epoll.Dispose();
             _wakeUp.Dispose();
         }
-
-        _stopped.SetResult();
     }
 
     private void CallHelp()
