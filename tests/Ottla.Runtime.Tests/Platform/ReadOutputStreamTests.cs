@@ -10,13 +10,12 @@ public sealed class ReadOutputStreamTests
     {
         if (OperatingSystem.IsWindows()) return;
         using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
-        var reader = new AnonymousPipeClientStream(PipeDirection.In, pipe.GetClientHandleAsString());
+        var reader = new AnonymousPipeClientStream(PipeDirection.In, pipe.ClientSafePipeHandle);
         var told = new List<string?>();
         using var output = new ReadOutputStream(told.Add, (int)pipe.SafePipeHandle.DangerousGetHandle());
         output.Write("ab"u8);
         Assert.Equal(('a', 'b'), ((char)reader.ReadByte(), (char)reader.ReadByte()));
         reader.Dispose();
-        pipe.DisposeLocalCopyOfClientHandle();
         for (var i = 0; i < 3; i++) output.Write("more"u8);
         Assert.Equal([null], told);
         Assert.Equal((2, true), (output.BytesWritten, output.HasFailed));
