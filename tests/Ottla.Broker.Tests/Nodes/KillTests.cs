@@ -36,7 +36,7 @@ public sealed class KillTests : IDisposable
     public async Task Kills_under_transactions_groups_and_compaction_lose_double_and_show_nothing_wrong()
     {
         var kills = int.Parse(Environment.GetEnvironmentVariable("OTTLA_KILLS") ?? $"{KillsByDefault}", CultureInfo.InvariantCulture);
-        var seed = (int)(TimeProvider.System.GetTimestamp() & int.MaxValue);
+        var seed = Seeds.First;
         var random = new Random(seed);
         await _node.Format();
         await _node.Start();
