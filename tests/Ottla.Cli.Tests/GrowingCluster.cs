@@ -18,7 +18,7 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
 {
     private readonly OsTransport _transport = new();
     private readonly List<BrokerServer> _brokers = [];
-    private int _controllerPort;
+    private readonly int _controllerPort = ReservedPort.Next();
     private AdminClient? _admin;
 
     public string Address => _brokers[0].Listeners[0].Split("://")[1];
@@ -31,12 +31,7 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
 
     public async Task GrowTo(int brokers)
     {
-        if (_brokers.Count == 0)
-        {
-            using (var free = _transport.Listen("127.0.0.1", 0, 1)) _controllerPort = free.Port;
-            _brokers.Add(await Start(1));
-        }
-
+        if (_brokers.Count == 0) _brokers.Add(await Start(1));
         _brokers.AddRange(await Task.WhenAll(Enumerable.Range(_brokers.Count + 1, brokers - _brokers.Count).Select(Start)));
         await Patience.Until(() => Admin.DescribeCluster(), cluster => cluster.Brokers.Count == brokers);
     }
@@ -95,7 +90,7 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
         var loaded = BrokerSettings.Load(StaticConfig.Of(
         [
             ("process.roles", id == 1 ? "broker,controller" : "broker"), ("node.id", $"{id}"), ("log.dirs", "/a,/b"), ("controller.listener.names", "CONTROLLER"),
-            ("listeners", $"PLAINTEXT://127.0.0.1:0{(id == 1 ? $",CONTROLLER://127.0.0.1:{_controllerPort}" : "")}"),
+            ("listeners", $"PLAINTEXT://127.0.0.1:{ReservedPort.Next()}{(id == 1 ? $",CONTROLLER://127.0.0.1:{_controllerPort}" : "")}"),
             ("controller.quorum.voters", $"1@127.0.0.1:{_controllerPort}"), ("replica.fetch.wait.max.ms", "50"), ("replica.fetch.backoff.ms", "50"), .. configs,
         ]));
         Assert.Empty(loaded.Errors);

@@ -19,14 +19,12 @@ public sealed class AspireTests
         Assert.Single(resource.Annotations.OfType<HealthCheckAnnotation>());
 
         await using var application = builder.Build();
-        using var ports = new ClusterNetwork();
         foreach (var endpoint in resource.Annotations.OfType<EndpointAnnotation>())
         {
-            var port = ports.Reserve(1);
+            var port = ReservedPort.Next();
             endpoint.AllocatedEndpoint = new AllocatedEndpoint(endpoint, "localhost", port, targetPortExpression: $"{port}");
         }
 
-        if (!OperatingSystem.IsLinux()) ports.Dispose();
         var configuration = await ExecutionConfigurationBuilder.Create(resource).WithArgumentsConfig().WithEnvironmentVariablesConfig()
             .BuildAsync(builder.ExecutionContext);
         var start = new ProcessStartInfo(resource.Command, configuration.Arguments.Select(argument => argument.Value)) { RedirectStandardOutput = true };
@@ -39,11 +37,17 @@ public sealed class AspireTests
             await client.CreateProducer<string, string>().SendAsync(new("orders", null, "tea") { Partition = 2 });
             Assert.True(Directory.Exists(Path.Combine(directory, "orders-2")));
             using var browser = new HttpClient { BaseAddress = new Uri(resource.ConsoleEndpoint.Url) };
-            Assert.Equal("ready\n", await browser.GetStringAsync("/health/ready"));
+            await Patience.Until(() => Page("/health/ready"), text => text == "ready\n");
             Assert.Contains("orders", await browser.GetStringAsync("/api/topics"));
             var registry = await resource.SchemaRegistryUrl.GetValueAsync(default);
             Assert.Equal("[]", await browser.GetStringAsync($"{registry}/subjects"));
-            Assert.Contains("BACKWARD", await browser.GetStringAsync("/api/subjects"));
+            await Patience.Until(() => Page("/api/subjects"), text => text.Contains("BACKWARD"));
+
+            async Task<string> Page(string path)
+            {
+                using var response = await browser.GetAsync(path);
+                return await response.Content.ReadAsStringAsync();
+            }
         }
         finally
         {

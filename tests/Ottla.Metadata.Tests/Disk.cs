@@ -78,6 +78,11 @@ internal sealed class Disk
             return timer;
         }
 
+        public bool HasTimerIn(TimeSpan time)
+        {
+            lock (_timers) return _timers.Exists(timer => timer.Due == _now + time);
+        }
+
         public void Advance(TimeSpan time)
         {
             _now += time;

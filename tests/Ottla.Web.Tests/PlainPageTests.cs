@@ -95,9 +95,11 @@ public sealed class PlainPageTests : IAsyncDisposable
     public async Task Who_asks_and_never_reads_is_left_after_a_while()
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var server = WebServer.Listen(_transport, "127.0.0.1", 0, new ShortTime(), NullLoggerFactory.Instance);
+        var timeouts = new HeldTimers(_ => true);
+        await using var server = WebServer.Listen(_transport, "127.0.0.1", 0, new ShortTime(timeouts), NullLoggerFactory.Instance);
         server.Begin(static () => new Routes(), [new("/endless", _ => new(200, "text/plain", async (body, cancellation) =>
         {
+            timeouts.Release();
             try
             {
                 while (true) await body.WriteAsync(new byte[100_000], cancellation);
@@ -141,9 +143,9 @@ public sealed class PlainPageTests : IAsyncDisposable
     private Task<string> Ask(string request, int pieceBytes = int.MaxValue) => RawHttp.Ask(_server.Port, request, pieceBytes);
 
     /// <summary>Where half a minute is 300 ms.</summary>
-    private sealed class ShortTime : TimeProvider
+    private sealed class ShortTime(TimeProvider inner) : TimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? dueTime / 100 : dueTime, period);
+            inner.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? dueTime / 100 : dueTime, period);
     }
 }

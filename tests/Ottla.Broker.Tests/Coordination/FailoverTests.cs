@@ -62,7 +62,7 @@ public sealed class FailoverTests : IAsyncDisposable
         var next = _scene.Make();
         await next.OnElected(0, new LeaderEpoch(2));
         var read = Committed(next, "g");
-        await next.Heartbeat(new() { GroupId = "" }, V8);
+        await next.Figures(0);
         Assert.False(read.IsCompleted, "it may still be lost");
         Log.Commit();
         Assert.Equal(9, await read);
@@ -141,7 +141,7 @@ public sealed class FailoverTests : IAsyncDisposable
         var commit = Commit(First, "g", 9);
         var read = Committed(First, "g");
         await Patience.UntilEqual(1, () => Log.Count);
-        await First.Heartbeat(new() { GroupId = "" }, V8);
+        await First.Figures(0);
         _scene.Time.Advance(TimeSpan.FromMilliseconds(4_999));
         Assert.False(commit.IsCompleted || read.IsCompleted);
         await Patience.Until(() =>

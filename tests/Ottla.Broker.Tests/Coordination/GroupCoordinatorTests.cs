@@ -204,7 +204,7 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         });
         var joined = await joining;
         Assert.Equal((ErrorCode.None, 1), (joined.ErrorCode, joined.GenerationId));
-        Assert.Equal(1, _time.Armed);
+        await Patience.UntilEqual(1, () => _time.Armed);
         var sync = await _coordinator.Sync(new() { GroupId = "g", MemberId = joined.MemberId, GenerationId = 1 }, V8);
         Assert.Equal(ErrorCode.None, sync.ErrorCode);
         _time.Advance(TimeSpan.FromSeconds(6));

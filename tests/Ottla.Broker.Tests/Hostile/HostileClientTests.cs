@@ -39,7 +39,13 @@ public sealed class HostileClientTests
         }
 
         await BesiegedNode.ServesAgain(files, node.Topic);
+        // The heap also holds what parallel tests use at the moment.
+        await Patience.Until(CollectedHeapBytes, bytes => bytes is > 0 and <= HeapBytesMax);
+    }
+
+    private static Task<long> CollectedHeapBytes()
+    {
         ProcessMemory.GiveBack();
-        Assert.InRange(GC.GetGCMemoryInfo(GCKind.FullBlocking).HeapSizeBytes, 1, HeapBytesMax);
+        return Task.FromResult(GC.GetGCMemoryInfo(GCKind.FullBlocking).HeapSizeBytes);
     }
 }

@@ -48,11 +48,10 @@ public sealed class ClusterTests
         disk.CapacityBytes -= disk.Space("/data").UsableBytes - 100_000;
         await client.Ask<ProduceResponse>(TopicClient.ProduceTo(topic, Batch.OfBytes(200_000), acks: 1), 13);
         Assert.Equal([1], await Patience.Until(InSync, isr => isr.Count == 1));
+        await Patience.Until(() => Task.FromResult(cluster.Warnings()), warnings => warnings.Contains("the disk is full"));
         disk.CapacityBytes += 10_000_000;
         await Patience.Until(InSync, isr => isr.Count == 2);
-        var warnings = cluster.Warnings();
-        Assert.Contains("the disk is full", warnings);
-        Assert.DoesNotContain("check the disk of node 1", warnings);
+        Assert.DoesNotContain("check the disk of node 1", cluster.Warnings());
 
         async Task<List<int>> InSync() =>
             (await client.Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 12)).Topics[0].Partitions[0].IsrNodes;
@@ -70,7 +69,8 @@ public sealed class ClusterTests
             new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }] }, 2);
         Assert.Equal(1, quorum.Topics[0].Partitions[0].LeaderId);
         using var tool = await cluster.ConnectToController(1);
-        var controllers = await tool.Ask<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = 2 }, 1);
+        var controllers = await Patience.Until(
+            () => tool.Ask<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = 2 }, 1), described => described.Brokers.Count > 0);
         Assert.Equal(1, controllers.ControllerId);
         Assert.Equal([1], controllers.Brokers.Select(b => b.BrokerId));
         Assert.Equal(ErrorCode.MismatchedEndpointType, (await tool.Ask<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = 1 }, 1)).ErrorCode);

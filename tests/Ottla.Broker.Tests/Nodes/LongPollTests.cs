@@ -71,7 +71,7 @@ public sealed class LongPollTests
         using var consumer = await node.Connect();
         var topic = await client.CreateTopic("events");
         await client.Produce(topic, Batch.Of("a"));
-        var id = await consumer.Send(ApiKey.Fetch, TopicClient.FetchOf(topic, 1, waitMs: ForeverMs), 18);
+        var id = await consumer.SendAndIsAtWork(ApiKey.Fetch, TopicClient.FetchOf(topic, 1, waitMs: ForeverMs), 18);
         await client.DeleteTopic(topic);
         var response = await consumer.Receive<FetchResponse>(id, 18);
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, TopicClient.Only(response).ErrorCode);

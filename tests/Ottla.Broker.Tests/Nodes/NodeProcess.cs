@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Ottla.Protocol.Messages;
-using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Tests.Nodes;
 
@@ -9,21 +8,13 @@ namespace Ottla.Broker.Tests.Nodes;
 internal sealed class NodeProcess : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-killed-").FullName;
-    private readonly int _port;
+    private readonly int _port = ReservedPort.Next();
     private readonly ConcurrentQueue<string?> _lines = new();
     private Process? _process;
 
     public NodeProcess(params (string Name, string Value)[] configs)
     {
-        int controllerPort;
-        using (var system = new OsTransport())
-        {
-            // both at once, so that they differ
-            using var first = system.Listen("127.0.0.1", 0, 1);
-            using var second = system.Listen("127.0.0.1", 0, 1);
-            (_port, controllerPort) = (first.Port, second.Port);
-        }
-
+        var controllerPort = ReservedPort.Next();
         File.WriteAllLines(Properties,
         [
             "process.roles=broker,controller", "node.id=1", $"listeners=PLAINTEXT://127.0.0.1:{_port},CONTROLLER://127.0.0.1:{controllerPort}",

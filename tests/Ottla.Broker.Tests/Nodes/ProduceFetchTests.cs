@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -167,20 +166,16 @@ public sealed class ProduceFetchTests
     [Fact]
     public async Task A_topic_that_asking_makes_is_not_there_yet_for_who_asks_twice_in_a_row()
     {
-        await using var node = await TestNode.Start();
+        var time = new HeldTimers(due => due == TimeSpan.FromMilliseconds(40));
+        await using var node = await TestNode.Start(new MemoryFileSystem(), time);
         using var client = await node.Connect();
-        for (var attempt = 0; ; attempt++)
-        {
-            Assert.True(attempt < 100, "this machine never answers two questions within 15 ms");
-            var began = Stopwatch.GetTimestamp();
-            var may = new MetadataRequest { Topics = [new() { Name = $"wished-{attempt}" }], AllowAutoTopicCreation = true };
-            await client.Ask<MetadataResponse>(may, 12);
-            await Task.Delay(5, TestContext.Current.CancellationToken);
-            var second = await client.Ask<MetadataResponse>(may, 12);
-            if (Stopwatch.GetElapsedTime(began) > TimeSpan.FromMilliseconds(15)) continue;
-            Assert.Equal(ErrorCode.UnknownTopicOrPartition, second.Topics[0].ErrorCode);
-            return;
-        }
+        var may = new MetadataRequest { Topics = [new() { Name = "wished" }], AllowAutoTopicCreation = true };
+        await client.Ask<MetadataResponse>(may, 12);
+        // Without the delay, the controller would create the first topic before this one.
+        await client.CreateTopic("later");
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, (await client.Ask<MetadataResponse>(may, 12)).Topics[0].ErrorCode);
+        time.Release();
+        await Patience.Until(() => client.Ask<MetadataResponse>(may, 12), response => response.Topics[0].ErrorCode == ErrorCode.None);
     }
 
     [Fact]

@@ -49,9 +49,7 @@ public sealed class StopTests
     {
         using var transport = new OsTransport();
         using var taken = transport.Listen("127.0.0.1", 0, 1);
-        var free = transport.Listen("127.0.0.1", 0, 1);
-        var port = free.Port;
-        free.Dispose();
+        var port = ReservedPort.Next();
         var refused = await Assert.ThrowsAsync<BrokerStartException>(() =>
             TestNode.Start(("listeners", $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{taken.Port}")));
         Assert.Contains($"127.0.0.1:{taken.Port}", refused.Message);

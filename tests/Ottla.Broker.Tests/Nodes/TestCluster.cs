@@ -99,7 +99,7 @@ internal sealed class TestCluster : IAsyncDisposable
     private BrokerSettings Settings(int id)
     {
         var listeners = new List<string>();
-        if (_roles[id].Contains("broker")) listeners.Add("PLAINTEXT://127.0.0.1:0");
+        if (_roles[id].Contains("broker")) listeners.Add($"PLAINTEXT://127.0.0.1:{ReservedPort.Next()}");
         if (_roles[id].Contains("controller")) listeners.Add($"CONTROLLER://127.0.0.1:{_controllerPorts[id]}");
         var all = new Dictionary<string, string>
         {
@@ -108,6 +108,7 @@ internal sealed class TestCluster : IAsyncDisposable
             ["listeners"] = string.Join(',', listeners),
             ["controller.listener.names"] = "CONTROLLER",
             ["controller.quorum.voters"] = string.Join(',', _controllerPorts.Select(at => $"{at.Key}@127.0.0.1:{at.Value}")),
+            ["controller.quorum.fetch.timeout.ms"] = "10000",
             ["log.dirs"] = "/data",
             ["group.initial.rebalance.delay.ms"] = "0",
         };

@@ -43,13 +43,15 @@ internal sealed class TestNode : IAsyncDisposable
 
     public static Task<TestNode> Start(params (string Name, string Value)[] configs) => Start(new MemoryFileSystem(), configs);
 
-    public static async Task<TestNode> Start(IFileSystem files, params (string Name, string Value)[] configs)
+    public static Task<TestNode> Start(IFileSystem files, params (string Name, string Value)[] configs) => Start(files, TimeProvider.System, configs);
+
+    public static async Task<TestNode> Start(IFileSystem files, TimeProvider time, params (string Name, string Value)[] configs)
     {
         var lines = new Lines();
         var logs = new LogSink(TimeProvider.System, LogLevel.Information, lines);
         var faults = new ConcurrentQueue<Exception>();
         var sockets = new Sockets();
-        var host = new BrokerHost(files, sockets, TimeProvider.System, new Random(), logs, faults.Enqueue)
+        var host = new BrokerHost(files, sockets, time, new Random(), logs, faults.Enqueue)
         {
             Levels = logs.Levels, IsMeasured = true,
         };

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using Ottla.Protocol.Messages;
 
 namespace Ottla.Broker.Tests.Nodes;
@@ -9,13 +11,21 @@ public sealed class ToolSignalTests
     [Fact]
     public async Task A_tool_whose_cluster_is_gone_ends_soon_after_the_signal_and_says_what_may_be_missing()
     {
-        var node = await TestNode.Start();
+        var port = ReservedPort.Next();
+        var node = await TestNode.Start(("listeners", $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:0"));
         using (var client = await node.Connect()) await client.CreateTopic("events");
         using var tool = Start("producer-perf-test", "--topic", "events", "--num-records", "1000000", "--record-size", "10", "--throughput", "100",
             "--reporting-interval", "100", "--bootstrap-server", $"127.0.0.1:{node.Port}");
         var errors = tool.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         Assert.Contains("records sent", await tool.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
         await node.DisposeAsync();
+        // The attempt to reconnect shows that the tool was running after the node stopped.
+        using (var listener = new TcpListener(IPAddress.Loopback, port))
+        {
+            listener.Start();
+            using var attempt = await listener.AcceptSocketAsync().WaitAsync(Patience.Long);
+        }
+
         await Task.Delay(200, TestContext.Current.CancellationToken);
         using var kill = Process.Start("kill", ["-TERM", $"{tool.Id}"]);
         await tool.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);

@@ -110,6 +110,8 @@ public sealed class TransactionFlowTests
         var metadata = await any.Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic.Name }] }, 12);
         var leaders = metadata.Topics[0].Partitions.ToDictionary(static partition => partition.PartitionIndex, static partition => partition.LeaderId);
         Assert.Equal(3, leaders.Values.Distinct().Count());
+        foreach (var (partition, leader) in leaders)
+            await Patience.Until(async () => (await clients[leader].Fetch(topic, 0, partition)).ErrorCode, error => error == ErrorCode.None);
         var producer = new TransactionClient(clients[coordinator], "t");
         await producer.Init();
         foreach (var commits in (bool[])[true, false, true])

@@ -175,7 +175,7 @@ public sealed class LoopbackTests : IAsyncLifetime
                 Platform = new NetworkPlatform(test._transport, TimeProvider.System, new Random(id), test._faults.Enqueue),
                 Throttles = new ReplicationThrottles(unlimited, unlimited), Log = NullLogger.Instance, Fault = test._faults.Enqueue,
             };
-            Listen(0);
+            Listen(ReservedPort.Next());
         }
 
         public int Id { get; }

@@ -225,10 +225,10 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
     public async Task Who_waits_for_a_broker_that_is_not_there_is_told_after_a_second()
     {
         var files = new MemoryFileSystem();
-        files.Replace("/quick.properties", Encoding.UTF8.GetBytes("default.api.timeout.ms=3000\nrequest.timeout.ms=2000\n"));
+        files.Replace("/quick.properties", Encoding.UTF8.GetBytes("default.api.timeout.ms=6000\nrequest.timeout.ms=2000\n"));
         var run = await ToolRun.Of(files, "", "topics", "--bootstrap-server", "127.0.0.1:1", "--command-config", "/quick.properties", "--list");
         Assert.Equal(1, run.Status);
-        Assert.Matches("^ottla: .*127\\.0\\.0\\.1:1.*; retrying for another [0-9]+ s$", run.Own);
+        Assert.All(run.Own.Split('\n'), line => Assert.Matches("^ottla: .*127\\.0\\.0\\.1:1.*; retrying for another [0-9]+ s$", line));
     }
 
     private static (int Status, string Out) Parts(ToolRun run) => (run.Status, run.Out);

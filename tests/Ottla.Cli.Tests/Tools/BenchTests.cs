@@ -40,7 +40,7 @@ public sealed class BenchTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task Without_a_rate_it_sends_what_the_cluster_acknowledges()
     {
-        var run = await node.Run("bench", "--workload fsync --producers 3 --partitions 2 --warmup 0 --duration 1");
+        var run = await node.Run("bench", "--workload fsync --producers 3 --partitions 2 --warmup 0 --duration 3");
         Assert.Equal(0, run.Status);
         Assert.Contains("0 failed", run.Out);
         Assert.Contains("acks=all, flush.messages=1", run.Out);

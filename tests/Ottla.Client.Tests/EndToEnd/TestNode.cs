@@ -43,6 +43,8 @@ public sealed class TestNode : IAsyncLifetime
         _kafka = await EmbeddedKafka.StartAsync(options =>
         {
             (options.IsMeasured, options.Timeout) = (true, Patience.Long);
+            // Tests write fixed timestamps that are past the default retention.
+            options.Config["log.initial.task.delay.ms"] = "3600000";
             options.Config["offsets.topic.num.partitions"] = "2";
             options.Config["transaction.state.log.num.partitions"] = "2";
             options.Config["share.coordinator.state.topic.num.partitions"] = "2";

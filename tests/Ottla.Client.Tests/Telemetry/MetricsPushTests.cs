@@ -22,7 +22,7 @@ public sealed class MetricsPushTests(TestNode node) : IClassFixture<TestNode>
             await producer.Send(new("pushed") { Value = new byte[100] });
         }
 
-        Assert.Equal(2, await Find("writer", "producer.topic.record.send.total"));
+        await Until("writer", "producer.topic.record.send.total", 2);
         Assert.True(await Find("writer", "producer.node.request.latency.avg") > 0);
         Assert.DoesNotContain("client_id=\"silent\"", await node.Metrics(), StringComparison.Ordinal);
 
@@ -48,10 +48,7 @@ public sealed class MetricsPushTests(TestNode node) : IClassFixture<TestNode>
     private Producer Producer(string client, params (string Name, string Value)[] more) =>
         new(node.Options([("client.id", client), .. more]), new ProducerOptions { LingerMs = 0 }, node.Platform);
 
-    private async Task Until(string client, string metric, double value)
-    {
-        while (await Find(client, metric) != value) await Task.Delay(20, TestContext.Current.CancellationToken);
-    }
+    private Task<double?> Until(string client, string metric, double value) => Patience.Until(() => Find(client, metric), found => found == value);
 
     /// <summary>The value that the node tells of the client; null where there is none.</summary>
     private async Task<double?> Find(string client, string metric)

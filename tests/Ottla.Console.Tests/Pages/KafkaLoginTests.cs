@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using Ottla.Runtime.Platform;
 using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
@@ -75,15 +74,7 @@ public sealed partial class KafkaLoginTests(ConsoleInBrowser console) : IClassFi
     {
         const string properties = "secure/node-1/server.properties";
         await Run("security init --nodes 127.0.0.1");
-        var ports = new Dictionary<string, int>();
-        using (var transport = new OsTransport())
-        {
-            using var client = transport.Listen("127.0.0.1", 0, 1);
-            using var controller = transport.Listen("127.0.0.1", 0, 1);
-            using var http = transport.Listen("127.0.0.1", 0, 1);
-            (ports[":9092"], ports[":9093"], ports[":8080"]) = (client.Port, controller.Port, http.Port);
-        }
-
+        var ports = ((string[])[":9092", ":9093", ":8080"]).ToDictionary(port => port, _ => ReservedPort.Next());
         var file = Path.Combine(_folder, properties);
         await File.WriteAllTextAsync(file, DefaultPort().Replace(await File.ReadAllTextAsync(file), port => $":{ports[port.Value]}"));
         await File.AppendAllTextAsync(file, "\nottla.registry.listener=https://127.0.0.1:0\n");

@@ -24,8 +24,7 @@ internal sealed class TwoBrokers : IAsyncDisposable
     public static async Task<TwoBrokers> Start()
     {
         var cluster = new TwoBrokers();
-        int controller;
-        using (var free = cluster._transport.Listen("127.0.0.1", 0, 1)) controller = free.Port;
+        var controller = ReservedPort.Next();
         await cluster.Start(1, "broker,controller", $"PLAINTEXT://127.0.0.1:0,TO_CONTROLLERS://127.0.0.1:{controller}", controller);
         await cluster.Start(2, "broker", "PLAINTEXT://127.0.0.1:0", controller);
         return cluster;
@@ -36,9 +35,7 @@ internal sealed class TwoBrokers : IAsyncDisposable
     public static async Task<(TwoBrokers Cluster, string Controller)> WithVoters()
     {
         var cluster = new TwoBrokers();
-        int first, second;
-        using (var one = cluster._transport.Listen("127.0.0.1", 0, 1))
-        using (var other = cluster._transport.Listen("127.0.0.1", 0, 1)) (first, second) = (one.Port, other.Port);
+        var (first, second) = (ReservedPort.Next(), ReservedPort.Next());
         foreach (var (id, port) in ((int, int)[])[(1, first), (2, second)])
         {
             var quorum = ("controller.quorum.bootstrap.servers", $"127.0.0.1:{first}");

@@ -33,7 +33,7 @@ internal sealed class Seat : IMetadataSubscriber
         Id = new BrokerId(id);
         Disk = disk ?? new Disk();
         IsController = isController;
-        _socket = _transport.Listen("127.0.0.1", 0, 50);
+        _socket = _transport.Listen("127.0.0.1", ReservedPort.Next(), 50);
         Endpoint = new VoterEndpoint(Listener, "127.0.0.1", _socket.Port);
     }
 

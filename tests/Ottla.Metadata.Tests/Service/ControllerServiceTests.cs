@@ -183,7 +183,7 @@ public sealed class ControllerServiceTests
         var before = disk.Names().Where(name => !name.EndsWith(".part", StringComparison.Ordinal)).ToList();
         for (var i = 0; i < 30; i++) await Create(service, $"t{i}", partitions: 2);
         // the last answer does not wait for the snapshot that is due with it
-        SpinWait.SpinUntil(() => Volatile.Read(ref refusals) > 0 && disk.Names().SequenceEqual(before), TimeSpan.FromSeconds(30));
+        await Patience.Until(() => Volatile.Read(ref refusals) > 0 && disk.Names().SequenceEqual(before) && disk.Clock.HasTimerIn(TimeSpan.FromMinutes(1)));
         Assert.Equal(1, Volatile.Read(ref refusals));
         Assert.Equal(before, disk.Names());
         Volatile.Write(ref isFull, false);

@@ -7,6 +7,9 @@ using Ottla.Protocol.Wire;
 namespace Ottla.Network.Tests.Connections;
 
 /// <summary>Whose memory an answer lies in.</summary>
+/// <remarks>Runs alone, because it counts the allocations of the process.</remarks>
+[CollectionDefinition(DisableParallelization = true)]
+[Collection(typeof(AnswerMemoryTests))]
 public sealed class AnswerMemoryTests
 {
     private const int RecordsBytes = 1 << 20;
@@ -18,7 +21,7 @@ public sealed class AnswerMemoryTests
         for (var warm = 0; warm < 4; warm++) await Fetch(connection);
         var before = GC.GetTotalAllocatedBytes(precise: true);
         for (var i = 0; i < 8; i++) await Fetch(connection);
-        // other tests may allocate meanwhile; eight answers of their own memory would be 8 MiB
+        // the test runner may allocate meanwhile; eight answers of their own memory would be 8 MiB
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, RecordsBytes * 2);
     }
 

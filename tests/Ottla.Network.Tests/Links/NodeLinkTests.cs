@@ -44,6 +44,7 @@ public sealed class NodeLinkTests
         peer.Refusals.Enqueue(ConnectFault.Refused);
         using var link = Link(peer);
         Assert.Equal(LinkFailure.Refused, (await link.Send(Metadata, new MetadataRequest())).Error?.Failure);
+        await Patience.UntilEqual(0, () => _time.TimersSet);
         var second = link.Send(Metadata, new MetadataRequest()).AsTask();
         await Patience.UntilEqual(2, () => _time.TimersSet);
         Assert.Equal(0, peer.Connections);

@@ -229,8 +229,7 @@ public sealed class OsTransportTests
     public async Task A_port_where_nobody_listens_refuses(bool polls)
     {
         using var transport = new OsTransport(polls);
-        int port;
-        using (var server = transport.Listen("127.0.0.1", 0, 1)) port = server.Port;
+        var port = ReservedPort.Next();
         var refused = await Assert.ThrowsAsync<ConnectException>(() => transport.Connect("127.0.0.1", port, CancellationToken.None).AsTask());
         Assert.Equal(ConnectFault.Refused, refused.Fault);
         Assert.Contains($"127.0.0.1:{port}", refused.Message);

@@ -12,7 +12,6 @@ public sealed class S3Server : IAsyncLifetime
     public const string AccessKey = "test-key";
     public const string Secret = "test-secret";
 
-    private readonly ClusterNetwork _ports = new();
     private string? _directory;
     private ChildProcess? _server;
     private AmazonS3Client? _client;
@@ -35,13 +34,13 @@ public sealed class S3Server : IAsyncLifetime
         await File.WriteAllTextAsync(users, $$"""
             {"identities": [{"name": "test", "credentials": [{"accessKey": "{{AccessKey}}", "secretKey": "{{Secret}}"}], "actions": ["Admin"]}]}
             """);
-        var port = _ports.Reserve(1);
+        var port = ReservedPort.Next();
         string[] others = ["master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"];
         _server = new(
         [
             "weed", "server", $"-dir={_directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.peers=none", "-master.telemetry=false",
             "-master.volumeSizeLimitMB=64", "-volume.max=50", "-s3", $"-s3.port={port}", $"-s3.config={users}", "-s3.port.iceberg=0",
-            $"-s3.localSocket={_directory}/s3.sock", $"-filer.localSocket={_directory}/filer.sock", .. others.Select(name => $"-{name}={_ports.Reserve(1)}"),
+            $"-s3.localSocket={_directory}/s3.sock", $"-filer.localSocket={_directory}/filer.sock", .. others.Select(name => $"-{name}={ReservedPort.Next()}"),
         ]);
         Endpoint = $"http://127.0.0.1:{port}";
         _client = new(new BasicAWSCredentials(AccessKey, Secret), new AmazonS3Config { ServiceURL = Endpoint, ForcePathStyle = true, MaxErrorRetry = 0 });
@@ -57,7 +56,6 @@ public sealed class S3Server : IAsyncLifetime
     {
         _client?.Dispose();
         if (_server is not null) await _server.DisposeAsync();
-        _ports.Dispose();
         if (_directory is not null) Directory.Delete(_directory, recursive: true);
     }
 }

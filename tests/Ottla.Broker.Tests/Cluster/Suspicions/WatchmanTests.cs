@@ -57,7 +57,7 @@ public sealed class WatchmanTests : IDisposable
     /// <summary>A listener that tells its versions to all who come; gives the first connection once it is answered.</summary>
     private (IServerSocket Socket, Task<IByteStream> First) Serve()
     {
-        var socket = _transport.Listen("127.0.0.1", 0, 10);
+        var socket = _transport.Listen("127.0.0.1", ReservedPort.Next(), 10);
         var first = new TaskCompletionSource<IByteStream>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = Accept();
         return (socket, first.Task);
