@@ -263,7 +263,11 @@ internal sealed class OsServerSocket(Socket socket) : IServerSocket
         }
     }
 
-    public void Dispose() => socket.Dispose();
+    public void Dispose()
+    {
+        if (OperatingSystem.IsLinux()) PollCalls.Shutdown(socket.SafeHandle);
+        socket.Dispose();
+    }
 
     /// <exception cref="SocketException">The peer has already reset the connection, which macOS reports here.</exception>
     private static OsByteStream Open(Socket accepted)

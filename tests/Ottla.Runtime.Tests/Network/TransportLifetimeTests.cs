@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using Ottla.Runtime.Platform;
@@ -63,9 +64,25 @@ public sealed class TransportLifetimeTests
     {
         Assert.SkipUnless(Loopback.HasIPv6, "This host has no IPv6.");
         using var transport = new OsTransport();
-        using var other = transport.Listen("::1", 0, 1);
+        using var other = transport.Listen("::1", ReservedPort.Next(), 1);
         using var server = transport.Listen("0.0.0.0", other.Port, 1);
         using var client = await transport.Connect("127.0.0.1", server.Port, CancellationToken.None);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_closed_listener_frees_its_port_while_child_processes_start(bool polls)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux can shut down a listening socket.");
+        using var transport = new OsTransport(polls);
+        var port = ReservedPort.Next();
+        var starting = Task.Run(() =>
+        {
+            for (var i = 0; i < 50; i++) Process.Start("true").Dispose();
+        });
+        while (!starting.IsCompleted) Assert.Null(Record.Exception(() => transport.Listen("127.0.0.1", port, 1).Dispose()));
+        await starting;
     }
 
     /// <summary>musl 1.2.4 removed the large-file aliases, such as sendfile64.</summary>

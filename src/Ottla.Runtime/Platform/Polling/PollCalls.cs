@@ -45,8 +45,7 @@ internal static partial class PollCalls
     /// <summary>SOCK_NONBLOCK and SOCK_CLOEXEC.</summary>
     public const int ForPolling = 0x800 | 0x80000;
 
-    public const int BothDirections = 2;
-
+    private const int BothDirections = 2;
     private const int FamilyIPv4 = 2;
     private const int FamilyIPv6 = 10;
     private const int StreamType = 1;
@@ -143,6 +142,19 @@ internal static partial class PollCalls
         return remote.Length == SockaddrIPv6Bytes ? own[2..4].SequenceEqual(remote[2..4]) && own[8..24].SequenceEqual(remote[8..24]) : own[2..8].SequenceEqual(remote[2..8]);
     }
 
+    /// <summary>Ends a connection or stops listening. Unlike a close, it also works while a starting child process has a copy of the descriptor.</summary>
+    public static void Shutdown(SafeHandle socket)
+    {
+        try
+        {
+            _ = Shutdown(socket, BothDirections);
+        }
+        catch (ObjectDisposedException)
+        {
+            // It is closed already.
+        }
+    }
+
     public static IOException Failed(string call) => Failed(call, Marshal.GetLastPInvokeError());
 
     public static IOException Failed(string call, int error) => new($"{call} failed: {Marshal.GetPInvokeErrorMessage(error)}");
@@ -175,7 +187,7 @@ internal static partial class PollCalls
     private static partial int SocketName(SafeHandle socket, Span<byte> address, ref int length);
 
     [LibraryImport("libc", EntryPoint = "shutdown", SetLastError = true)]
-    public static partial int Shutdown(Descriptor socket, int how);
+    private static partial int Shutdown(SafeHandle socket, int how);
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
     public static partial nint Write(Descriptor wakeUp, in long value, nint length);

@@ -39,7 +39,8 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             _readiness.Begin();
             if (TryAccept(out var mustPause) is { } accepted) return accepted;
             if (mustPause) await Task.Delay(OsServerSocket.NoHandlePause).ConfigureAwait(false);
-            else await _readiness.Wait().ConfigureAwait(false);
+            // Begin may have discarded the signal of a concurrent Dispose.
+            else if (!_closed) await _readiness.Wait().ConfigureAwait(false);
         }
 
         return null;
@@ -51,6 +52,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
     {
         _closed = true;
         _poller.Remove(_id);
+        PollCalls.Shutdown(_socket.SafeHandle);
         _socket.Dispose();
         _readiness.Signal();
     }

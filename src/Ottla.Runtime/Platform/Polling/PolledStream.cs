@@ -106,14 +106,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     public void Close()
     {
         _closed = true;
-        try
-        {
-            _ = PollCalls.Shutdown(_socket, PollCalls.BothDirections);
-        }
-        catch (ObjectDisposedException)
-        {
-            // it is closed already, which is what was wanted
-        }
+        PollCalls.Shutdown(_socket);
     }
 
     public void Dispose()
