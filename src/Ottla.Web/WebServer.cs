@@ -93,7 +93,9 @@ public sealed partial class WebServer : IAsyncDisposable
                 _isOpen = true;
             }
 
-            if (!_guests.Writer.TryWrite(guest)) stream.Dispose();
+            if (_guests.Writer.TryWrite(guest)) return;
+            if (stopping.IsCancellationRequested || _serving.IsCompleted) stream.Dispose();
+            else await FullHouse.TurnAway(guest, HttpHost.ConnectionsMax, _time).ConfigureAwait(false);
         }
     }
 

@@ -10,7 +10,6 @@ namespace Ottla.Web.Tests;
 public sealed class WebServerTests : IAsyncDisposable
 {
     private readonly OsTransport _transport = new();
-    private readonly TaskCompletionSource _streams = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly WebServer _server;
     private int _tables;
 
@@ -85,12 +84,40 @@ public sealed class WebServerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_connection_above_the_limit_gets_503_while_the_server_starts()
+    {
+        using var mayStart = new ManualResetEventSlim();
+        await using var server = WebServer.Listen(_transport, "127.0.0.1", 0, new HeldTimers(_ => true), NullLoggerFactory.Instance);
+        server.Begin(() => mayStart.Wait(Patience.Long) ? new Routes() : throw new TimeoutException());
+        var clients = Enumerable.Range(0, 1_025).Select(_ => new TcpClient()).ToList();
+        try
+        {
+            foreach (var client in clients)
+            {
+                await client.ConnectAsync(IPAddress.Loopback, server.Port);
+                await client.GetStream().WriteAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray());
+            }
+
+            var first = await Task.WhenAny(clients.Select(client => new StreamReader(client.GetStream()).ReadLineAsync()));
+            Assert.StartsWith("HTTP/1.1 503", await first);
+        }
+        finally
+        {
+            clients.ForEach(client => client.Dispose());
+            mayStart.Set();
+        }
+    }
+
+    [Fact]
     public async Task A_stop_ends_a_stream_that_would_last_for_ever()
     {
-        var asked = Ask("GET /stream HTTP/1.0\r\nHost: localhost\r\n\r\n");
-        await _streams.Task.WaitAsync(RawHttp.Patience);
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _server.Port);
+        await client.GetStream().WriteAsync("GET /stream HTTP/1.0\r\nHost: localhost\r\n\r\n"u8.ToArray());
+        using var response = new StreamReader(client.GetStream());
+        await Patience.Until(() => response.ReadLineAsync().WaitAsync(RawHttp.Patience), line => line == "first");
         await _server.DisposeAsync().AsTask().WaitAsync(RawHttp.Patience);
-        Assert.Contains("first", await asked);
+        Assert.Empty(await response.ReadToEndAsync().WaitAsync(RawHttp.Patience));
     }
 
     public async ValueTask DisposeAsync()
@@ -99,10 +126,9 @@ public sealed class WebServerTests : IAsyncDisposable
         _transport.Dispose();
     }
 
-    private async Task Stream(HttpContext context)
+    private static async Task Stream(HttpContext context)
     {
-        await context.Response.WriteAsync("first");
-        _streams.TrySetResult();
+        await context.Response.WriteAsync("first\n");
         await Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted);
     }
 
