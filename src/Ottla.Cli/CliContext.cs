@@ -1,3 +1,4 @@
+using System.Text;
 using Ottla.Cli.Formatters;
 using Ottla.Configuration.Sources;
 using Ottla.Runtime.Files;
@@ -23,6 +24,7 @@ public sealed class CliContext : IDisposable
 
     private readonly CancellationTokenSource _disposed = new();
     private readonly HashSet<string> _warnings = [];
+    private readonly Stream _errorStream;
     private readonly Lock _noticeLock = new();
 
     public CliContext(Stream input, Stream output, Stream error)
@@ -32,7 +34,8 @@ public sealed class CliContext : IDisposable
         Disposed = _disposed.Token;
         Output = new BufferedStream(output, OutputBufferBytes);
         Out = new ScreenWriter(Output, 4096, () => Colours.AreWanted(IsTerminal, Variables)) { AutoFlush = false, NewLine = "\n" };
-        Error = new ScreenWriter(error, 1024, () => Colours.AreWanted(IsErrorTerminal, Variables)) { AutoFlush = true, NewLine = "\n" };
+        _errorStream = Stream.Synchronized(error);
+        Error = new ScreenWriter(_errorStream, 1024, () => Colours.AreWanted(IsErrorTerminal, Variables)) { AutoFlush = true, NewLine = "\n" };
     }
 
     /// <summary>Standard input, as bytes.</summary>
@@ -127,7 +130,10 @@ public sealed class CliContext : IDisposable
     {
         lock (_noticeLock)
         {
-            if (!Disposed.IsCancellationRequested) Error.WriteLine(line);
+            if (Disposed.IsCancellationRequested) return;
+            // Not through Error, whose buffer belongs to the tool's own thread.
+            _errorStream.Write(Encoding.UTF8.GetBytes(line + "\n"));
+            _errorStream.Flush();
         }
     }
 
