@@ -1,5 +1,8 @@
+using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json;
 using Ottla.Client.Tests.EndToEnd;
+using Ottla.Protocol.Messages;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Cli.Tests.Tools;
@@ -53,9 +56,9 @@ public sealed class OwnFeaturesTests(TestNode node) : IClassFixture<TestNode>
         await Run("topics", "--create", "--topic", "complete-me");
         Assert.Equal(["consumer-groups", "consumer-perf-test"], await Complete("ottla consumer"));
         Assert.Equal(["--topic", "--topic-id", "--topics-with-overrides"], await Complete("ottla topics --bootstrap-server x --topic"));
-        Assert.Equal(["complete-me"], await Complete($"ottla topics --bootstrap-server {node.Address} --describe --topic comp"));
+        Assert.Equal(["complete-me"], await CompleteFromCluster($"ottla topics --bootstrap-server {node.Address} --describe --topic comp"));
         Assert.Contains("format", await Complete("ottla storage "));
-        Assert.Equal(["complete-me"], await Complete($"/opt/bin/kafka-topics.sh --bootstrap-server {node.Address} --describe --topic comp"));
+        Assert.Equal(["complete-me"], await CompleteFromCluster($"/opt/bin/kafka-topics.sh --bootstrap-server {node.Address} --describe --topic comp"));
         Assert.Empty(await Complete("ottla topics --bootstrap-server 127.0.0.1:1 --topic "));
     }
 
@@ -74,10 +77,30 @@ public sealed class OwnFeaturesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task The_doctor_compares_this_machines_clock_with_the_controllers()
     {
+        var duration = Stopwatch.StartNew();
         var ahead = await ToolRun.Of(new MemoryFileSystem(), "", new LateClock(TimeSpan.FromMinutes(5)), "doctor", "--bootstrap-server", node.Address);
         var told = Assert.Single(ahead.Lines, line => line.StartsWith("look ", StringComparison.Ordinal));
-        Assert.Matches("clocks of this machine and of controller 1 differ by (299|30[01])", told);
+        var seconds = told.Split("clocks of this machine and of controller 1 differ by ")[1].Split(' ')[0];
+        Assert.InRange(double.Parse(seconds, CultureInfo.InvariantCulture), 299 - duration.Elapsed.TotalSeconds, 301);
         Assert.Equal(0, ahead.Status);
+    }
+
+    [Fact]
+    public async Task The_doctor_does_not_report_a_slow_response_as_clock_skew()
+    {
+        var clock = new LateClock(TimeSpan.Zero);
+        var transport = new InterceptedNode(node.Address).On<DescribeQuorumRequest>(_ =>
+        {
+            var nowMs = clock.GetUtcNow().ToUnixTimeMilliseconds();
+            clock.Behind -= TimeSpan.FromSeconds(4);
+            return new DescribeQuorumResponse
+            {
+                Topics = [new() { Partitions = [new() { LeaderId = 1, CurrentVoters = [new() { ReplicaId = 1, LastFetchTimestamp = nowMs }] }] }],
+            };
+        });
+        var run = await node.Run("doctor", "--lag 1", new ToolRunner { Transport = transport, Time = clock });
+        Assert.Contains("controller 1 leads", run.Out);
+        Assert.DoesNotContain("differ by", run.Out);
     }
 
     [Fact]
@@ -90,13 +113,18 @@ public sealed class OwnFeaturesTests(TestNode node) : IClassFixture<TestNode>
 
     private static async Task<IReadOnlyList<string>> Complete(string line) => (await ToolRun.Of("complete", line)).Lines;
 
+    /// <summary>Completion proposes nothing if the cluster takes more than 1.5 s to respond.</summary>
+    private static Task<IReadOnlyList<string>> CompleteFromCluster(string line) => Patience.Until(() => Complete(line), names => names.Count > 0);
+
     private Task<ToolRun> Produce(string topic, string lines) =>
         ToolRun.Of(new MemoryFileSystem(), lines, "console-producer", "--bootstrap-server", node.Address, "--topic", topic);
 
     /// <summary>The date of a machine that is set wrong; its timers run as any other's.</summary>
     private sealed class LateClock(TimeSpan behind) : TimeProvider
     {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() - behind;
+        public TimeSpan Behind { get; set; } = behind;
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() - Behind;
     }
 
     private Task<ToolRun> Run(string verb, params string[] args) => ToolRun.Of(verb, ["--bootstrap-server", node.Address, .. args]);

@@ -50,8 +50,9 @@ internal static class NodeChecks
     public static async Task<IReadOnlyList<Finding>> Quorum(AdminClient admin, CliContext context)
     {
         var findings = new List<Finding>();
+        var sentMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var quorum = await admin.Quorum.Describe(context.Cancelled);
-        var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var receivedMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var leader = quorum.Voters.FirstOrDefault(v => v.Id == quorum.LeaderId);
         findings.Add(leader is null ? Finding.Bad("the metadata quorum has no leader: topics cannot be created and no partition leaders elected",
                 "a majority of the voters must be running and able to reach each other; ottla metadata-quorum describe --status lists them")
@@ -63,10 +64,11 @@ internal static class NodeChecks
                 "start it, or check why it cannot reach the leader; without it the quorum tolerates fewer failures"));
         }
 
-        // the leader fetches from itself: what it tells is its own clock
-        if (leader.LastFetchMs >= 0 && Math.Abs(now - leader.LastFetchMs) > ClockMs)
+        // The leader reports its own clock, read at some time between the request and the response.
+        var skewMs = Math.Max(sentMs - leader.LastFetchMs, leader.LastFetchMs - receivedMs);
+        if (leader.LastFetchMs >= 0 && skewMs > ClockMs)
         {
-            findings.Add(Finding.Remark($"the clocks of this machine and of controller {leader.Id} differ by {Math.Abs(now - leader.LastFetchMs) / 1000.0:F1} s",
+            findings.Add(Finding.Remark($"the clocks of this machine and of controller {leader.Id} differ by {skewMs / 1000.0:F1} s",
                 "clients set record timestamps, so time-based retention and offset lookups are off by that much; synchronize both clocks (NTP)"));
         }
 
