@@ -192,13 +192,12 @@ internal sealed class Accumulator
         lock (_lock)
         {
             _queues[batch.Partition].Landed(batch, isWritten);
+            Release(batch.SizeBytes + (batch.Records.Count * ObjectBytes));
             _unfinished -= batch.Records.Count;
             if (_unfinished == 0) _flushed?.TrySetResult();
             if (_unfinished == 0) _flushed = null;
             _wake.TrySetResult();
         }
-
-        Release(batch.SizeBytes + (batch.Records.Count * ObjectBytes));
     }
 
     /// <summary>Hurries all that waits; done when nothing does.</summary>
