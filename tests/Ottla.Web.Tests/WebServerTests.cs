@@ -88,7 +88,11 @@ public sealed class WebServerTests : IAsyncDisposable
     {
         using var mayStart = new ManualResetEventSlim();
         await using var server = WebServer.Listen(_transport, "127.0.0.1", 0, new HeldTimers(_ => true), NullLoggerFactory.Instance);
-        server.Begin(() => mayStart.Wait(Patience.Long) ? new Routes() : throw new TimeoutException());
+        server.Begin(() =>
+        {
+            mayStart.Wait();
+            return new Routes();
+        });
         var clients = Enumerable.Range(0, 1_025).Select(_ => new TcpClient()).ToList();
         try
         {
@@ -98,7 +102,7 @@ public sealed class WebServerTests : IAsyncDisposable
                 await client.GetStream().WriteAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray());
             }
 
-            var first = await Task.WhenAny(clients.Select(client => new StreamReader(client.GetStream()).ReadLineAsync()));
+            var first = await Task.WhenAny(clients.Select(client => new StreamReader(client.GetStream()).ReadLineAsync())).WaitAsync(Patience.Long);
             Assert.StartsWith("HTTP/1.1 503", await first);
         }
         finally
