@@ -51,7 +51,7 @@ public sealed class LayerTests
     {
         var project = XDocument.Load(Path.Combine(Repository.Root, "src", room, room + ".csproj"));
         var references = project.Descendants("ProjectReference").Select(r => Path.GetFileNameWithoutExtension(r.Attribute("Include")!.Value));
-        Assert.Empty(references.Except(Allowed[room]));
+        AssertNoDependency(references.Except(Allowed[room]).Select(other => $"{room} references {other}"));
     }
 
     [Theory]
@@ -67,8 +67,14 @@ public sealed class LayerTests
             let text = Repository.Read(path).Replace(Repository.NamespaceOf(room), room)
             where text.Contains($"using {other}.") || text.Contains($"using {other};")
             select $"{path} uses {other}";
-        Assert.Empty(offences);
+        AssertNoDependency(offences);
     }
+
+    [Fact]
+    public void Coordinators_use_no_connections() => AssertNoDependency(
+        from path in Repository.Sources
+        where path.StartsWith("src/Ottla.Coordination/") && Repository.Read(path).Contains("Runtime.Network")
+        select $"{path} uses Ottla.Runtime.Network");
 
     [Fact]
     public void Only_the_platform_calls_the_operating_system()
@@ -93,5 +99,11 @@ public sealed class LayerTests
         }
 
         return all;
+    }
+
+    private static void AssertNoDependency(IEnumerable<string> forbidden)
+    {
+        var lines = string.Join('\n', forbidden);
+        Assert.True(lines.Length == 0, $"{lines}\nMove this code to a higher layer, or pass it an interface. ARCHITECTURE.md lists the layers.");
     }
 }
