@@ -31,7 +31,10 @@ internal static class Patience
         var clock = Stopwatch.StartNew();
         for (var pauseMs = 1; ; pauseMs = Math.Min(2 * pauseMs, PauseMsMax))
         {
-            var value = await read();
+            var reading = read();
+            await ((Task)reading).WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (!reading.IsCompleted) throw new TimeoutException($"After {timeout.TotalSeconds:0} s, reading the value for `{expression}` has not finished.");
+            var value = await reading;
             if (condition(value)) return value;
             if (clock.Elapsed >= timeout)
                 throw new TimeoutException($"After {timeout.TotalSeconds:0} s, `{expression.Replace("() => ", "")}` is still false. Last value: {Show(value)}");

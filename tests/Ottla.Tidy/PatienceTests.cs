@@ -10,6 +10,14 @@ public sealed class PatienceTests
     }
 
     [Fact]
+    public async Task A_read_that_hangs_fails_the_wait()
+    {
+        var failure = await Assert.ThrowsAsync<TimeoutException>(
+            () => Patience.Until(() => new TaskCompletionSource<int>().Task, lag => lag == 0, "lag == 0", TimeSpan.Zero));
+        Assert.Equal("After 0 s, reading the value for `lag == 0` has not finished.", failure.Message);
+    }
+
+    [Fact]
     public async Task A_failure_names_the_condition_and_the_last_value()
     {
         var failure = await Assert.ThrowsAsync<TimeoutException>(

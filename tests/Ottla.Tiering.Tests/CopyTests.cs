@@ -51,7 +51,7 @@ public sealed class CopyTests
         await topic.Write(30);
         var localStart = await topic.WaitUntilTiered();
         await topic.MoveTo(2);
-        await Patience.Until(() => cluster.Log.Contains("earlier records are in remote storage"));
+        await Patience.Until(() => Task.FromResult(cluster.Log), log => log.Contains("earlier records are in remote storage"));
         Assert.Matches($"{Name}-0 replicates from offset \\d+: earlier records are in remote storage", cluster.Log);
         Assert.Equal(0, await topic.OffsetAt(Earliest));
         Assert.InRange(await topic.OffsetAt(EarliestLocal), localStart, 41);

@@ -108,6 +108,7 @@ internal sealed class TestCluster : IAsyncDisposable
             ["listeners"] = string.Join(',', listeners),
             ["controller.listener.names"] = "CONTROLLER",
             ["controller.quorum.voters"] = string.Join(',', _controllerPorts.Select(at => $"{at.Key}@127.0.0.1:{at.Value}")),
+            // A stall of a busy machine must not change the active controller.
             ["controller.quorum.fetch.timeout.ms"] = "10000",
             ["log.dirs"] = "/data",
             ["group.initial.rebalance.delay.ms"] = "0",

@@ -228,6 +228,8 @@ public sealed class AdminNodeTests(TestNode node) : IClassFixture<TestNode>
         files.Replace("/quick.properties", Encoding.UTF8.GetBytes("default.api.timeout.ms=6000\nrequest.timeout.ms=2000\n"));
         var run = await ToolRun.Of(files, "", "topics", "--bootstrap-server", "127.0.0.1:1", "--command-config", "/quick.properties", "--list");
         Assert.Equal(1, run.Status);
+        // If connecting takes more than a second, a notice without the cause comes first.
+        Assert.Single(run.Own.Split('\n'), line => !line.Contains("no response yet"));
         Assert.All(run.Own.Split('\n'), line => Assert.Matches("^ottla: .*127\\.0\\.0\\.1:1.*; retrying for another [0-9]+ s$", line));
     }
 

@@ -104,7 +104,7 @@ public sealed class DiagnosisTests(TestNode node) : IClassFixture<TestNode>
     };
 
     /// <summary>The client's notice that it is waiting comes at once, and no timeout ever expires, however slow the machine is.</summary>
-    private sealed class TimeWithoutTimeouts : TimeProvider
+    internal sealed class TimeWithoutTimeouts : TimeProvider
     {
         public override long GetTimestamp() => 0;
 

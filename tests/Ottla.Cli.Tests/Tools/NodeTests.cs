@@ -70,10 +70,8 @@ public sealed class NodeTests(TestNode node) : IClassFixture<TestNode>
     public async Task Running_into_the_time_out_ends_with_status_0()
     {
         await Produce("short", "only\n");
-        // The timeout includes connecting, so on a busy machine it can expire before the record arrives.
-        var run = await Ottla.Tests.Patience.Until(
-            () => node.Run("console-consumer", "--topic short --partition 0 --offset earliest --timeout-ms 1500"),
-            ended => ended.Status != 0 || ended.Out.Length > 0);
+        var run = await ToolRun.Of("console-consumer", "--bootstrap-server", node.Address, "--topic", "short", "--partition", "0",
+            "--offset", "earliest", "--timeout-ms", "6000");
         Assert.Equal((0, "only\n"), (run.Status, run.Out));
         Assert.EndsWith("Processed a total of 1 messages\n", run.Error);
     }

@@ -114,7 +114,8 @@ public sealed class OwnFeaturesTests(TestNode node) : IClassFixture<TestNode>
     private static async Task<IReadOnlyList<string>> Complete(string line) => (await ToolRun.Of("complete", line)).Lines;
 
     /// <summary>Completion proposes nothing if the cluster takes more than 1.5 s to respond.</summary>
-    private static Task<IReadOnlyList<string>> CompleteFromCluster(string line) => Patience.Until(() => Complete(line), names => names.Count > 0);
+    private static async Task<IReadOnlyList<string>> CompleteFromCluster(string line) =>
+        (await new ToolRunner { Time = new DiagnosisTests.TimeWithoutTimeouts() }.Run("complete", line).WaitAsync(Patience.Long)).Lines;
 
     private Task<ToolRun> Produce(string topic, string lines) =>
         ToolRun.Of(new MemoryFileSystem(), lines, "console-producer", "--bootstrap-server", node.Address, "--topic", topic);

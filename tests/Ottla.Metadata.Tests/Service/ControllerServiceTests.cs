@@ -183,7 +183,9 @@ public sealed class ControllerServiceTests
         var before = disk.Names().Where(name => !name.EndsWith(".part", StringComparison.Ordinal)).ToList();
         for (var i = 0; i < 30; i++) await Create(service, $"t{i}", partitions: 2);
         // the last answer does not wait for the snapshot that is due with it
-        await Patience.Until(() => Volatile.Read(ref refusals) > 0 && disk.Names().SequenceEqual(before) && disk.Clock.HasTimerIn(TimeSpan.FromMinutes(1)));
+        await Patience.Until(
+            () => Task.FromResult(new { Refusals = Volatile.Read(ref refusals), Files = disk.Names(), Retries = disk.Clock.HasTimerIn(TimeSpan.FromMinutes(1)) }),
+            seen => seen.Refusals > 0 && seen.Files.SequenceEqual(before) && seen.Retries);
         Assert.Equal(1, Volatile.Read(ref refusals));
         Assert.Equal(before, disk.Names());
         Volatile.Write(ref isFull, false);

@@ -117,9 +117,9 @@ public sealed class ControllerChannelTests
         var controllers = new ScriptedControllers((_, _, _) => null) { Down = { 2 } };
         using var channel = controllers.Channel(_active, TimeProvider.System);
         _active.Set(Seat(2));
-        // The cause is known once the first connection attempt has failed.
-        var reply = await Ottla.Tests.Patience.Until(() => Ask(channel, timeoutMs: 50), failed => failed.Why!.Contains("controller 2 is down"));
+        var reply = await Ask(channel, timeoutMs: 5_000);
         Assert.Equal(ErrorCode.RequestTimedOut, reply.Error);
+        Assert.Contains("controller 2 is down", reply.Why);
     }
 
     [Fact]
