@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Ottla.Client;
-using Ottla.Testing;
 
 namespace Ottla.Hosting.Tests;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
-using Ottla.Testing;
 
 namespace Ottla.Tiering.Tests.Processes;
 
