@@ -60,6 +60,9 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     /// <summary>Levels of the cluster's features.</summary>
     public FeatureAdmin Features => new(_calls);
 
+    /// <summary>For the projects that send requests which this class does not offer.</summary>
+    internal AdminCalls Calls => _calls;
+
     private Cluster Cluster => _calls.Cluster;
 
     /// <summary>Returns the cluster's ID, brokers and controller.</summary>

@@ -12,6 +12,14 @@ internal readonly record struct MemberIdentity(string MemberId, int Generation, 
     public static readonly MemberIdentity None = new("", -1, null);
 }
 
+/// <summary>What a copy of a group's offsets needs from an OffsetFetch response, beyond the offsets.</summary>
+internal sealed class OffsetDetails
+{
+    public Dictionary<TopicPartition, string> Metadata { get; } = [];
+
+    public List<TopicPartition> Unstable { get; } = [];
+}
+
 /// <summary>Commits a group's offsets and asks for them. Errors that may pass are thrown as such; the caller retries.</summary>
 internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
 {
@@ -22,7 +30,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
     /// <exception cref="BrokerException">A partition's commit was refused.</exception>
     public async Task Commit(
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, MemberIdentity member, CancellationToken cancellation,
-        Func<TopicPartition, Uuid?>? topicIdOf = null)
+        Func<TopicPartition, Uuid?>? topicIdOf = null, IReadOnlyDictionary<TopicPartition, string>? metadata = null)
     {
         if (offsets.Count == 0) return;
         var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
@@ -41,7 +49,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
                     PartitionIndex = o.Key.Partition,
                     CommittedOffset = o.Value.Offset.Value,
                     CommittedLeaderEpoch = o.Value.LeaderEpoch.Value,
-                    CommittedMetadata = "",
+                    CommittedMetadata = metadata?[o.Key] ?? "",
                 })],
             })],
         };
@@ -61,8 +69,10 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
 
     /// <summary>Committed offsets; partitions without one are left out.</summary>
     /// <remarks>Offsets that are pending in a transaction fail with UNSTABLE_OFFSET_COMMIT at every isolation level (KIP-447).</remarks>
+    /// <param name="details">If given, it receives the partitions with pending offsets, which then are no error.</param>
     /// <exception cref="BrokerException">The coordinator, or one partition, answered an error.</exception>
-    public async Task<Dictionary<TopicPartition, CommittedOffset>> Committed(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<Dictionary<TopicPartition, CommittedOffset>> Committed(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation, OffsetDetails? details = null)
     {
         var connection = await coordinator.Connect(cancellation).ConfigureAwait(false);
         var version = connection.VersionOf(Apis.OffsetFetch);
@@ -78,7 +88,8 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
             Check(group.ErrorCode);
             foreach (var topic in group.Topics)
             {
-                foreach (var p in topic.Partitions) Take(topic.Name, p.PartitionIndex, p.CommittedOffset, p.CommittedLeaderEpoch, p.ErrorCode);
+                foreach (var p in topic.Partitions)
+                    Take(new(topic.Name, p.PartitionIndex), p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata, p.ErrorCode);
             }
         }
         else
@@ -86,16 +97,20 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
             Check(answer.ErrorCode);
             foreach (var topic in answer.Topics)
             {
-                foreach (var p in topic.Partitions) Take(topic.Name, p.PartitionIndex, p.CommittedOffset, p.CommittedLeaderEpoch, p.ErrorCode);
+                foreach (var p in topic.Partitions)
+                    Take(new(topic.Name, p.PartitionIndex), p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata, p.ErrorCode);
             }
         }
 
         return offsets;
 
-        void Take(string topic, int partition, long offset, int epoch, ErrorCode error)
+        void Take(TopicPartition partition, long offset, int epoch, string? text, ErrorCode error)
         {
-            Check(error);
-            if (offset >= 0) offsets[new TopicPartition(topic, partition)] = new CommittedOffset(new Offset(offset), new LeaderEpoch(epoch));
+            if (details is not null && error == ErrorCode.UnstableOffsetCommit) details.Unstable.Add(partition);
+            else Check(error);
+            if (offset < 0 || error != ErrorCode.None) return;
+            offsets[partition] = new CommittedOffset(new Offset(offset), new LeaderEpoch(epoch));
+            details?.Metadata[partition] = text ?? "";
         }
     }
 
