@@ -39,6 +39,7 @@ public sealed class FolderOrderTests
         [
             "EmbeddedKafkaException.cs", "Time/", "Nodes/", "Requests/", "Setup/", "Operations/", "EmbeddedBroker.cs EmbeddedFaults.cs", "EmbeddedKafka.cs",
         ],
+        ["Ottla.Transfer"] = ["AclCopy.cs GroupOffsetCopy.cs TopicConfigCopy.cs ExportedSchema.cs", "SchemaExport.cs", "SchemaImport.cs"],
         ["Ottla.Testing.WebConsole"] = ["EmbeddedKafkaConsoleExtensions.cs"],
         ["Ottla.Extensions.Hosting"] =
         [

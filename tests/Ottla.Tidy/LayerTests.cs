@@ -29,6 +29,7 @@ public sealed class LayerTests
         ["Ottla.Client.SchemaRegistry.Avro"] = ["Ottla.Client.SchemaRegistry"],
         ["Ottla.Client.SchemaRegistry.Json"] = ["Ottla.Client.SchemaRegistry"],
         ["Ottla.Client.SchemaRegistry.Protobuf"] = ["Ottla.Client.SchemaRegistry"],
+        ["Ottla.Transfer"] = ["Ottla.Client", "Ottla.Configuration", "Ottla.Schemas"],
         ["Ottla.Balancing.Admin"] = ["Ottla.Balancing", "Ottla.Client", "Ottla.Configuration"],
         ["Ottla.Cli"] = ["Ottla.Client", "Ottla.Metadata", "Ottla.Schemas", "Ottla.Balancing.Admin", "Ottla.Tiering"],
         ["Ottla.Lab"] = ["Ottla.Cli"],

@@ -1,0 +1,49 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Schemas;
+
+namespace Ottla.Transfer;
+
+internal readonly record struct SubjectVersion(string Subject, int Version);
+
+/// <summary>One version of a subject in a schema registry.</summary>
+/// <param name="Subject">With its context.</param>
+/// <param name="Version">From 1.</param>
+/// <param name="Id">Unique within the context.</param>
+/// <param name="IsDeleted">It is soft-deleted, so records can still use its ID.</param>
+/// <param name="Content">The members of a registration request that define the schema.</param>
+internal sealed record ExportedSchema(string Subject, int Version, int Id, bool IsDeleted, JsonElement Content)
+{
+    private const string DefaultContext = ":.:";
+
+    private static readonly string[] _members = ["schemaType", "schema", "references", "metadata", "ruleSet"];
+
+    internal SubjectVersion Key => new(Subject, Version);
+
+    /// <summary>A prefix such as `:.team:`; empty for the default context.</summary>
+    internal string Context => Subject is [':', '.', ..] ? Subject[..(Subject.IndexOf(':', 1) + 1)] : "";
+
+    /// <summary>Reads an entry of `GET /schemas`. Registries differ in which default values they print.</summary>
+    public static ExportedSchema Of(JsonElement json)
+    {
+        var content = new JsonObject { ["schemaType"] = Schema.AvroFormat };
+        foreach (var name in _members)
+        {
+            if (json.TryGetProperty(name, out var value) && value.GetRawText() is not ("null" or "[]"))
+                content[name] = JsonNode.Parse(value.GetRawText());
+        }
+
+        return new(json.GetProperty("subject").ToString(), json.GetProperty("version").GetInt32(), json.GetProperty("id").GetInt32(),
+            IsDeleted: false, JsonElement.Parse(content.ToJsonString()));
+    }
+
+    public IEnumerable<SubjectVersion> References() => Content.TryGetProperty("references", out var references)
+        ? SchemaReference.ListOf(references).Select(reference => new SubjectVersion(Qualified(reference.Subject), reference.Version))
+        : [];
+
+    private string Qualified(string subject)
+    {
+        if (subject.StartsWith(DefaultContext, StringComparison.Ordinal)) return subject[DefaultContext.Length..];
+        return subject is [':', '.', ..] ? subject : Context + subject;
+    }
+}

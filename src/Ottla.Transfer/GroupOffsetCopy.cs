@@ -1,0 +1,111 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Consuming.Groups;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Transfer;
+
+/// <summary>A committed offset without its leader epoch, which has no meaning in another cluster.</summary>
+internal readonly record struct GroupOffset(TopicPartition Partition, long Offset, string Metadata);
+
+/// <summary>The stable offsets of a group, or the reason why they are unknown.</summary>
+internal sealed record GroupPosition(string Group, ErrorCode Error, IReadOnlyList<GroupOffset> Offsets);
+
+/// <summary>Reads the committed offsets of one cluster, and commits them in another.</summary>
+internal static class GroupOffsetCopy
+{
+    /// <summary>Each response lists every requested partition, so this bounds the memory.</summary>
+    private const int GroupsAtOnce = 8;
+
+    /// <summary>One commit is one batch in the offsets topic, and each offset can have 4 KiB of metadata.</summary>
+    private const int OffsetsPerCommit = 200;
+
+    /// <summary>An application that commits transactions without a pause has stable offsets only for moments.</summary>
+    private static readonly TimeSpan _unstablePause = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>Leaves out the groups that have no offset for these partitions.</summary>
+    /// <remarks>The partitions are named, because a request for all offsets does not report a first commit that is still pending.</remarks>
+    public static async Task<List<GroupPosition>> Read(AdminClient source, Func<string, bool> includes,
+        IReadOnlyCollection<TopicPartition> partitions, int timeoutMs, CancellationToken cancellation)
+    {
+        var positions = new List<GroupPosition>();
+        if (partitions.Count == 0) return positions;
+        var listed = await source.Groups.List([], [], cancellation).ConfigureAwait(false);
+        foreach (var groups in listed.Where(group => !IsShareGroup(group) && includes(group.Id)).Chunk(GroupsAtOnce))
+        {
+            var reads = groups.Select(group => ReadGroup(source, group.Id, partitions, timeoutMs, cancellation));
+            var read = await Task.WhenAll(reads).ConfigureAwait(false);
+            positions.AddRange(read.Where(position => position.Error != ErrorCode.None || position.Offsets.Count > 0));
+        }
+
+        return positions;
+    }
+
+    public static bool IsShareGroup(GroupListing group) => group.ProtocolType == "share";
+
+    public static async Task<HashSet<string>> WithMembers(AdminClient destination, CancellationToken cancellation)
+    {
+        var groups = await destination.Groups.List([], [], cancellation).ConfigureAwait(false);
+        return [.. groups.Where(group => group.State is not (GroupDescription.Empty or GroupDescription.Dead)).Select(group => group.Id)];
+    }
+
+    /// <returns>UNKNOWN_MEMBER_ID if the group has members.</returns>
+    public static async Task<ErrorCode> Commit(
+        AdminClient destination, string group, IReadOnlyCollection<GroupOffset> offsets, CancellationToken cancellation)
+    {
+        var cluster = destination.Calls.Cluster;
+        var requests = new GroupOffsets(new Coordinator(cluster, group), group);
+        try
+        {
+            foreach (var some in offsets.Chunk(OffsetsPerCommit))
+            {
+                var committed = some.ToDictionary(one => one.Partition, one => new CommittedOffset(new(one.Offset), LeaderEpoch.None));
+                var metadata = some.ToDictionary(one => one.Partition, one => one.Metadata);
+                await cluster.Retry("alterConsumerGroupOffsets", cluster.Options.ApiTimeoutMs, async token =>
+                {
+                    await requests.Commit(committed, MemberIdentity.None, token, metadata: metadata).ConfigureAwait(false);
+                    return true;
+                }, cancellation).ConfigureAwait(false);
+            }
+
+            return ErrorCode.None;
+        }
+        catch (BrokerException failure)
+        {
+            return failure.Code;
+        }
+    }
+
+    private static async Task<GroupPosition> ReadGroup(
+        AdminClient source, string group, IReadOnlyCollection<TopicPartition> partitions, int timeoutMs, CancellationToken cancellation)
+    {
+        var cluster = source.Calls.Cluster;
+        var requests = new GroupOffsets(new Coordinator(cluster, group), group);
+        var offsets = new List<GroupOffset>();
+        var pending = partitions;
+        var isUnstable = false;
+        try
+        {
+            return await cluster.Retry("listConsumerGroupOffsets", timeoutMs, ReadPending, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException failure)
+        {
+            return new(group, isUnstable && failure.Code == ErrorCode.RequestTimedOut ? ErrorCode.UnstableOffsetCommit : failure.Code, []);
+        }
+
+        // With many members, the offsets of all partitions may never be stable at the same moment.
+        async Task<GroupPosition> ReadPending(CancellationToken token)
+        {
+            while (true)
+            {
+                var details = new OffsetDetails();
+                var stable = await requests.Committed(pending, token, details).ConfigureAwait(false);
+                offsets.AddRange(stable.Select(one => new GroupOffset(one.Key, one.Value.Offset.Value, details.Metadata[one.Key])));
+                pending = details.Unstable;
+                isUnstable = pending.Count > 0;
+                if (!isUnstable) return new(group, ErrorCode.None, offsets);
+                await Task.Delay(_unstablePause, cluster.Platform.Time, token).ConfigureAwait(false);
+            }
+        }
+    }
+}

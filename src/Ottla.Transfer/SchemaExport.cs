@@ -1,0 +1,78 @@
+using System.Text.Json;
+using Ottla.Schemas.Remote;
+
+namespace Ottla.Transfer;
+
+/// <summary>The contents of a schema registry, as far as the client may read them.</summary>
+/// <param name="Versions">Of all contexts, soft-deleted ones included.</param>
+/// <param name="Configs">By subject or context. The registry's own config has an empty key.</param>
+internal sealed record SchemaExport(IReadOnlyList<ExportedSchema> Versions, IReadOnlyDictionary<string, JsonElement> Configs)
+{
+    /// <summary>Keeps a response below the client's limit for schemas of up to 160 KiB on average.</summary>
+    private const int PageSize = 200;
+
+    private const int ListingsMax = 5;
+
+    /// <exception cref="RegistryException">A request failed.</exception>
+    public static async Task<SchemaExport> Read(RegistryClient registry, CancellationToken cancellation)
+    {
+        var versions = await ReadVersions(registry, cancellation).ConfigureAwait(false);
+        var configs = new SortedDictionary<string, JsonElement>(StringComparer.Ordinal);
+        foreach (var scope in versions.SelectMany(version => new[] { version.Context, version.Subject }).Append("").Distinct())
+        {
+            if (await ReadSetting(registry, "config", scope, cancellation).ConfigureAwait(false) is { } config) configs[scope] = config;
+        }
+
+        return new(versions, configs);
+    }
+
+    public static async Task<List<ExportedSchema>> ReadVersions(RegistryClient registry, CancellationToken cancellation)
+    {
+        // Older registries do not mark deleted versions. In this order, a version that is added meanwhile is not taken for a deleted one.
+        var all = await List(registry, "deleted=true", cancellation).ConfigureAwait(false);
+        var live = (await List(registry, "deleted=false", cancellation).ConfigureAwait(false)).Select(version => version.Key).ToHashSet();
+        return all.ConvertAll(version => version with { IsDeleted = !live.Contains(version.Key) });
+    }
+
+    public static string SettingPath(string kind, string scope) => scope == "" ? $"/{kind}" : $"/{kind}/{Uri.EscapeDataString(scope)}";
+
+    /// <summary>The `config` or `mode` of a scope; null if it has none of its own.</summary>
+    public static async Task<JsonElement?> ReadSetting(RegistryClient registry, string kind, string scope, CancellationToken cancellation)
+    {
+        try
+        {
+            return await registry.Get(SettingPath(kind, scope), json => json, cancellation).ConfigureAwait(false);
+        }
+        catch (RegistryException missing) when (missing.Status == 404)
+        {
+            return null;
+        }
+    }
+
+    private static async Task<List<ExportedSchema>> List(RegistryClient registry, string filter, CancellationToken cancellation)
+    {
+        for (var attempt = 0; attempt < ListingsMax; attempt++)
+        {
+            if (await TryList(registry, filter, cancellation).ConfigureAwait(false) is { } versions) return versions;
+        }
+
+        throw new RegistryException($"The schema registry changed during each of {ListingsMax} attempts to list its schemas.");
+    }
+
+    /// <summary>Pages overlap by one entry. Null if that entry is missing, because a deletion may then have hidden another one.</summary>
+    private static async Task<List<ExportedSchema>?> TryList(RegistryClient registry, string filter, CancellationToken cancellation)
+    {
+        var versions = new List<ExportedSchema>();
+        for (var offset = 0; ; offset += PageSize - 1)
+        {
+            var page = await registry.Get($"/schemas?{filter}&offset={offset}&limit={PageSize}",
+                json => json.EnumerateArray().Select(ExportedSchema.Of).ToList(), cancellation).ConfigureAwait(false);
+            var repeated = offset == 0 ? 0 : page.FindIndex(version => version.Key == versions[^1].Key) + 1;
+            if (offset > 0 && repeated == 0) return null;
+            versions.AddRange(page.Skip(repeated));
+
+            // A registry without paging returns everything each time.
+            if (page.Count != PageSize || repeated == page.Count) return versions;
+        }
+    }
+}
