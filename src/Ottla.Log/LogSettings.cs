@@ -54,6 +54,9 @@ public sealed record LogSettings
     /// <summary>Appends may use the <see cref="DiskReserve"/>, because the node needs this log to free disk space.</summary>
     public bool UsesReserve { get; init; }
 
+    /// <summary>All batches come from another cluster, so no producer can retry one.</summary>
+    internal bool IsImporting { get; init; }
+
     /// <summary>flush.messages: records appended before the log is flushed, and before the last of them is acknowledged.</summary>
     public long FlushMessages { get; init; } = long.MaxValue;
 

@@ -16,6 +16,12 @@ public enum AppendOrigin
 
     /// <summary>From the leader: offsets and epochs stand, and are refused where they can't follow on what is there.</summary>
     Replication,
+
+    /// <summary>From another cluster, which has already checked them. They get their offsets as a producer's batches do.</summary>
+    Import,
+
+    /// <summary>The markers that abort the open transactions of a sealed import.</summary>
+    ImportAbort,
 }
 
 /// <summary>One whole batch that waits to be appended, and what became of it.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Ottla.Log.Importing;
 using Ottla.Log.Producers;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
@@ -58,6 +59,9 @@ internal static class LogAppender
             }
 
             Write(log, batches, turn);
+
+            // Imported producers matter only while their transactions are open. They must not fill the node's limit.
+            if (log.Settings.IsImporting) log.Producers.Known?.Remove(static entry => entry.ProducerId >= ImportBatches.FirstProducerId);
         }
         catch
         {
@@ -91,13 +95,14 @@ internal static class LogAppender
         ref var batch = ref batches[index];
         ref readonly var header = ref batch.Header;
         var isFollower = origin == AppendOrigin.Replication;
+        var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
         if (isFollower) batch.Error = CheckAsFollower(log, batch, turn, epoch);
-        else batch.Error = CheckAsLeader(log, batch);
+        else if (!isImport) batch.Error = CheckAsLeader(log, batch);
         if (batch.Error != ErrorCode.None) return;
 
         TransactionMarker? marker = header.IsControl && header.HasProducerId && TransactionMarker.TryRead(batch.Bytes.Span, out var end)
             ? end : null;
-        if (header.HasProducerId && !isFollower && !Admit(log, ref batch, marker, origin, turn)) return;
+        if (header.HasProducerId && !isFollower && !isImport && !Admit(log, ref batch, marker, origin, turn)) return;
 
         var baseOffset = isFollower ? header.BaseOffset.Value : turn.NextOffset;
         var lastOffset = baseOffset + header.LastOffsetDelta;

@@ -36,7 +36,7 @@ internal static class SegmentRolling
         log.Durability.FlushIfVouchedFor(log, baseOffset);
         // once more, for a flush takes the note away
         log.Durability.NoteNewNames();
-        if (log.Settings.Compact && log.Durability.RecoveryPoint < log.End) active.NoteEnd();
+        if ((log.Settings.Compact || log.Settings.IsImporting) && log.Durability.RecoveryPoint < log.End) active.NoteEnd();
         var next = new Segment(log.Context, log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None);
         try
         {

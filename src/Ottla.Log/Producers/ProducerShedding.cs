@@ -1,3 +1,5 @@
+using Ottla.Log.Importing;
+
 namespace Ottla.Log.Producers;
 
 /// <summary>Bounds the producer state of a follower, which cannot refuse batches. The caller is the log's writer.</summary>
@@ -29,7 +31,8 @@ internal static class ProducerShedding
         var oldest = evictable.OrderBy(entry => entry.LastBatch?.LastOffset ?? -1).Take(count).ToHashSet();
         if (oldest.Count < KeptMin) return false;
 
-        var highestId = Math.Max(oldest.Max(entry => entry.ProducerId), log.Producers.Fence?.HighestId ?? -1);
+        var mayRetry = oldest.Select(entry => entry.ProducerId).Where(id => id < ImportBatches.FirstProducerId);
+        var highestId = Math.Max(mayRetry.DefaultIfEmpty(-1).Max(), log.Producers.Fence?.HighestId ?? -1);
         log.Producers.Fence = ProducerFence.Store(log, highestId);
         log.Producers.LoadedCount = 0;
         producers.Remove(oldest.Contains);

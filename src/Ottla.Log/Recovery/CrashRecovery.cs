@@ -1,3 +1,4 @@
+using Ottla.Log.Importing;
 using Ottla.Log.Producers;
 using Ottla.Log.Segments;
 using Ottla.Log.Truncation;
@@ -114,6 +115,7 @@ internal static class CrashRecovery
             {
                 // of older messages only the last offset is known
                 if (scan.Header.Magic < BatchHeader.MagicLatest) continue;
+                if (scan.Header.BaseOffset.Value == next && ImportBatches.IsGap(scan.Header)) continue;
                 if (scan.Header.BaseOffset.Value > next || scan.Header.RecordCount <= scan.Header.LastOffsetDelta) return true;
             }
         }

@@ -1,0 +1,92 @@
+using System.Buffers.Binary;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Log.Importing;
+
+/// <summary>How batches of another cluster are stored. All of them are ordinary batches that Apache Kafka reads.</summary>
+/// <remarks>
+/// Producer IDs move to a range that no controller allocates. No producer can use those IDs, so their sequence numbers have no purpose, and
+/// the field holds the source's leader epoch instead. The epoch is thereby replicated and truncated together with its batch.
+/// </remarks>
+internal static class ImportBatches
+{
+    /// <summary>A controller that allocates 100,000 IDs a second reaches this after 89 years.</summary>
+    public const long FirstProducerId = 1L << 48;
+
+    /// <summary>Tells a gap from a batch that compaction has emptied, whose base timestamp is -1.</summary>
+    private const long BaseTimestampOfGap = 0;
+
+    /// <summary>An ID that was imported before moves up again, so it stays distinct from the IDs of the cluster in between.</summary>
+    public static long MapProducerId(long id) =>
+        id <= long.MaxValue - FirstProducerId ? id + FirstProducerId : id - (long.MaxValue / 2);
+
+    /// <summary>Rewrites the header of a source's batch in place.</summary>
+    public static void Adopt(Span<byte> batch, in BatchHeader header)
+    {
+        if (header.HasProducerId)
+            BinaryPrimitives.WriteInt64BigEndian(batch[BatchHeader.ProducerIdPosition..], MapProducerId(header.ProducerId.Value));
+        SetSourceEpoch(batch, header.PartitionLeaderEpoch);
+    }
+
+    /// <summary>The leader epoch that a stored batch had at the source; none if it is unknown.</summary>
+    public static LeaderEpoch SourceEpochOf(in BatchHeader stored) => new(Math.Max(stored.BaseSequence, 0) - 1);
+
+    /// <summary>A batch without records that occupies offsets.</summary>
+    public static byte[] Gap(int offsets, LeaderEpoch sourceEpoch)
+    {
+        Invariant.That(offsets > 0);
+        var batch = new byte[BatchHeader.Size];
+        BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(BatchHeader.LengthPosition), BatchHeader.Size - BatchHeader.OverheadBytes);
+        batch[BatchHeader.MagicPosition] = BatchHeader.MagicLatest;
+        BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(BatchHeader.LastOffsetDeltaPosition), offsets - 1);
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.BaseTimestampPosition), BaseTimestampOfGap);
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.MaxTimestampPosition), BatchHeader.NoTimestamp);
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.ProducerIdPosition), ProducerId.None.Value);
+        BinaryPrimitives.WriteInt16BigEndian(batch.AsSpan(BatchHeader.ProducerEpochPosition), BatchHeader.None);
+        SetSourceEpoch(batch, sourceEpoch);
+        return batch;
+    }
+
+    public static bool IsGap(in BatchHeader header) => header is { RecordCount: 0, BaseTimestamp: BaseTimestampOfGap };
+
+    /// <summary>Builds a batch of the records from one offset up to another. Null if there are none.</summary>
+    /// <exception cref="MalformedMessageException">The batch cannot be decoded.</exception>
+    public static byte[]? Slice(ReadOnlySpan<byte> batch, Offset from, Offset upTo)
+    {
+        using var records = BatchRecords.Open(batch);
+        var header = records.Header;
+        using var builder = new BatchBuilder(new BatchOptions
+        {
+            BaseOffset = Offset.Max(from, header.BaseOffset),
+            PartitionLeaderEpoch = header.PartitionLeaderEpoch,
+            Compression = header.Compression,
+            LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : null,
+            ProducerId = header.ProducerId,
+            ProducerEpoch = header.ProducerEpoch,
+            BaseSequence = header.BaseSequence,
+            IsTransactional = header.IsTransactional,
+            IsControl = header.IsControl,
+        });
+        var next = header.BaseOffset;
+        foreach (var record in records)
+        {
+            if (record.Offset < next || record.Offset > header.LastOffset)
+                throw new MalformedMessageException($"the batch at offset {header.BaseOffset} has a record with an invalid offset");
+            next = record.Offset + 1;
+            if (record.Offset >= from && record.Offset < upTo) builder.Append(record);
+        }
+
+        if (builder.RecordCount == 0) return null;
+        return builder.TryBuild(out var built) ? built.ToArray()
+            : throw new MalformedMessageException($"the batch at offset {header.BaseOffset} cannot be compressed again");
+    }
+
+    /// <summary>Stores the epoch plus one, because Kafka's cleaner refuses a producer's batch with a negative sequence.</summary>
+    private static void SetSourceEpoch(Span<byte> batch, LeaderEpoch epoch)
+    {
+        BinaryPrimitives.WriteInt32BigEndian(batch[BatchHeader.BaseSequencePosition..], Math.Clamp(epoch.Value, -1, int.MaxValue - 1) + 1);
+        BatchHeader.SetCrc(batch);
+    }
+}

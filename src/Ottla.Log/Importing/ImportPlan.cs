@@ -1,0 +1,129 @@
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Log.Importing;
+
+/// <summary>Turns batches of another cluster into batches that get the same offsets when they are appended at a log's end.</summary>
+/// <remarks>
+/// No I/O. Every gap becomes an empty batch. The log therefore has no holes, so crash recovery still takes a hole for lost data, and
+/// followers learn an end offset that no record reaches. The plan borrows the source's batches and rewrites their headers.
+/// After an error, further calls do nothing and the plan must not be appended.
+/// </remarks>
+/// <param name="logEnd">The end offset of the log.</param>
+internal sealed class ImportPlan(Offset logEnd)
+{
+    /// <summary>Followers accept responses of 128 MiB, in which a batch has to fit beside others.</summary>
+    public const int BatchBytesMax = 100 << 20;
+
+    /// <summary>Each 2^31 offsets take a segment, so one append creates at most 4,096 of them.</summary>
+    public const long OffsetsMax = 1L << 43;
+
+    private readonly Offset _endMax = logEnd + OffsetsMax;
+
+    public List<PendingBatch> Batches { get; } = [];
+
+    /// <summary>The end offset of the log after the append.</summary>
+    public Offset End { get; private set; } = logEnd;
+
+    public ErrorCode Error { get; private set; }
+
+    public string? Message { get; private set; }
+
+    /// <summary>Adds whole batches, without what lies below <see cref="End"/>.</summary>
+    public void Add(Memory<byte> batches)
+    {
+        var reader = new BatchReader(batches.Span, checkCrc: true);
+        var previousEnd = Offset.Zero;
+        while (Error == ErrorCode.None && reader.Next())
+        {
+            var header = reader.Header;
+            if (!Accepts(header, previousEnd)) return;
+            previousEnd = header.NextOffset;
+            if (header.NextOffset <= End) continue;
+            PadTo(header.BaseOffset, header.PartitionLeaderEpoch);
+            if (header.BaseOffset < End) AddRest(reader.Current, header);
+            else Adopt(batches[reader.CurrentPosition..reader.Position], header);
+        }
+
+        if (reader.End != BatchesEnd.Whole) Fail(ErrorCode.InvalidRecord, $"The batch at or after offset {End} is damaged ({reader.End}).");
+    }
+
+    /// <summary>Leaves the offsets up to this one without records.</summary>
+    public void PadTo(Offset offset, LeaderEpoch sourceEpoch)
+    {
+        if (offset > _endMax) FailAsTooFar(offset);
+        while (Error == ErrorCode.None && End < offset) Take(ImportBatches.Gap((int)Math.Min(offset - End, int.MaxValue), sourceEpoch));
+    }
+
+    /// <summary>Skips lost records. They may include markers, so the transactions that are open are aborted in their place.</summary>
+    public void SkipTo(Offset offset, IReadOnlyList<ActiveProducer> open, long nowMs)
+    {
+        if (offset <= End) return;
+        if (open.Count > offset - End)
+            Fail(ErrorCode.InvalidTxnState, $"The gap from offset {End} to {offset} is too small to abort {open.Count} open transactions.");
+        Abort(open, nowMs);
+        PadTo(offset, LeaderEpoch.None);
+    }
+
+    public void Abort(IReadOnlyList<ActiveProducer> open, long nowMs)
+    {
+        foreach (var producer in open)
+        {
+            Invariant.That(producer.TransactionStartOffset >= Offset.Zero);
+            Take(ControlRecord.EndTransactionMarker(
+                committed: false, producer.ProducerId, producer.ProducerEpoch, Math.Max(producer.CoordinatorEpoch, 0),
+                    nowMs, LeaderEpoch.None));
+        }
+    }
+
+    private bool Accepts(in BatchHeader header, Offset previousEnd)
+    {
+        var at = header.BaseOffset;
+        if (header.Magic < BatchHeader.MagicLatest)
+            Fail(ErrorCode.UnsupportedForMessageFormat,
+                $"The record at offset {at} has message format v{header.Magic}; only v2 can be copied.");
+        else if (at < previousEnd || header.LastOffsetDelta is < 0 or int.MaxValue || header.RecordCount < 0 || !header.HasKnownCompression)
+            Fail(ErrorCode.InvalidRecord, $"The batch at offset {at} has an invalid header, or overlaps the one before it.");
+        else if (header.SizeInBytes > BatchBytesMax)
+            Fail(ErrorCode.MessageTooLarge, $"The batch at offset {at} has {header.SizeInBytes} bytes; the limit is {BatchBytesMax}.");
+        else if (at > _endMax)
+            FailAsTooFar(at);
+        return Error == ErrorCode.None;
+    }
+
+    private void AddRest(ReadOnlySpan<byte> batch, in BatchHeader header)
+    {
+        try
+        {
+            if (ImportBatches.Slice(batch, End, header.NextOffset) is { } rest) Adopt(rest, header);
+            PadTo(header.NextOffset, header.PartitionLeaderEpoch);
+        }
+        catch (MalformedMessageException damaged)
+        {
+            Fail(ErrorCode.InvalidRecord, $"The batch at offset {header.BaseOffset} cannot be cut at offset {End}: {damaged.Message}.");
+        }
+    }
+
+    private void Adopt(Memory<byte> batch, in BatchHeader header)
+    {
+        ImportBatches.Adopt(batch.Span, header);
+        Take(batch);
+        Invariant.That(End <= header.NextOffset && End > header.BaseOffset);
+    }
+
+    private void Take(Memory<byte> batch)
+    {
+        Invariant.That(BatchHeader.TryRead(batch.Span, out var header));
+        Batches.Add(new(batch, header));
+        End += header.LastOffsetDelta + 1L;
+    }
+
+    private void FailAsTooFar(Offset offset) =>
+        Fail(ErrorCode.InvalidRequest, $"Offset {offset} is more than {OffsetsMax} beyond the end of the log.");
+
+    private void Fail(ErrorCode error, string message)
+    {
+        if (Error == ErrorCode.None) (Error, Message) = (error, message);
+    }
+}
