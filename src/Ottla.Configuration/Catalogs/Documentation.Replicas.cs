@@ -64,6 +64,9 @@ internal static partial class Documentation
         ottla.errors.deadletterqueue.copy.headers.enable Whether a dead letter keeps the headers of the original record.
         ottla.share.retry.backoff.ms Delay before a share group's record is delivered a second time. It doubles with each delivery; 0 disables it.
         ottla.share.retry.backoff.max.ms Maximum delay before a share group's record is delivered again.
+        ottla.import The mirror or restore that fills the topic, which is read-only until then. The tools set and remove it.
+        ottla.import.sealed Set by the tools while an import is being finished.
+        ottla.mirror.state What a mirror has recorded about the topic. It is described only on request.
         errors.deadletterqueue.group.enable Whether groups may use this topic as a dead letter queue.
         confluent.key.schema.validation Whether the broker rejects keys without the ID of a schema in the subject TOPIC-key.
         confluent.value.schema.validation Whether the broker rejects values without the ID of a schema in the subject TOPIC-value.

@@ -138,6 +138,7 @@ public static class Obeyed
         min.insync.replicas unclean.leader.election.enable file.delete.delay.ms
         leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable
         remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.copy.lag.ms remote.copy.lag.bytes
+        ottla.import ottla.import.sealed ottla.mirror.state
         local.retention.ms local.retention.bytes
         confluent.key.schema.validation confluent.value.schema.validation
         confluent.key.subject.name.strategy confluent.value.subject.name.strategy

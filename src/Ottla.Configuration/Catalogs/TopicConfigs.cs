@@ -93,6 +93,11 @@ public static class TopicConfigs
         remote.log.delete.on.disable bool     false       *              mid
         remote.storage.enable        bool     false       *              mid
 
+        # imports; ottla mirror and ottla restore set these
+        ottla.import        string   -           *              low   internal
+        ottla.import.sealed string   -           *              low   internal
+        ottla.mirror.state  string   -           *              low   internal
+
         # dead letters
         errors.deadletterqueue.group.enable bool     false       *              mid
 

@@ -20,6 +20,7 @@ public static class TopicChanges
             name => config.TopicValueOf(name, EffectiveConfig.None).ToText(),
             out var refusal);
         refusal ??= Judge(config, merged) ?? TieredTopicRules.CheckDisabling(config, current, merged);
+        refusal ??= ImportRules.Check(current, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }
 

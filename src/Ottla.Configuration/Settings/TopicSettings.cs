@@ -41,6 +41,7 @@ public sealed class TopicSettings
         MinCleanableDirtyRatio = reader.Double("min.cleanable.dirty.ratio");
         MinCompactionLagMs = reader.Long("min.compaction.lag.ms");
         MaxCompactionLagMs = reader.Long("max.compaction.lag.ms");
+        Import = new(reader.Text(ImportState.OwnerName), reader.Text(ImportState.SealedName) is not null);
         LeaderThrottledReplicas = reader.List("leader.replication.throttled.replicas");
         FollowerThrottledReplicas = reader.List("follower.replication.throttled.replicas");
         ValidatesKeySchemas = reader.Bool("confluent.key.schema.validation");
@@ -134,6 +135,8 @@ public sealed class TopicSettings
     public long MinCompactionLagMs { get; }
 
     public long MaxCompactionLagMs { get; }
+
+    internal ImportState Import { get; }
 
     public bool ValidatesKeySchemas { get; }
 

@@ -1,6 +1,7 @@
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Messages;
@@ -74,6 +75,10 @@ public sealed class ConfigControl
         // the cluster's min.insync.replicas may not go while ELR needs it, and whoever replaces the rest did not mean it
         if (image.Features.IsElrEnabled && resource == ConfigResource.DefaultBroker)
             changes.RemoveAll(change => change is { Name: MinInsyncReplicas.Name, Operation: ConfigOperation.Delete });
+
+        // A tool that does not know Ottla's own configs must not end an import or a protection by omitting them.
+        var kept = resource.Type == ConfigResourceType.Topic ? "ottla." : ImportState.MirrorPrefix;
+        changes.RemoveAll(change => change.Operation == ConfigOperation.Delete && change.Name.StartsWith(kept, StringComparison.Ordinal));
         return changes;
     }
 

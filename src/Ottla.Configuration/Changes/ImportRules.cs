@@ -1,0 +1,35 @@
+using System.Globalization;
+using Ottla.Configuration.Settings;
+
+namespace Ottla.Configuration.Changes;
+
+/// <summary>
+/// An import only moves forward: from the topic's creation, to sealed, to writable. A delayed request cannot reverse that.
+/// </summary>
+internal static class ImportRules
+{
+    public static ConfigRefusal? Check(IReadOnlyDictionary<string, string> current, IReadOnlyDictionary<string, string> next)
+    {
+        var (before, after) = (ImportState.Of(current), ImportState.Of(next));
+        if (after.IsImporting && after.Owner != before.Owner)
+            return ConfigRefusal.InvalidConfig($"{ImportState.OwnerName} can only be set when a topic is created.");
+        if (before.IsOpen && !after.IsImporting)
+        {
+            return ConfigRefusal.InvalidConfig(
+                $"{ImportState.OwnerName} cannot be removed while the import is open. Promote the mirror, or finish the restore.");
+        }
+
+        if (before.IsSealed && after.IsOpen) return ConfigRefusal.InvalidConfig("A sealed import cannot be opened again.");
+        if (after.IsSealed && !after.IsImporting) return ConfigRefusal.InvalidConfig("The topic has no import that could be sealed.");
+        var old = current.GetValueOrDefault(ImportState.MirrorStateName);
+        var wanted = next.GetValueOrDefault(ImportState.MirrorStateName);
+        if (old == wanted) return null;
+        var isNext = wanted is null ? !after.IsImporting : before.IsImporting && VersionOf(wanted) == VersionOf(old) + 1;
+        return isNext ? null
+            : ConfigRefusal.InvalidConfig($"{ImportState.MirrorStateName} is managed by the mirror, and has changed meanwhile.");
+    }
+
+    /// <summary>The version of a mirror's state, or 0.</summary>
+    public static long VersionOf(string? state) =>
+        long.TryParse(state?.Split(':', 2)[0], NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : 0;
+}
