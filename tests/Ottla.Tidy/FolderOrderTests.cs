@@ -20,6 +20,7 @@ public sealed class FolderOrderTests
             "ActiveMove.cs BalancerStatus.cs HiddenTopics.cs", "ReplicaCopies.cs InternalTopics.cs",
             "ClusterSnapshot.cs ClusterThrottles.cs MoveBatch.cs", "PlanExecutor.cs",
         ],
+        ["Ottla.Importing"] = ["ImportChunk.cs ServiceEnvelope.cs", "ImportMessages.cs", "ImportClient.cs"],
         ["Ottla.Coordination"] =
         [
             "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",
@@ -80,7 +81,7 @@ public sealed class FolderOrderTests
             "QuotaWindow.cs ByteBudget.cs SegmentFacts.cs TimestampedOffset.cs TransactionVerification.cs PendingBatch.cs",
             "Segments/SegmentFiles.cs Segments/SegmentParts.cs Tiering/IRemoteCopies.cs",
             "Checkpoints/", "Handles/", "LogSlice.cs HighWatermark.cs", "Retention/FileDeletions.cs", "LogContext.cs", "Segments/",
-            "Epochs/", "Producers/",
+            "Epochs/", "Importing/", "Producers/",
             "LogState.cs Durability/ Removals/ Reading/ReadHints.cs "
                 + "Producers/ProducerExpiry.cs Producers/ProducerFence.cs Producers/ProducerHistory.cs Producers/ProducerShedding.cs",
             "Epochs/EpochRepair.cs",
@@ -93,7 +94,7 @@ public sealed class FolderOrderTests
             "Audit/", "Security/", "Quotas/", "Net/",
             "Telemetry/", "Cluster/", "Configs/", "Storage/", "Replication/", "Fetching/", "Transactions/",
             "Shares/InFlight/", "Shares/", "Shares/State/", "Shares/DeadLettering/", "Shares/Leading/", "Shares/Sessions/",
-            "SchemaRegistry/", "Handlers/", "Access/", "Metrics/Sources/", "Wiring/", "BrokerServer.",
+            "Importing/", "SchemaRegistry/", "Handlers/", "Access/", "Metrics/Sources/", "Wiring/", "BrokerServer.",
         ],
     };
 

@@ -15,7 +15,8 @@ namespace Ottla.Broker.Access;
 internal static class AccessRules
 {
     /// <summary>Null if no rule is declared.</summary>
-    public static AccessRule? Of(ApiKey key, bool atController) => IsBetweenNodes(key, atController) ? OnCluster(Operation.ClusterAction)
+    public static AccessRule? Of(ApiKey key, bool atController) => key == ApiKey.Envelope && !atController ? ImportAccess.OfEnvelope()
+        : IsBetweenNodes(key, atController) ? OnCluster(Operation.ClusterAction)
         : TopicAccess.Of(key) ?? GroupAccess.Of(key) ?? TransactionAccess.Of(key) ?? ClusterAccess.Of(key, atController) ?? TokenAccess.Of(key)
         ?? ShareAccess.Of(key) ?? StreamsAccess.Of(key);
 

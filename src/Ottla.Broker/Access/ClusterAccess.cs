@@ -29,12 +29,14 @@ internal static class ClusterAccess
             (resource, context) => CheckConfigs(Operation.DescribeConfigs, resource.ResourceType, resource.ResourceName, context)),
         ApiKey.AlterConfigs => PerEntry(
             (AlterConfigsRequest request) => request.Resources, (AlterConfigsResponse response) => response.Responses,
-            (resource, context) => CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)),
+            (resource, context) => CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)
+                .AndReserved(resource.Configs.Select(config => config.Name), context)),
         ApiKey.IncrementalAlterConfigs => PerEntry(
             (IncrementalAlterConfigsRequest request) => request.Resources, (IncrementalAlterConfigsResponse response) => response.Responses,
             (resource, context) => atController && resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger
                 ? context.Check(Operation.ClusterAction, ResourceType.Cluster)
-                : CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)),
+                : CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)
+                    .AndReserved(resource.Configs.Select(config => config.Name), context)),
         _ => null,
     };
 

@@ -36,7 +36,8 @@ internal static class TopicAccess
             (topic, context) => context.Check(Operation.Alter, ResourceType.Topic, topic.Name)),
         ApiKey.CreateTopics => PerEntry(
             (CreateTopicsRequest request) => request.Topics, (CreateTopicsResponse response) => response.Topics,
-            (topic, context) => CreateTopics.IsAuthorized(topic.Name, context) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed)
+            (topic, context) => (CreateTopics.IsAuthorized(topic.Name, context) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed)
+                .AndReserved(topic.Configs.Select(config => config.Name), context))
             .Filtered<CreateTopicsResponse>(HideConfigs),
         ApiKey.DeleteTopics => DeleteTopics(),
         _ => null,

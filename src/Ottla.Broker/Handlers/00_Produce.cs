@@ -280,6 +280,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
         var policy = hosted!.Policy;
         if (TopicNames.IsInternal(hosted.Name))
             return Refused(ErrorCode.InvalidTopicException, $"{hosted.Name} is an internal topic: clients may not write to it");
+        if (policy.Import.IsImporting) return Refused(ErrorCode.PolicyViolation, policy.Import.WhyReadOnly(hosted.Name));
         prepared = PreparedBatch.From(produced.Records.Memory, policy, time.GetUtcNow().ToUnixTimeMilliseconds());
         if (!prepared.Verdict.IsValid) return Refused(prepared.Verdict, partition);
         return prepared.Pending.Header.IsTransactional && transactionalId is null ? Refused(ErrorCode.TransactionalIdAuthorizationFailed) : null;

@@ -213,6 +213,7 @@ internal sealed class Partition : IRangeOwner
         {
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
+            if (!Topic.Policy.Accepts(origin)) return PartitionAppend.Refused(ErrorCode.PolicyViolation);
             if (wantsAllReplicas && Leader.IsUnderMinIsr) return Refuse(batches, ErrorCode.NotEnoughReplicas);
             if (logEnd is { } expected && expected != log.LogEndOffset) return PartitionAppend.Refused(ErrorCode.OffsetOutOfRange);
             _refused?.Mark(batches, _context.NowMs);
@@ -341,7 +342,7 @@ internal sealed class Partition : IRangeOwner
         foreach (ref readonly var batch in batches)
         {
             if (batch.Error == ErrorCode.None && !batch.IsDuplicate)
-                Topic.Traffic.Appended(batch.Bytes.Length, batch.Header.LastOffsetDelta + 1);
+                Topic.Traffic.Appended(batch.Bytes.Length, batch.Header.RecordCount);
         }
     }
 

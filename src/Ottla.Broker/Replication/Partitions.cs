@@ -149,7 +149,11 @@ internal sealed partial class Partitions(
     /// <summary>One image may bring a smaller ISR and another `min.insync.replicas`: until both hold, the higher minimum decides what is committed.</summary>
     private void ObeyIfStricter(string name, MetadataImage image)
     {
-        if (Find(name) is { } topic && policies.For(name, image) is var policy && policy.MinInsyncReplicas > topic.Policy.MinInsyncReplicas) topic.Obey(policy);
+        if (Find(name) is not { } topic) return;
+        var policy = policies.For(name, image);
+
+        // A new leader must not import what the previous one has sealed.
+        if (policy.MinInsyncReplicas > topic.Policy.MinInsyncReplicas || policy.Import != topic.Policy.Import) topic.Obey(policy);
     }
 
     private void Apply(TopicDelta change, MetadataImage image)

@@ -1,4 +1,5 @@
 using Ottla.Configuration.Settings;
+using Ottla.Log;
 using Ottla.Protocol.Batches;
 
 namespace Ottla.Broker.Replication;
@@ -42,6 +43,7 @@ internal sealed class TopicPolicy
         (ValidatesKeySchemas, ValidatesValueSchemas) = (settings.ValidatesKeySchemas, settings.ValidatesValueSchemas);
         (KeySubjects, ValueSubjects) = (settings.KeySubjects, settings.ValueSubjects);
         IsCompactedOnly = settings.IsCompacted && !settings.IsDeleted;
+        Import = settings.Import;
         Log = new Ottla.Log.LogSettings
         {
             SegmentBytes = settings.SegmentBytes,
@@ -49,8 +51,11 @@ internal sealed class TopicPolicy
             SegmentJitterMs = settings.SegmentJitterMs,
             SegmentIndexBytes = settings.SegmentIndexBytes,
             IndexIntervalBytes = settings.IndexIntervalBytes,
-            RetentionMs = settings.RetentionMs,
-            RetentionBytes = settings.RetentionBytes,
+
+            // An import sets the log start offset itself.
+            IsImporting = Import.IsImporting,
+            RetentionMs = Import.IsImporting ? -1 : settings.RetentionMs,
+            RetentionBytes = Import.IsImporting ? -1 : settings.RetentionBytes,
             IsTiered = hasRemoteStorage && settings.IsTiered,
             IsCopyDisabled = settings.IsRemoteCopyDisabled,
             DeletesRemoteOnDisable = settings.DeletesRemoteOnDisable,
@@ -110,4 +115,14 @@ internal sealed class TopicPolicy
     public bool ValidatesSchemas => ValidatesKeySchemas || ValidatesValueSchemas;
 
     public Ottla.Log.LogSettings Log { get; }
+
+    public ImportState Import { get; }
+
+    /// <summary>During an import nothing else may take an offset, and afterwards nothing may be imported.</summary>
+    public bool Accepts(AppendOrigin origin) => origin switch
+    {
+        AppendOrigin.Import => Import.IsOpen,
+        AppendOrigin.ImportAbort => Import.IsSealed,
+        _ => !Import.IsImporting,
+    };
 }

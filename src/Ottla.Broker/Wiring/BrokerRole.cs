@@ -40,12 +40,14 @@ internal sealed class BrokerRole
         // last: it reports to the controller that an image is applied
         Add(new ClusterFeature(node, link));
 
-        // these two APIs span features
+        // these APIs span features
         var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry);
         Endpoints = AccessRules.Guard(AuditedEndpoint.Wrap(
         [
             .. _features.SelectMany(feature => feature.Endpoints()),
             Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
+            Serve.With<EnvelopeRequest, EnvelopeResponse, BrokerEnvelope>(
+                new(Registry.Service, new(Replication.Finder, Replication.StoreLogStarts, node.Host.Time))),
             Serve.With<FindCoordinatorRequest, FindCoordinatorResponse, FindCoordinator>(
                 new(node.Cluster, groups.Coordinator, transactions.Coordinator, Topics.Creation)),
         ], node.Security.Audit, node.Cluster, node.Host.Time), node.Security.Authorizer is not null, atController: false);

@@ -1,10 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
-using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
 using Ottla.Broker.SchemaRegistry;
 using Ottla.Configuration.Settings;
-using Ottla.Protocol.Messages;
 using Ottla.Registry;
 using Ottla.Registry.Serving;
 using Ottla.Runtime.Capacity;
@@ -66,8 +64,6 @@ internal sealed partial class RegistryFeature(NodeParts node, ReplicationFeature
     }
 
     public void Begin() => _listener?.Begin();
-
-    public override IEnumerable<Endpoint> Endpoints() => [Serve.With<EnvelopeRequest, EnvelopeResponse, RegistryEnvelope>(new(Service))];
 
     public override Task ReleaseRequests() => _listener?.Stop() ?? Task.CompletedTask;
 

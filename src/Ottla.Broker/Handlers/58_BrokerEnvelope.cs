@@ -1,19 +1,22 @@
+using Ottla.Broker.Importing;
 using Ottla.Broker.Net;
+using Ottla.Importing;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
-using Ottla.Protocol.Wire;
 using Ottla.Registry;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>Envelope, key 58, version 0, on a broker's listener: a message from the schema registry of another broker.</summary>
+/// <summary>Envelope, key 58, version 0, on a broker's listener: an import, or a message from another broker's schema registry.</summary>
 /// <remarks>Kafka's brokers do not serve this key, so ApiVersions does not list it, and any other content closes the connection.</remarks>
-internal sealed class RegistryEnvelope(Func<RegistryService> registry) : IHandler<EnvelopeRequest, EnvelopeResponse>
+internal sealed class BrokerEnvelope(Func<RegistryService> registry, ImportService imports) : IHandler<EnvelopeRequest, EnvelopeResponse>
 {
     public static VersionRange Versions => new(0, 0);
 
     public async ValueTask<EnvelopeResponse?> Handle(EnvelopeRequest request, RequestContext context)
     {
+        if (ServiceEnvelope.Import.Carries(request))
+            return new() { ResponseData = await imports.Serve(request.RequestData, context).ConfigureAwait(false) };
         context.IsOfNode = true;
         return new() { ResponseData = await registry().ServePeer(request.RequestData, context.Ending).ConfigureAwait(false) };
     }

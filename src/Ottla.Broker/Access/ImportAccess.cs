@@ -1,0 +1,20 @@
+using Ottla.Broker.Net;
+using Ottla.Configuration.Settings;
+using Ottla.Importing;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
+
+namespace Ottla.Broker.Access;
+
+/// <summary>Imports bypass the validation of records, and mirrors make brokers open connections. Both need Alter on the cluster.</summary>
+internal static class ImportAccess
+{
+    /// <summary>The rule for an Envelope on a broker's listener.</summary>
+    public static AccessRule OfEnvelope() => Rules.Whole<EnvelopeRequest>((request, context) =>
+        context.Check(ServiceEnvelope.Import.Carries(request) ? Operation.Alter : Operation.ClusterAction, ResourceType.Cluster));
+
+    /// <summary>Adds that condition to the result of another check, if one of the configs belongs to an import or a mirror.</summary>
+    public static ErrorCode AndReserved(this ErrorCode error, IEnumerable<string> configs, RequestContext context) =>
+        error == ErrorCode.None && configs.Any(ImportState.IsReserved) ? context.Check(Operation.Alter, ResourceType.Cluster) : error;
+}

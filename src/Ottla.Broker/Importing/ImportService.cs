@@ -1,0 +1,50 @@
+using Ottla.Broker.Net;
+using Ottla.Broker.Replication;
+using Ottla.Importing;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Importing;
+
+/// <summary>Serves an <see cref="ImportClient"/>. It responds when the result would survive the loss of this leader. Any thread.</summary>
+internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>> storeLogStarts, TimeProvider time)
+{
+    public async Task<byte[]> Serve(ReadOnlyMemory<byte> message, RequestContext context)
+    {
+        // Checksums and writes of several megabytes would delay the other sockets of the polling thread.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var request = ImportRequest.Read(message);
+        using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.Ending);
+        var results = await Task.WhenAll(request.Chunks.Select(chunk => Run(request, chunk, deadline))).ConfigureAwait(false);
+        if (request.Chunks.Any(chunk => chunk.Start > Offset.Zero))
+        {
+            var stored = await deadline.Within(storeLogStarts()).ConfigureAwait(false);
+            if (stored != ErrorCode.None) Array.Fill(results, new(stored));
+        }
+
+        return ImportResult.Write(results);
+    }
+
+    private async Task<ImportResult> Run(ImportRequest request, ImportChunk chunk, CommitDeadline deadline)
+    {
+        var (topic, number) = chunk.Partition;
+        if (finder.Find(topic, number) is not { } partition) return new(finder.WhyNot(topic, number));
+        await partition.Stalls.LeaveThreadIfSlow().ConfigureAwait(false);
+        var import = new PartitionImport(partition, request.Owner, time);
+        var result = request.Step == ImportStep.Append
+            ? import.Append(chunk, LeaderEpoch.None, out var committed)
+            : import.Close(aborts: request.Step == ImportStep.Abort, out committed);
+        if (result.Error != ErrorCode.None) return result;
+        var error = await deadline.Within(committed).ConfigureAwait(false);
+
+        // A repeated request appends nothing, but what the first one appended may not be replicated yet.
+        if (error == ErrorCode.None) error = await deadline.Within(partition.Leader.WhenCommitted(import.Epoch)).ConfigureAwait(false);
+
+        // A follower may still have batches of an earlier leader beyond this log's end. It truncates them before it fetches again.
+        if (error == ErrorCode.None && request.Step != ImportStep.Append)
+            error = await deadline.Within(partition.Leader.Checks.Confirm(import.Epoch)).ConfigureAwait(false);
+        if (error == ErrorCode.None && chunk.Start > Offset.Zero)
+            error = await deadline.Within(import.MoveStart(chunk.Start)).ConfigureAwait(false);
+        if (error != ErrorCode.None) return new(error);
+        return result with { Position = result.Position with { Start = Offset.Max(result.Position.Start, chunk.Start) } };
+    }
+}

@@ -1,0 +1,92 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Replication;
+using Ottla.Importing;
+using Ottla.Log;
+using Ottla.Log.Importing;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Importing;
+
+/// <summary>Imports batches into a partition that this broker leads. Mirrors and restores both write through it.</summary>
+/// <remarks>
+/// Any thread. It is valid for one leader epoch. A plan is made outside the writer lock, and is appended only if the log still ends where
+/// the plan begins, so two importers cannot shift each other's offsets.
+/// </remarks>
+internal sealed class PartitionImport(Partition partition, string owner, TimeProvider time)
+{
+    public LeaderEpoch Epoch { get; } = partition.LeaderEpoch;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Appends to the leader's log, and rewrites the chunk's memory. The result is not committed yet.</summary>
+    /// <param name="chunk">What to append.</param>
+    /// <param name="sourceEpoch">The source's leader epoch at <see cref="ImportChunk.End"/>.</param>
+    /// <param name="committed">Completes when the batches are replicated, and flushed if the topic requires that.</param>
+    public ImportResult Append(ImportChunk chunk, LeaderEpoch sourceEpoch, out Task<ErrorCode> committed)
+    {
+        committed = OffsetWaits.Passed;
+        if (Refusal(out var end) is { } refusal) return refusal;
+        if (end < chunk.From)
+            return new(ErrorCode.OffsetOutOfRange,
+                $"The log ends at offset {end}, although {chunk.From} had been imported. Run the command again.");
+        var plan = new ImportPlan(end);
+        var first = Offset.Max(chunk.Start, chunk.LostUpTo);
+        if (first > end) plan.SkipTo(first, OpenTransactions(), NowMs);
+        plan.Add(MemoryMarshal.AsMemory(chunk.Batches));
+        plan.PadTo(chunk.End, sourceEpoch);
+        return Write(plan, end, AppendOrigin.Import, out committed);
+    }
+
+    /// <summary>Confirms that this leader has applied the seal, and aborts the open transactions if asked to.</summary>
+    public ImportResult Close(bool aborts, out Task<ErrorCode> committed)
+    {
+        committed = OffsetWaits.Passed;
+        if (partition.Topic.Policy.Import.IsOpen) return new(ErrorCode.LeaderNotAvailable, "The leader has not applied the seal yet.");
+
+        // This takes the writer lock, so an append that began before the seal has ended when the end offset is read.
+        var open = OpenTransactions();
+        if (Refusal(out var end) is { } refusal) return refusal;
+        var plan = new ImportPlan(end);
+        if (aborts) plan.Abort(open, NowMs);
+        var result = Write(plan, end, AppendOrigin.ImportAbort, out committed);
+        return result with { Position = result.Position with { AbortedTransactions = plan.Batches.Count } };
+    }
+
+    /// <summary>Moves the log start offset, at most to the high watermark. Completes when every live replica has followed.</summary>
+    public Task<ErrorCode> MoveStart(Offset start)
+    {
+        var error = partition.Leader.DeleteRecords(Offset.Min(start, partition.HighWatermark.Value).Value, out _, out var everywhere);
+        return error == ErrorCode.None ? everywhere : Task.FromResult(error);
+    }
+
+    private ActiveProducer[] OpenTransactions() =>
+        [.. partition.ActiveProducers().Where(producer => producer.TransactionStartOffset >= Offset.Zero)];
+
+    private ImportResult? Refusal(out Offset end)
+    {
+        end = partition.Log?.LogEndOffset ?? Offset.None;
+        var error = partition.CheckLeader(Epoch);
+        if (error != ErrorCode.None) return new(error);
+        if (end == Offset.None) return new(ErrorCode.KafkaStorageError);
+        return partition.Topic.Policy.Import.Owner == owner ? null
+            : new(ErrorCode.PolicyViolation, $"The topic is not being imported by {owner}.");
+    }
+
+    private ImportResult Write(ImportPlan plan, Offset logEnd, AppendOrigin origin, out Task<ErrorCode> committed)
+    {
+        committed = OffsetWaits.Passed;
+        if (plan.Error != ErrorCode.None) return new(plan.Error, plan.Message);
+        var batches = CollectionsMarshal.AsSpan(plan.Batches);
+        if (!batches.IsEmpty)
+        {
+            (var error, committed) = partition.Append(batches, wantsAllReplicas: true, origin, Epoch, logEnd);
+            if (error == ErrorCode.OffsetOutOfRange) return new(ErrorCode.LeaderNotAvailable, "Another request has appended meanwhile.");
+            if (error == ErrorCode.PolicyViolation) return new(error, "The import was sealed, and accepts no more records.");
+            if (error != ErrorCode.None) return new(error);
+            if (batches[^1].Error != ErrorCode.None) return new(batches[^1].Error);
+            Invariant.That(batches[^1].BaseOffset + batches[^1].Header.LastOffsetDelta + 1 == plan.End);
+        }
+
+        return new(ErrorCode.None, Position: new(partition.Log?.LogStartOffset ?? Offset.Zero, plan.End, 0));
+    }
+}

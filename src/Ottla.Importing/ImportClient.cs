@@ -1,0 +1,190 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Configuration.Settings;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Importing;
+
+/// <summary>Fills new topics with batches that keep their offsets, and then makes the topics writable.</summary>
+/// <remarks>
+/// Thread-safe. Every call can be repeated, and succeeds only when its effect is below the high watermark. Retriable errors are retried
+/// until the admin client's timeout. Any other failure is a <see cref="BrokerException"/> that names the partition.
+/// </remarks>
+/// <param name="admin">A client of the destination, with Alter on the cluster.</param>
+/// <param name="owner">Identifies the import. A topic accepts batches only from the owner with which it was created.</param>
+internal sealed class ImportClient(AdminClient admin, string owner)
+{
+    /// <summary>Keeps a change below the controller's limit of 10,000 records.</summary>
+    private const int TopicsPerChange = 2_000;
+
+    private const int ClosedProbesMax = 2;
+
+    private Cluster Cluster => admin.Calls.Cluster;
+
+    /// <summary>Fails unless every live broker can import. It writes nothing.</summary>
+    public Task CheckBrokers(CancellationToken cancellation)
+    {
+        Dictionary<int, int> closed = [];
+        return Cluster.Retry("checkBrokers", Cluster.Options.ApiTimeoutMs, Attempt, cancellation);
+
+        async Task<bool> Attempt(CancellationToken token)
+        {
+            var metadata = await Cluster.Refresh([], autoCreate: false, token).ConfigureAwait(false);
+            foreach (var id in metadata.Brokers.Keys.Order())
+            {
+                var broker = await Cluster.Node(id, Purpose.Data, token).ConfigureAwait(false);
+                try
+                {
+                    await Send(broker, ImportStep.Append, [], token).ConfigureAwait(false);
+                }
+                catch (BrokerException failure) when (ServiceEnvelope.WasClosed(failure))
+                {
+                    closed[id] = closed.GetValueOrDefault(id) + 1;
+                    if (closed[id] < ClosedProbesMax) throw;
+                    throw new BrokerException(ErrorCode.UnsupportedVersion, $"Broker {id} runs Apache Kafka or an older Ottla, "
+                        + "which cannot store records at given offsets. Every broker of the destination must run this version of Ottla.");
+                }
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>The topic as it must be created.</summary>
+    public NewTopic Importing(NewTopic topic) =>
+        topic with { Configs = new Dictionary<string, string?>(topic.Configs) { [ImportState.OwnerName] = owner } };
+
+    /// <summary>The states of those topics that exist.</summary>
+    public async Task<Dictionary<string, ImportState>> States(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    {
+        Dictionary<string, ImportState> states = [];
+        string[] names = [ImportState.OwnerName, ImportState.SealedName];
+        foreach (var topic in await admin.DescribeConfigs([.. topics.Select(ResourceOf)], names, cancellation).ConfigureAwait(false))
+        {
+            if (topic.Error == ErrorCode.UnknownTopicOrPartition) continue;
+            BrokerException.ThrowIf(topic.Error, $"Topic {topic.Resource.Name}: {topic.Message ?? topic.Error.ProtocolName()}");
+            states[topic.Resource.Name] = ImportState.Of(topic.Entries.ToDictionary(entry => entry.Name, entry => entry.Value ?? ""));
+        }
+
+        return states;
+    }
+
+    /// <summary>Appends at most one chunk to each partition.</summary>
+    public Task<Dictionary<TopicPartition, ImportPosition>> Append(
+        IReadOnlyCollection<ImportChunk> chunks, CancellationToken cancellation) =>
+        Run(ImportStep.Append, chunks, cancellation);
+
+    /// <summary>Where an interrupted import continues.</summary>
+    public Task<Dictionary<TopicPartition, ImportPosition>> Positions(
+        IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
+        Run(ImportStep.Append, partitions.Select(EmptyChunk), cancellation);
+
+    /// <summary>Refuses all further batches, and returns the final positions. The topics stay read-only.</summary>
+    public Task<Dictionary<TopicPartition, ImportPosition>> Seal(IReadOnlyCollection<string> topics, CancellationToken cancellation) =>
+        SealAnd(ImportStep.ConfirmSeal, topics, cancellation);
+
+    /// <summary>Seals the topics, aborts their open transactions and makes them writable. Writable topics are skipped.</summary>
+    public async Task<Dictionary<TopicPartition, ImportPosition>> Finish(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    {
+        var positions = await SealAnd(ImportStep.Abort, topics, cancellation).ConfigureAwait(false);
+        ConfigChange[] removal = [new(ImportState.OwnerName, ConfigOperation.Delete, null),
+            new(ImportState.SealedName, ConfigOperation.Delete, null)];
+        await Alter(positions.Keys.Select(partition => partition.Topic).Distinct(), removal, cancellation).ConfigureAwait(false);
+        return positions;
+    }
+
+    private static ConfigResource ResourceOf(string topic) => new(ConfigResourceType.Topic, topic);
+
+    private static ImportChunk EmptyChunk(TopicPartition partition) => new(partition, Offset.Zero, default);
+
+    private async Task<Dictionary<TopicPartition, ImportPosition>> SealAnd(
+        ImportStep step, IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    {
+        var states = await States(topics, cancellation).ConfigureAwait(false);
+        foreach (var topic in topics)
+        {
+            if (!states.TryGetValue(topic, out var state))
+                throw new BrokerException(ErrorCode.UnknownTopicOrPartition, $"The topic {topic} does not exist.");
+            if (state.IsImporting && state.Owner != owner)
+                throw new BrokerException(ErrorCode.PolicyViolation, $"The topic {topic} belongs to another import ({state.Owner}).");
+        }
+
+        string[] own = [.. topics.Where(topic => states[topic].IsImporting)];
+        await Alter(own, [new(ImportState.SealedName, ConfigOperation.Set, "true")], cancellation).ConfigureAwait(false);
+        var metadata = await Cluster.Retry("import", Cluster.Options.ApiTimeoutMs, token =>
+            Refresh(own, token), cancellation).ConfigureAwait(false);
+        var chunks = from topic in own from partition in metadata.Topic(topic)!.Partitions select EmptyChunk(new(topic, partition.Index));
+        return await Run(step, chunks, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<ClusterMetadata> Refresh(string[] topics, CancellationToken cancellation)
+    {
+        var metadata = await Cluster.Refresh(topics, autoCreate: false, cancellation).ConfigureAwait(false);
+        if (Array.Find(topics, topic => metadata.Topic(topic) is null) is not { } missing) return metadata;
+        var error = metadata.Topics.GetValueOrDefault(missing)?.Error ?? ErrorCode.UnknownTopicOrPartition;
+        throw new BrokerException(error, $"Topic {missing}: {error.ProtocolName()}");
+    }
+
+    private async Task Alter(IEnumerable<string> topics, IReadOnlyList<ConfigChange> changes, CancellationToken cancellation)
+    {
+        foreach (var some in topics.Chunk(TopicsPerChange))
+        {
+            await Cluster.Retry("import", Cluster.Options.ApiTimeoutMs, async token =>
+            {
+                var results = await admin.AlterConfigs(some.ToDictionary(ResourceOf, _ => changes), cancellation: token)
+                    .ConfigureAwait(false);
+                foreach (var (topic, error, message) in results)
+                    BrokerException.ThrowIf(error, $"Topic {topic}: {message ?? error.ProtocolName()}");
+                return true;
+            }, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Unlike other admin calls, it waits for a topic that the brokers do not know yet, because it was just created.</summary>
+    private Task<Dictionary<TopicPartition, ImportPosition>> Run(
+        ImportStep step, IEnumerable<ImportChunk> chunks, CancellationToken cancellation)
+    {
+        var pending = chunks.ToDictionary(chunk => chunk.Partition);
+        Dictionary<TopicPartition, ImportPosition> positions = [];
+        var needsMetadata = pending.Keys.Any(partition => Cluster.Metadata.Partition(partition) is not { HasLeader: true });
+        return Cluster.Retry("import", Cluster.Options.ApiTimeoutMs, Attempt, cancellation);
+
+        async Task<Dictionary<TopicPartition, ImportPosition>> Attempt(CancellationToken token)
+        {
+            if (needsMetadata)
+                await Refresh([.. pending.Keys.Select(partition => partition.Topic).Distinct()], token).ConfigureAwait(false);
+            needsMetadata = true;
+            var results = await LeaderCalls.Once<ImportPosition>(Cluster, Cluster.Metadata, pending.Keys, ToLeader, token)
+                .ConfigureAwait(false);
+            foreach (var done in results.Where(result => result.Error == ErrorCode.None))
+            {
+                positions[done.Partition] = done.Value;
+                pending.Remove(done.Partition);
+            }
+
+            if (pending.Count == 0) return positions;
+            var (partition, error, _, message) = results.Where(result => result.Error != ErrorCode.None)
+                .MinBy(result => IsRetried(result.Error));
+            var code = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
+            throw new BrokerException(code, $"Partition {partition}: {message ?? error.ProtocolName()}");
+        }
+
+        async Task<IEnumerable<PartitionResult<ImportPosition>>> ToLeader(
+            Connection leader, IReadOnlyList<TopicPartition> led, ClusterMetadata metadata, CancellationToken token)
+        {
+            var results = await Send(leader, step, [.. led.Select(partition => pending[partition])], token).ConfigureAwait(false);
+            return led.Zip(results, (partition, result) =>
+                new PartitionResult<ImportPosition>(partition, result.Error, result.Position, result.Message));
+        }
+    }
+
+    private static bool IsRetried(ErrorCode error) => error.IsRetriable() || error == ErrorCode.BrokerNotAvailable;
+
+    private async Task<List<ImportResult>> Send(Connection broker, ImportStep step, ImportChunk[] chunks, CancellationToken cancellation)
+    {
+        using var request = new ImportRequest(step, owner, Cluster.Options.RequestTimeoutMs / 2, chunks).Write();
+        return ImportResult.Read(await ServiceEnvelope.Import.Send(broker, request.WrittenMemory, cancellation).ConfigureAwait(false));
+    }
+}

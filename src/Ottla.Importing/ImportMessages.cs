@@ -1,0 +1,100 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Importing;
+
+internal enum ImportStep : sbyte
+{
+    Append,
+
+    /// <summary>Succeeds once the leader has applied the seal, and no in-sync replica has more than its log.</summary>
+    ConfirmSeal,
+
+    /// <summary>Confirms the seal and aborts the open transactions.</summary>
+    Abort,
+}
+
+/// <summary>One step of an import, for partitions that one broker leads. A request that was read borrows its frame.</summary>
+internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutMs, IReadOnlyList<ImportChunk> Chunks)
+{
+    private const int ChunkBytesMin = 38;
+
+    /// <exception cref="MalformedMessageException">The bytes are no request.</exception>
+    public static ImportRequest Read(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new MessageReader(bytes);
+        var step = (ImportStep)reader.ReadInt8();
+        if (step is < ImportStep.Append or > ImportStep.Abort) throw new MalformedMessageException($"an unknown import step {step}");
+        var owner = reader.ReadString(flexible: true);
+        var timeoutMs = reader.ReadInt32();
+        List<ImportChunk> chunks = [];
+        for (var left = reader.ReadArrayLength(flexible: true, ChunkBytesMin); left > 0; left--)
+        {
+            var partition = new TopicPartition(reader.ReadString(flexible: true), reader.ReadInt32());
+            chunks.Add(new(partition, new(reader.ReadInt64()), reader.ReadBytes(flexible: true))
+            {
+                Start = new(reader.ReadInt64()),
+                LostUpTo = new(reader.ReadInt64()),
+                End = new(reader.ReadInt64()),
+            });
+        }
+
+        return new(step, owner, timeoutMs, chunks);
+    }
+
+    /// <summary>The caller disposes the result.</summary>
+    public MessageWriter Write()
+    {
+        var writer = new MessageWriter(Chunks.Sum(chunk => chunk.Batches.Length + chunk.Partition.Topic.Length + 2 * ChunkBytesMin) + 256);
+        writer.WriteInt8((sbyte)Step);
+        writer.WriteString(Owner, flexible: true);
+        writer.WriteInt32(TimeoutMs);
+        writer.WriteArrayLength(Chunks.Count, flexible: true);
+        foreach (var chunk in Chunks)
+        {
+            writer.WriteString(chunk.Partition.Topic, flexible: true);
+            writer.WriteInt32(chunk.Partition.Partition);
+            writer.WriteInt64(chunk.From.Value);
+            writer.WriteBytes(chunk.Batches, flexible: true);
+            writer.WriteInt64(chunk.Start.Value);
+            writer.WriteInt64(chunk.LostUpTo.Value);
+            writer.WriteInt64(chunk.End.Value);
+        }
+
+        return writer;
+    }
+}
+
+/// <summary>The result for one partition. A response lists them in the order of the request's chunks.</summary>
+internal sealed record ImportResult(ErrorCode Error, string? Message = null, ImportPosition Position = default)
+{
+    /// <exception cref="MalformedMessageException">The bytes are no response.</exception>
+    public static List<ImportResult> Read(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new MessageReader(bytes);
+        List<ImportResult> results = [];
+        while (reader.Remaining > 0)
+        {
+            var error = (ErrorCode)reader.ReadInt16();
+            var message = reader.ReadNullableString(flexible: true);
+            results.Add(new(error, message, new(new(reader.ReadInt64()), new(reader.ReadInt64()), reader.ReadInt32())));
+        }
+
+        return results;
+    }
+
+    public static byte[] Write(IEnumerable<ImportResult> results)
+    {
+        using var writer = new MessageWriter();
+        foreach (var (error, message, position) in results)
+        {
+            writer.WriteError(error);
+            writer.WriteNullableString(message, flexible: true);
+            writer.WriteInt64(position.Start.Value);
+            writer.WriteInt64(position.End.Value);
+            writer.WriteInt32(position.AbortedTransactions);
+        }
+
+        return writer.WrittenSpan.ToArray();
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Tests;
+
+/// <summary>Batches as a source returns them. Each record's value is its offset.</summary>
+internal static class Batches
+{
+    public static readonly LeaderEpoch Epoch = new(40);
+
+    public static byte[] At(long offset, int count = 1, long producer = -1, bool isTransactional = false)
+    {
+        using var builder = new BatchBuilder(new BatchOptions
+        {
+            BaseOffset = new(offset),
+            PartitionLeaderEpoch = Epoch,
+            Compression = CompressionType.Gzip,
+            ProducerId = new(producer),
+            ProducerEpoch = (short)(producer < 0 ? -1 : 0),
+            BaseSequence = producer < 0 ? -1 : 0,
+            IsTransactional = isTransactional,
+        });
+        for (var at = offset; at < offset + count; at++)
+        {
+            var text = new NullableBytes(Encoding.UTF8.GetBytes($"{at}"));
+            builder.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), text, text);
+        }
+
+        return builder.Build().ToArray();
+    }
+
+    public static byte[] Marker(long offset, long producer, bool commits)
+    {
+        var marker = ControlRecord.EndTransactionMarker(commits, new(producer), 0, 0, 0, Epoch);
+        BatchHeader.SetBaseOffset(marker, new(offset));
+        return marker;
+    }
+}

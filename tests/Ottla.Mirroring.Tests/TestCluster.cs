@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Client.Connections;
+using Ottla.Client.Settings;
+using Ottla.Network;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Platform;
+using Ottla.Security.Jaas;
+using Ottla.Testing;
+
+namespace Ottla.Mirroring.Tests;
+
+/// <summary>An embedded cluster with a low-level admin client, and the lines of its log.</summary>
+internal sealed class TestCluster(EmbeddedKafka kafka, ConcurrentQueue<string> log) : IAsyncDisposable
+{
+    public static readonly NetworkPlatform Platform = new(new OsTransport(), TimeProvider.System, new Random(1));
+
+    public EmbeddedKafka Kafka => kafka;
+
+    public IEnumerable<string> Log => log;
+
+    public AdminClient Admin => field ??= Connect();
+
+    public static async Task<TestCluster> Start(int brokers = 1, Action<EmbeddedKafkaOptions>? configure = null)
+    {
+        var log = new ConcurrentQueue<string>();
+        var options = new EmbeddedKafkaOptions { Brokers = brokers, Timeout = Patience.Long,
+            Output = log.Enqueue, OutputLevel = LogLevel.Debug };
+        configure?.Invoke(options);
+        return new(await EmbeddedKafka.StartAsync(options), log);
+    }
+
+    public static void WithAcls(EmbeddedKafkaOptions options)
+    {
+        options.Security = EmbeddedSecurity.SaslPlaintext;
+        options.EnforceAcls = true;
+        options.Users["alice"] = "secret-of-alice";
+    }
+
+    /// <summary>With the names of Kafka's Java client.</summary>
+    public Dictionary<string, string> Properties(string user = "admin")
+    {
+        var properties = kafka.GetClientConfig(user);
+        if (properties.Remove("sasl.username") && properties.Remove("sasl.password", out var password))
+            properties["sasl.jaas.config"] = JaasModule.Format(JaasModule.Plain, ("username", user), ("password", password));
+        return properties;
+    }
+
+    public AdminClient Connect(string user = "admin", string clientId = "test", int timeoutMs = 60_000) =>
+        new(ClientOptions.From(new ClientSettings(Properties(user))) with { ClientId = clientId, ApiTimeoutMs = timeoutMs },
+            Platform);
+
+    /// <summary>The committed records, as OFFSET=VALUE.</summary>
+    public async Task<string> Read(string topic) =>
+        string.Join(' ', (await kafka.ReadAllAsync(topic)).Select(record => $"{record.Offset}={record.Value}"));
+
+    /// <summary>The start and end offsets, as START-END.</summary>
+    public async Task<string> Range(string topic, int partition = 0)
+    {
+        return $"{await Find(-2)}-{await Find(-1)}";
+
+        async Task<Offset> Find(long time) =>
+            (await Admin.ListOffsets(new Dictionary<TopicPartition, long> { [new(topic, partition)] = time })).Single().Value.Offset;
+    }
+
+    public async Task<Result> Configure(string topic, string name, string? value, AdminClient? client = null)
+    {
+        var change = new ConfigChange(name, value is null ? ConfigOperation.Delete : ConfigOperation.Set, value);
+        var resource = new ConfigResource(topic == "" ? ConfigResourceType.Broker : ConfigResourceType.Topic, topic);
+        return (await (client ?? Admin)
+            .AlterConfigs(new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [resource] = [change] }))[0];
+    }
+
+    public async Task<string?> Config(string topic, string name) =>
+        (await Admin.DescribeConfigs([new(ConfigResourceType.Topic, topic)], [name]))[0].Entries.SingleOrDefault()?.Value;
+
+    /// <summary>Produces a batch as it is, with its producer ID and sequence. Returns its offset.</summary>
+    public Task<long> Produce(string topic, byte[] batch) =>
+        LeaderCalls.Single<long>(Admin.Calls.Cluster, "produce", new(topic, 0), async (leader, led, _, token) =>
+        {
+            var request = new ProduceRequest { Acks = -1, TimeoutMs = 20_000 };
+            request.TopicData.Add(new() { Name = topic, PartitionData = [new() { Records = new(batch) }] });
+            var result = (await leader.Ask(Apis.ProduceAnnounced, request, token)).Responses[0].PartitionResponses[0];
+            return [new(led[0], result.ErrorCode, result.BaseOffset, result.ErrorMessage)];
+        }, default);
+
+    public Task Allow(AclResourceType type, string name, AclOperation operation, string user = "alice") =>
+        Admin.Acls.Create([new(new(type, name, AclPatternType.Literal), new($"User:{user}", "*", operation, AclPermission.Allow))]);
+
+    public ValueTask DisposeAsync()
+    {
+        Admin.Dispose();
+        return kafka.DisposeAsync();
+    }
+}
