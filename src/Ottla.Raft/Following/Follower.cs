@@ -35,6 +35,21 @@ internal sealed class Follower(QuorumCore core, VoterReports reports)
         if (!core.LeaderIsGone && core.HasFetched) reports.Poll();
     }
 
+    /// <summary>A voter asks for pre-votes, which a majority must grant. An observer asks another node for the leader.</summary>
+    public void LeaderSilent(LeaderEpoch epoch)
+    {
+        if (epoch != core.Epoch || core.Role != QuorumRole.Follower) return;
+        if (core.IsVoter)
+        {
+            core.ConfirmedDead(core.Leader);
+            return;
+        }
+
+        if (core.Snapshot is not null || core.Sent.Fetch is not { } fetch || !IsFromLeader(fetch)) return;
+        core.Sent.DropFetch(long.MaxValue);
+        core.FetchFailures = 1;
+    }
+
     public void PollFetch()
     {
         // a voter's fetch says what it holds for good; the leader counts it as soon as a controller is made a voter, which that one hears later

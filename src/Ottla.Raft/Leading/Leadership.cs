@@ -46,6 +46,15 @@ internal sealed class Leadership(QuorumCore core, VoterChanges changes)
         changes.Poll();
     }
 
+    /// <summary>Resigns if the other voters that are fetching can elect a leader without this node.</summary>
+    public void ResignIfReplaceable()
+    {
+        if (core.State is not { } leader) return;
+        var since = Math.Max(0, core.Now - core.Settings.FetchTimeoutMs);
+        var fetching = leader.Replicas.Count(replica => leader.IsVoter(replica) && replica.LastFetchMs >= since);
+        if (fetching > core.Voters.Count / 2) core.Resign();
+    }
+
     /// <summary>Says to those who may not know it that this node leads: until they say that they heard, and when they do not fetch.</summary>
     private void BeginEpochs(LeaderState leader)
     {

@@ -117,6 +117,8 @@ public sealed class QuorumNode
             case QuorumInput.SnapshotLoaded loaded: _follower.SnapshotLoaded(loaded); break;
             case QuorumInput.SnapshotRefused refused: _follower.SnapshotRefused(refused.Snapshot); break;
             case QuorumInput.ConfirmedDead dead: _core.ConfirmedDead(dead.Node); break;
+            case QuorumInput.LeaderSilent silent: _follower.LeaderSilent(silent.Epoch); break;
+            case QuorumInput.DiskDegraded: _leadership.ResignIfReplaceable(); break;
             case QuorumInput.Stopped: _core.Stop(); break;
             default: throw new InvariantException($"The quorum does not know {input.GetType()}");
         }

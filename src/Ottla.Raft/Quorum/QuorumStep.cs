@@ -56,6 +56,12 @@ public abstract record QuorumInput
     /// <summary>The process of a node is dead: nobody listens where it listened, as far as this node has found out by itself.</summary>
     public sealed record ConfirmedDead(BrokerId Node) : QuorumInput;
 
+    /// <summary>The leader of this epoch does not respond to this node. It is repeated while that lasts.</summary>
+    public sealed record LeaderSilent(LeaderEpoch Epoch) : QuorumInput;
+
+    /// <summary>This node's disk is too slow for a leader.</summary>
+    public sealed record DiskDegraded : QuorumInput;
+
     /// <summary>The node is to end; a leader gives its office away first. <see cref="QuorumOutput.Finished"/> follows.</summary>
     public sealed record Stopped : QuorumInput;
 }
