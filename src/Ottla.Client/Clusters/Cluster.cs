@@ -39,6 +39,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     private readonly long _madeAt = platform.Time.GetTimestamp();
     private long _refreshedAt;
     private long? _failingSince;
+    private SilentBrokers? _silentBrokers;
     private bool _disposed;
 
     /// <summary>Counts what goes to the nodes and comes from them; null where nobody would ask, as in most tools.</summary>
@@ -128,6 +129,36 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         }
     }
 
+    /// <summary>Refreshes the known topics from one broker, without waiting for other refreshes. Later ones use that broker too.</summary>
+    /// <exception cref="BrokerException">It cannot be reached.</exception>
+    public async Task<ClusterMetadata> RefreshFrom(BrokerNode node, CancellationToken cancellation)
+    {
+        var link = Link(node.Id, node.Address, Purpose.Control);
+        var connection = await Open(link, cancellation).ConfigureAwait(false);
+        await AskBroker(connection, [.. _metadata.Topics.Keys.Order(StringComparer.Ordinal)], false, cancellation).ConfigureAwait(false);
+        _last = link;
+        return _metadata;
+    }
+
+    public List<KeyValuePair<(int Node, Purpose Purpose), NodeLink>> Links()
+    {
+        lock (_lock) return [.. _links];
+    }
+
+    /// <summary>Closes links. Their requests fail with a retriable error, and the next request gets a new link.</summary>
+    public void Disconnect(Func<NodeLink, bool> isClosed)
+    {
+        List<NodeLink> links;
+        lock (_lock)
+        {
+            links = [.. _links.Values.Concat(_bootstrap.Values).Where(isClosed)];
+            foreach (var (key, _) in _links.Where(entry => links.Contains(entry.Value))) _links.Remove(key);
+            foreach (var (key, _) in _bootstrap.Where(entry => links.Contains(entry.Value))) _bootstrap.Remove(key);
+        }
+
+        foreach (var link in links) link.Dispose();
+    }
+
     private async Task AskBroker(Connection connection, IReadOnlyCollection<string>? topics, bool autoCreate, CancellationToken cancellation)
     {
         var request = new MetadataRequest { AllowAutoTopicCreation = autoCreate,
@@ -151,16 +182,8 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     {
         _failingSince = null;
         _last = null;
-        NodeLink[] links;
-        lock (_lock)
-        {
-            links = [.. _links.Values, .. _bootstrap.Values];
-            _links.Clear();
-            _bootstrap.Clear();
-            _metadata = _metadata with { Brokers = ClusterMetadata.Empty.Brokers };
-        }
-
-        foreach (var link in links) link.Dispose();
+        lock (_lock) _metadata = _metadata with { Brokers = ClusterMetadata.Empty.Brokers };
+        Disconnect(static _ => true);
     }
 
     /// <summary>Takes over what a broker that leads a partition no more said of the new leader (KIP-951).</summary>
@@ -229,6 +252,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         lock (_lock)
         {
             _disposed = true;
+            _silentBrokers?.Dispose();
             links = [.. _links.Values, .. _bootstrap.Values];
         }
 
@@ -260,6 +284,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
+            if (purpose != Purpose.Control && _metadata.Brokers.Count > 1) _silentBrokers ??= new(this);
             if (_links.TryGetValue((id, purpose), out var link) && link.Address == address) return link;
             link?.Dispose();
             return _links[(id, purpose)] = new NodeLink(address, LinkOptionsOf(id, purpose), Platform);

@@ -64,6 +64,15 @@ public sealed class Connection : IDisposable
 
     public bool IsOpen => Volatile.Read(ref _broken) is null;
 
+    /// <summary>The timestamp at which the oldest request without a response times out; null if there is none.</summary>
+    internal long? OldestDeadline
+    {
+        get
+        {
+            lock (_gate) return _waiting is [var oldest, ..] ? oldest.Deadline : null;
+        }
+    }
+
     /// <summary>When the peer's TLS certificate expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpiry { get; }
 

@@ -27,6 +27,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     private volatile bool _isAccepted;
     private int _failures;
     private long _failedAt;
+    private long _openingSince;
     private int _connectTimeoutMs;
 
     public NodeLink(NodeAddress address, LinkOptions options, NetworkPlatform platform)
@@ -39,6 +40,12 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
 
     /// <summary>An open connection exists.</summary>
     public bool IsOpen => Volatile.Read(ref _connection) is { IsOpen: true };
+
+    /// <summary>The timestamp from which the node owes a response; null if nothing is awaited.</summary>
+    /// <remarks>A timeout beyond <see cref="LinkOptions.RequestTimeoutMs"/> is time that the request asked the node to wait.</remarks>
+    public long? ResponseDueAt => Volatile.Read(ref _opening) is not null
+        ? Volatile.Read(ref _openingSince)
+        : Volatile.Read(ref _connection)?.OldestDeadline - (long)(_options.RequestTimeoutMs / 1000.0 * _platform.Time.TimestampFrequency);
 
     /// <summary>
     /// A connection ended, and not because this link was disposed. Raised on the thread that found out, which must not be held up; an idle
@@ -75,6 +82,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         {
             if (_closed.IsCancellationRequested) return new(new Opened(ClosedHere()));
             if (_connection is { IsOpen: true } open) return new(new Opened(open));
+            if (_opening is null) _openingSince = _platform.Time.GetTimestamp();
             opening = _opening ??= OpenNext();
         }
 
