@@ -52,6 +52,8 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             + "Set the balancer's configs on all controllers, or at run time as cluster-wide defaults."),
         new(BalancerSettings.DelayName, Text(BalancerSettings.DefaultDelayMs), "How long the set of brokers must stay the same before the balancer moves replicas."),
         new(BalancerSettings.ThrottleName, Text(BalancerSettings.DefaultBytesPerSecond), "The rate at which each broker sends or receives the replicas that the balancer moves."),
+        new(HealthSettings.EnableName, "true", "Whether slow and silent brokers are demoted before Kafka's timeouts expire. Timeouts "
+            + "that you have set still hold, unless you set this to true. Set it on all nodes, or at run time as a cluster-wide default."),
         new(AuthenticationTimeoutName, "30000", "Time that a connection has for its TLS handshake and its SASL login."),
         new(AuditSettings.EnableName, null, "Whether the node writes an audit log. Defaults to true with an authorizer or an audit file."),
         new(AuditSettings.FileName, null, "The file to which audit lines are appended. By default they go to the node's log."),
@@ -64,6 +66,8 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             kind.ConfigName, null, $"Maximum number of {kind.Noun}. Defaults to {Text(kind.DefaultMax(1 << 30))} per GiB of heap.")),
         new(LimitSettings.ProducerIdleName, Text(LimitSettings.DefaultProducerIdleMs),
             "How long a producer must be idle before a node near its limit may evict its state. Keep it well above delivery.timeout.ms."),
+        new("ottla.lab.disk.delay.file", null, "Set by ottla lab. While this file holds a number, each write of the node takes that many "
+            + "milliseconds. Do not set it in production."),
         new("ottla.log.dir", null, "Directory for the node's server.log, which is written in addition to standard output."),
         new(MetricsSettings.PartitionsMaxName, Text(new MetricsSettings().PartitionsMax), "Maximum number of partitions with per-partition metrics; 0 disables them."),
         new(MetricsSettings.GroupOffsetsMaxName, Text(new MetricsSettings().GroupOffsetsMax), "Maximum number of committed offsets (group and partition) with lag metrics; 0 "
@@ -75,7 +79,7 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
 
     /// <summary>Whether a cluster-wide dynamic config overrides it.</summary>
     internal static bool IsDynamic(string name) =>
-        name is BalancerSettings.EnableName or BalancerSettings.DelayName or BalancerSettings.ThrottleName;
+        name is BalancerSettings.EnableName or BalancerSettings.DelayName or BalancerSettings.ThrottleName or HealthSettings.EnableName;
 
     private static bool IsSslOverride(string name, string prefix) => name.StartsWith(prefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[prefix.Length..]);
 

@@ -28,7 +28,7 @@ public static class BrokerChanges
             current, changes, RefuseList, name => BrokerConfigs.Catalog[ListenerConfigs.BaseNameOf(name)].DefaultText, out var refusal);
         if (config is not null) refusal ??= RefuseReferences(changes, config);
         refusal ??= RefuseNames(merged.Keys, isClusterDefault) ?? RefuseValues(merged);
-        refusal ??= RefuseBalancer(changes, isClusterDefault);
+        refusal ??= RefuseOwn(changes, isClusterDefault);
         if (config is not null) refusal ??= RefuseJavaClasses(changes);
         if (refusal is null && isElrEnabled) refusal = RefuseMinInsyncReplicas(changes, isClusterDefault);
         if (refusal is null && config is not null)
@@ -125,13 +125,14 @@ public static class BrokerChanges
         return null;
     }
 
-    private static ConfigRefusal? RefuseBalancer(IReadOnlyList<ConfigChange> changes, bool isClusterDefault)
+    private static ConfigRefusal? RefuseOwn(IReadOnlyList<ConfigChange> changes, bool isClusterDefault)
     {
         foreach (var change in changes.Where(change => change.Operation == ConfigOperation.Set && OwnConfig.IsDynamic(change.Name)))
         {
             if (!isClusterDefault)
                 return ConfigRefusal.InvalidRequest($"{change.Name} applies to the whole cluster. Set it with --entity-default.");
-            if (BalancerSettings.Expected(change.Name, change.Value) is { } expected)
+            var isInvalidFlag = change.Name == HealthSettings.EnableName && !HealthSettings.IsValid(change.Value);
+            if ((isInvalidFlag ? HealthSettings.AllowedValues : BalancerSettings.Expected(change.Name, change.Value)) is { } expected)
                 return ConfigRefusal.InvalidRequest($"Invalid value for configuration {change.Name}: it must be {expected}.");
         }
 

@@ -39,6 +39,8 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         var registry = isBroker && listeners is not null ? LoadRegistry(listeners.All, listeners.ControllerNames, listeners.InterBrokerName) : new();
         var limits = LimitSettings.Load(config.Static, findings);
         var metrics = MetricsSettings.Load(config.Static, findings);
+        if (!HealthSettings.IsValid(config.Static[HealthSettings.EnableName]))
+            findings.Refuse(HealthSettings.EnableName, HealthSettings.AllowedValues);
         var balancer = BalancerSettings.Load(config.Static, findings);
         var console = ConsoleSettings.Load(config.Static, findings);
         if (findings.Errors.Count > 0 || listeners is null) return null;

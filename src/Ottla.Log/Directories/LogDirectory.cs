@@ -46,6 +46,7 @@ public sealed class LogDirectory
         Path = path;
         Id = id;
         (Reads, Writes) = (new(context.Time, StalledReadsMax), new(context.Time, StalledWritesMax));
+        Flushes = new(context.Time, StalledWritesMax);
         Deletions = new FileDeletions(context.Files, context.Time);
         Context = context with { Deletions = Deletions, Truncated = NoteTruncated };
     }
@@ -60,6 +61,9 @@ public sealed class LogDirectory
 
     /// <summary>Appends, including the wait for a log's writer lock and segment rolls.</summary>
     public DiskActivity Writes { get; }
+
+    /// <summary>The flushes that producers wait for (`flush.messages`).</summary>
+    internal DiskActivity Flushes { get; }
 
     public bool IsOnline => Volatile.Read(ref _cause) is null;
 

@@ -12,6 +12,12 @@ internal sealed class BrokerSessions(ControlState state)
 {
     private readonly SortedDictionary<int, Session> _sessions = [];
 
+    /// <summary>A broker that the previous controller fenced early may be alive, so no other process may take its ID yet.</summary>
+    public void BeginForDemoted()
+    {
+        foreach (var demotion in state.Demotions.InEffect) Of(state.Image.Cluster.Broker(demotion.Broker)!);
+    }
+
     /// <summary>The broker was heard of in a heartbeat.</summary>
     public void Touch(BrokerRegistration broker, long metadataOffset)
     {

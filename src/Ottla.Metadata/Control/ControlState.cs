@@ -49,6 +49,8 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
 
     public LimitControl Limits => field ??= new LimitControl(this);
 
+    public Demotions Demotions => field = (field ?? Demotions.None).In(Image);
+
     public BrokerSessions Sessions => _sessions ??= new BrokerSessions(this);
 
     /// <summary>The offset that the next decision's first record gets.</summary>

@@ -36,6 +36,8 @@ public sealed class Controller
         Controllers = new ControllerControl(_state);
         Directories = new DirectoryControl(_state, Elections);
         Heartbeats = new HeartbeatControl(_state, Elections, Directories);
+        Demotions = new DemotionControl(_state, Elections);
+        _state.Sessions.BeginForDemoted();
         Reassignments = new ReassignmentControl(_state, Partitions);
         Configs = new ConfigControl(_state);
         Periodic = new PeriodicControl(_state, Heartbeats, new(_state, Reassignments, Elections, Configs));
@@ -97,6 +99,8 @@ public sealed class Controller
 
     /// <summary>AllocateProducerIds.</summary>
     public ProducerIdControl ProducerIds { get; }
+
+    internal DemotionControl Demotions { get; }
 
     internal LimitControl Limits => _state.Limits;
 

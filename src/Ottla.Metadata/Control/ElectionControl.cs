@@ -74,6 +74,9 @@ public sealed class ElectionControl
     /// <summary>Whether a broker leads anything.</summary>
     internal bool Leads(int broker) => Partitions().Any(found => found.Partition.Leader == broker);
 
+    /// <summary>Whether a partition without a leader waits for this broker.</summary>
+    internal bool IsNeededToLead(int broker) => Partitions().Any(found => !found.Partition.HasLeader && found.Partition.ReliesOn(broker));
+
     /// <summary>Gives leaders to partitions that have none and a replica on a broker that may lead from now on.</summary>
     internal void AddElectionsFor(int broker, IReadOnlyList<Uuid> online, List<VersionedRecord> records)
     {
@@ -145,7 +148,7 @@ public sealed class ElectionControl
         ? BrokerRegistration.CanServeFrom(partition.DirectoryOf(broker), online)
         : _state.Image.Cluster.CanServe(partition, id);
 
-    private IEnumerable<(TopicImage Topic, int Number, PartitionRegistration Partition)> Partitions()
+    internal IEnumerable<(TopicImage Topic, int Number, PartitionRegistration Partition)> Partitions()
     {
         foreach (var topic in _state.Image.Topics.ById.Values)
         {

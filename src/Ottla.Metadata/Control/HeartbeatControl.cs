@@ -93,6 +93,8 @@ public sealed class HeartbeatControl
         _state.Sessions.End(broker);
         var records = new List<VersionedRecord>();
         if (!broker.Fenced) AddFencing(broker, records);
+        if (_state.Demotions.Of(id.Value) is { } demotion)
+            records.Add(DemotionControl.RecordOf(demotion with { State = DemotionState.Ended }));
         return MetadataDecision.InParts(records, Done.Instance);
     }
 
@@ -106,6 +108,7 @@ public sealed class HeartbeatControl
         {
             case Wanted.Fenced:
                 if (request.WantShutDown) return Wanted.ShutdownNow;
+                if (_state.Demotions.IsUnreachable(broker.Id) && !_elections.IsNeededToLead(broker.Id.Value)) return Wanted.Fenced;
                 return !request.WantFence && isCaughtUp ? Wanted.Unfenced : Wanted.Fenced;
             case Wanted.Unfenced:
                 if (request.WantFence) return request.WantShutDown ? Wanted.ShutdownNow : Wanted.Fenced;
@@ -144,7 +147,7 @@ public sealed class HeartbeatControl
         records.Add(Change(broker, fenced: 1, inShutdown: 0));
     }
 
-    private static VersionedRecord Change(BrokerRegistration broker, sbyte fenced, sbyte inShutdown) => new(
+    internal static VersionedRecord Change(BrokerRegistration broker, sbyte fenced, sbyte inShutdown) => new(
         new BrokerRegistrationChangeRecord
         {
             BrokerId = broker.Id.Value, BrokerEpoch = broker.Epoch.Value, Fenced = fenced, InControlledShutdown = inShutdown,

@@ -141,8 +141,14 @@ internal sealed class PartitionChange
     {
         // who is eligible has what was committed; who is in sync has what came since, too
         bool IsValid(int id) => MayLead(id) && (Isr.Length > 0 ? Isr : _eligible).Contains(id);
-        if (Election == ElectionKind.Preferred && Replicas is [var preferred, ..] && IsValid(preferred)) return (preferred, false);
+        bool IsHealthy(int id) => IsValid(id) && !_state.Demotions.Covers(_partition, id);
+        if (Election == ElectionKind.Preferred && Replicas is [var preferred, ..] && IsHealthy(preferred)) return (preferred, false);
         if (_partition.HasLeader && IsValid(_partition.Leader)) return (_partition.Leader, false);
+        foreach (var id in Replicas)
+        {
+            if (IsHealthy(id)) return (id, false);
+        }
+
         foreach (var id in Replicas)
         {
             if (IsValid(id)) return (id, false);

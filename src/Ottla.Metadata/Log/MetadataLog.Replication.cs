@@ -24,7 +24,7 @@ public sealed partial class MetadataLog
             if (WhyNotNext(header) is { } wrong) return wrong;
             var bytes = fetched.Slice(batches.CurrentPosition, header.SizeInBytes);
             PendingBatch[] pending = [new PendingBatch(MemoryMarshal.AsMemory(bytes), header)];
-            _log.AppendAsFollower(pending, header.PartitionLeaderEpoch);
+            using (Writes.Begin()) _log.AppendAsFollower(pending, header.PartitionLeaderEpoch);
             Invariant.That(pending[0].Error == ErrorCode.None && LogEndOffset == header.NextOffset);
             BytesSinceSnapshot += bytes.Length;
         }

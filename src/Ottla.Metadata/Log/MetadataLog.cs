@@ -7,6 +7,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Raft.Quorum;
 using Ottla.Raft.Voters;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 
 namespace Ottla.Metadata.Log;
@@ -39,6 +40,7 @@ public sealed partial class MetadataLog : IDisposable
         Reserve = context.Reserve ?? new(context.Files, logDirectory);
         _context = context with { Reserve = Reserve };
         _limits = limits;
+        Writes = new(context.Time, stalledMax: 1);
         Directory = Path.Combine(logDirectory, DirectoryName);
         context.Files.CreateDirectory(Directory);
         _snapshots = new SnapshotFiles(context.Files, Directory);
@@ -122,8 +124,14 @@ public sealed partial class MetadataLog : IDisposable
     }
 
     /// <summary>Replaces the quorum's state; durable on return.</summary>
-    public void SaveQuorumState(QuorumState state) =>
+    public void SaveQuorumState(QuorumState state)
+    {
+        using var timed = Writes.Begin();
         DiskReserve.Run(Reserve, isVital: true, () => _context.Files.Replace(Path.Combine(Directory, QuorumState.FileName), state.Write()));
+    }
+
+    /// <summary>Times appends, flushes and writes of the quorum state.</summary>
+    internal DiskActivity Writes { get; }
 
     /// <summary>Encodes records for the end of the log: one batch, or as many as they take where they need not hold together.</summary>
     internal EncodedRecords Encode(IReadOnlyList<VersionedRecord> records, bool isAtomic, LeaderEpoch epoch, long nowMs) =>
@@ -148,7 +156,10 @@ public sealed partial class MetadataLog : IDisposable
         Append(_encoder.EncodeVoters(voters, withLevel, LogEndOffset, epoch, nowMs), epoch);
 
     /// <summary>Makes all that was appended durable. Blocks; any thread.</summary>
-    public void Flush() => _log.Flush();
+    public void Flush()
+    {
+        using (Writes.Begin()) _log.Flush();
+    }
 
     /// <summary>Whether records enough lie behind the latest snapshot that the next one is due.</summary>
     public bool IsSnapshotDue => BytesSinceSnapshot >= _limits.RecordBytesBetweenSnapshotsMax;
@@ -194,7 +205,7 @@ public sealed partial class MetadataLog : IDisposable
     {
         Invariant.That(BatchHeader.TryRead(batch.Span, out var header));
         PendingBatch[] pending = [new PendingBatch(System.Runtime.InteropServices.MemoryMarshal.AsMemory(batch), header)];
-        _log.Append(pending, epoch, AppendOrigin.Coordinator);
+        using (Writes.Begin()) _log.Append(pending, epoch, AppendOrigin.Coordinator);
         Invariant.That(pending[0].Error == ErrorCode.None && pending[0].BaseOffset == header.BaseOffset);
         BytesSinceSnapshot += batch.Length;
         return new OffsetAndEpoch(LogEndOffset, epoch);

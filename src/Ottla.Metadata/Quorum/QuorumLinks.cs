@@ -19,8 +19,6 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
     /// <summary>Two for each of more voters and bootstrap servers than any quorum has.</summary>
     private const int CountMax = 128;
 
-    private static readonly Api<ApiVersionsRequest, ApiVersionsResponse> _apiVersions = new(4);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<(NodeAddress Address, bool IsForFetches), NodeLink> _links = [];
     private bool _isDisposed;
@@ -41,7 +39,8 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
             QuorumRequest.AddVoter add => await Send(link, NodeApis.AddRaftVoter, version => RequestsOut.ToWire(add, version), AnswersIn.From).ConfigureAwait(false),
             QuorumRequest.RemoveVoter remove => await Send(link, NodeApis.RemoveRaftVoter, _ => RequestsOut.ToWire(remove), AnswersIn.From).ConfigureAwait(false),
             QuorumRequest.AskVersions => await Send(
-                link, _apiVersions, _ => new ApiVersionsRequest { ClientSoftwareName = "ottla", ClientSoftwareVersion = "0" }, AnswersIn.From).ConfigureAwait(false),
+                link, NodeApis.ApiVersions, _ => new ApiVersionsRequest { ClientSoftwareName = "ottla", ClientSoftwareVersion = "0" },
+                AnswersIn.From).ConfigureAwait(false),
             _ => throw new InvariantException($"The quorum's links do not know {request.GetType()}"),
         };
     }

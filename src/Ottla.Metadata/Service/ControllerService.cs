@@ -11,6 +11,7 @@ using Ottla.Protocol.Wire;
 using Ottla.Raft.Messages;
 using Ottla.Raft.Quorum;
 using Ottla.Raft.Voters;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using WireRecords = Ottla.Protocol.Wire.Records;
 
@@ -199,6 +200,20 @@ public sealed class ControllerService
 
     /// <summary>This node has found out that another's process is dead: nobody listens where it listened. Any thread.</summary>
     public void ConfirmedDead(BrokerId node) => _loop.Post(() => Step(new QuorumInput.ConfirmedDead(node)));
+
+    /// <inheritdoc cref="QuorumInput.LeaderSilent"/>
+    internal void LeaderSilent(LeaderEpoch epoch) => _loop.Post(() => Step(new QuorumInput.LeaderSilent(epoch)));
+
+    /// <summary>Returns false if this node does not lead the quorum, or no other voter could take over. Any thread.</summary>
+    internal Task<bool> TryResign() => _loop.Run(() =>
+    {
+        if (_quorum.Node.Role != QuorumRole.Leader) return false;
+        Step(new QuorumInput.DiskDegraded());
+        return _quorum.Node.Role != QuorumRole.Leader;
+    });
+
+    /// <inheritdoc cref="MetadataLog.Writes"/>
+    internal DiskActivity Writes => _log.Writes;
 
     /// <summary>As a sole voter fences this node's broker; a leader hands its office over; then all is made durable and the log closed.
     /// What waits is answered first.</summary>

@@ -14,6 +14,10 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     public static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
 
     private const int BytesPerStall = 100 << 10;
+
+    /// <summary>Smaller writes are not counted, so that they do not contend for the counter.</summary>
+    private const int CountedBytesMin = 4 << 10;
+
     private const int Slots = 64;
     private const int SlotStride = 9;
 
@@ -22,6 +26,8 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private long _lastStall;
     private long _lastSlow;
     private long _slowCount;
+    private long _longestTicks = -1;
+    private long _bytes;
 
     public long SlowCount => Volatile.Read(ref _slowCount);
 
@@ -52,10 +58,34 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         return new(this, -1, now);
     }
 
+    /// <inheritdoc cref="Begin()"/>
+    public Operation Begin(long bytes)
+    {
+        if (bytes >= CountedBytesMin) Interlocked.Add(ref _bytes, bytes);
+        return Begin();
+    }
+
+    /// <summary>Returns what happened since the previous call. There can be only one caller.</summary>
+    public LatencySample TakeSample()
+    {
+        var now = time.GetTimestamp();
+        var oldest = now;
+        foreach (var started in _started)
+        {
+            if (started != 0) oldest = Math.Min(oldest, started);
+        }
+
+        var longest = Interlocked.Exchange(ref _longestTicks, -1);
+        return new(longest < 0 ? null : ToMs(longest), ToMs(now - oldest), Interlocked.Exchange(ref _bytes, 0));
+    }
+
+    private long ToMs(long ticks) => (long)time.GetElapsedTime(0, ticks).TotalMilliseconds;
+
     private void End(int slot, long started)
     {
         if (slot >= 0) Volatile.Write(ref _started[slot], 0);
         var now = time.GetTimestamp();
+        if (now - started > Volatile.Read(ref _longestTicks)) Volatile.Write(ref _longestTicks, now - started);
         if (now - started < _stallTicks) return;
         Volatile.Write(ref _lastStall, now);
         if (time.GetElapsedTime(started, now) < Slow) return;

@@ -17,6 +17,9 @@ public sealed partial class OsFileSystem : IFileSystem
 
     private const int InUsePauseMs = 10;
 
+    /// <summary>Delays every write. Null outside a lab.</summary>
+    public DiskDelay? Delay { get; init; }
+
     public IStorageFile Open(string path, OpenFor mode)
     {
         var (fileMode, access) = mode switch
@@ -25,7 +28,7 @@ public sealed partial class OsFileSystem : IFileSystem
             OpenFor.Writing => (FileMode.Open, FileAccess.ReadWrite),
             _ => (FileMode.OpenOrCreate, FileAccess.ReadWrite),
         };
-        return new OsFile(path, Guard(path, p => File.OpenHandle(p, fileMode, access, FileShare.ReadWrite | FileShare.Delete)));
+        return new OsFile(path, Guard(path, p => File.OpenHandle(p, fileMode, access, FileShare.ReadWrite | FileShare.Delete)), Delay);
     }
 
     public bool FileExists(string path) => StatusOfAnyName(path) is { IsDirectory: false };
@@ -243,7 +246,7 @@ public sealed partial class OsFileSystem : IFileSystem
 }
 
 /// <summary>A file of the operating system.</summary>
-internal sealed class OsFile(string path, SafeFileHandle handle) : IStorageFile
+internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? delay) : IStorageFile
 {
     internal SafeFileHandle Handle => handle;
 
@@ -251,9 +254,17 @@ internal sealed class OsFile(string path, SafeFileHandle handle) : IStorageFile
 
     public int Read(long position, Span<byte> buffer) => RandomAccess.Read(handle, buffer, position);
 
-    public void Write(long position, ReadOnlySpan<byte> bytes) => RandomAccess.Write(handle, bytes, position);
+    public void Write(long position, ReadOnlySpan<byte> bytes)
+    {
+        delay?.Block();
+        RandomAccess.Write(handle, bytes, position);
+    }
 
-    public void Write(long position, IReadOnlyList<ReadOnlyMemory<byte>> pieces) => RandomAccess.Write(handle, pieces, position);
+    public void Write(long position, IReadOnlyList<ReadOnlyMemory<byte>> pieces)
+    {
+        delay?.Block();
+        RandomAccess.Write(handle, pieces, position);
+    }
 
     public void SetLength(long length) => RandomAccess.SetLength(handle, length);
 

@@ -66,11 +66,12 @@ internal sealed class BalancedCluster
         ],
     })).Topics[0].ErrorCode);
 
-    public void Start(int id, string? rack = null)
+    public void Start(int id, string? rack = null, ErrorCode expected = ErrorCode.None)
     {
         var request = Brain.Registration(id, [DirectoryOf(id)]);
         (request.Rack, request.IncarnationId) = (rack, new Uuid(1, (ulong)_brain.Log.Count));
-        Assert.Equal(ErrorCode.None, _brain.Do(Controller.Brokers.RegisterBroker(request)).ErrorCode);
+        Assert.Equal(expected, _brain.Do(Controller.Brokers.RegisterBroker(request)).ErrorCode);
+        if (expected != ErrorCode.None) return;
         _running.Add(id);
         Heartbeat(id);
     }
@@ -91,9 +92,20 @@ internal sealed class BalancedCluster
         _brain.Do(Controller.Heartbeats.FenceDead(new BrokerId(id), Image.Cluster.Brokers[id].Epoch));
     }
 
+    public void Demote(int id, DemotionState state, bool shrinksIsr = true) =>
+        _brain.Do(Controller.Demotions.Apply(new(new(id), Image.Cluster.Brokers[id].Epoch, state, 1, [], "a; test"), shrinksIsr));
+
+    /// <summary>The broker sends no more heartbeats.</summary>
+    public void Freeze(int id) => _running.Remove(id);
+
+    public void ElectPreferred() => _brain.Do(Controller.Elections.ElectLeaders(new() { TopicPartitions = null }));
+
     public void Unregister(int id) => _brain.Do(Controller.Brokers.UnregisterBroker(new() { BrokerId = id }));
 
     public void Cordon(int id, bool isCordoned = true) => Heartbeat(id, isCordoned ? [DirectoryOf(id)] : []);
+
+    /// <summary>A controller that starts from the current image.</summary>
+    public Controller Successor() => new(_settings, Image, new SharedLists(), new Random(1), _nowMs);
 
     /// <summary>Another controller takes over, with nothing but the log.</summary>
     public void FailOver()

@@ -142,7 +142,10 @@ internal sealed class BalancerControl(
         var offline = view.Wanted.Where(id => !state.Image.Cluster.IsActive(id)).Select(id => (int?)id).FirstOrDefault();
         if (offline is not null && offline != _awaitedBroker) log($"The rebalance waits for broker {offline}, which is offline. Start it, or unregister it if it is gone.");
         _awaitedBroker = offline;
-        return offline is null;
+        if (offline is not null) return false;
+        var demoted = state.Demotions.InEffect.FirstOrDefault(demotion => view.Wanted.Contains(demotion.Broker.Value));
+        if (demoted is not null) Warn($"The rebalance waits for broker {demoted.Broker}, which is demoted. Repair or cordon it.", log);
+        return demoted is null;
     }
 
     private List<PartitionMove> NextBatch(BalancerView view, Action<string> log)

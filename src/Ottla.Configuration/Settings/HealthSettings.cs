@@ -1,0 +1,38 @@
+using Ottla.Configuration.Sources;
+
+namespace Ottla.Configuration.Settings;
+
+/// <summary>What the failure detector may do about nodes that are alive but slow or silent.</summary>
+/// <remarks>A timeout that the operator has set is not cut short, unless the feature is enabled explicitly.</remarks>
+internal sealed record HealthSettings(bool IsEnabled, bool FencesEarly, bool ShrinksIsrEarly, bool ReplacesQuorumLeaderEarly)
+{
+    public const string EnableName = "ottla.health.enable";
+
+    /// <summary>Starts the names of the cluster-wide configs in which the controller stores demotions.</summary>
+    public const string StatePrefix = "ottla.health.state.";
+
+    /// <summary>A read-only broker entry for tools, with one line for each demotion that the broker knows of.</summary>
+    public const string AlertsName = "ottla.health.alerts";
+
+    public const string AllowedValues = "true or false";
+
+    public static HealthSettings Disabled { get; } = new(false, false, false, false);
+
+    public static HealthSettings Enabled { get; } = new(true, true, true, true);
+
+    public static HealthSettings Of(StaticConfig file, IReadOnlyDictionary<string, string> clusterConfigs)
+    {
+        var dynamicValue = clusterConfigs.GetValueOrDefault(EnableName);
+        if (bool.TryParse(dynamicValue, out var isEnabled) || bool.TryParse(file[EnableName], out isEnabled))
+            return isEnabled ? Enabled : Disabled;
+
+        var hasSessionTimeout = file["broker.session.timeout.ms"] is not null;
+        return new(
+            IsEnabled: true,
+            FencesEarly: !hasSessionTimeout,
+            ShrinksIsrEarly: file["replica.lag.time.max.ms"] is null,
+            ReplacesQuorumLeaderEarly: !hasSessionTimeout && file["controller.quorum.fetch.timeout.ms"] is null);
+    }
+
+    public static bool IsValid(string? value) => string.IsNullOrWhiteSpace(value) || bool.TryParse(value, out _);
+}

@@ -1,0 +1,55 @@
+using System.Globalization;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Image;
+
+/// <summary>The names are stored in the metadata log.</summary>
+internal enum DemotionState
+{
+    /// <summary>Most other nodes get no response from the broker. Once it is fenced, its heartbeats do not unfence it.</summary>
+    Unreachable,
+
+    SlowDisk,
+
+    /// <summary>The fault is gone, but the broker has not been healthy for long enough.</summary>
+    Recovering,
+
+    /// <summary>It has no effect any more, and is kept only to recognize a relapse.</summary>
+    Ended,
+}
+
+/// <summary>The controller's decision that a broker should neither lead nor be waited for. A restart of the broker ends it.</summary>
+/// <param name="Count">1, plus the number of relapses.</param>
+/// <param name="Directories">The affected log directories; empty if the whole broker is affected.</param>
+/// <param name="Evidence">What was observed, for operators.</param>
+internal sealed record Demotion(
+    BrokerId Broker, BrokerEpoch Epoch, DemotionState State, int Count, IReadOnlyList<Uuid> Directories, string Evidence)
+{
+    private const int Fields = 5;
+
+    public bool IsSick => State is DemotionState.Unreachable or DemotionState.SlowDisk;
+
+    public string Alert => $"Broker {Broker} was demoted: {Evidence}.{(IsSick ? "" : " It is recovering.")}";
+
+    /// <summary>The value of its config.</summary>
+    public string Text => $"{State};{Epoch.Value};{Count};{string.Join(',', Directories)};{Evidence}";
+
+    public bool Covers(Uuid directory) => Directories.Count == 0 || Directories.Contains(directory);
+
+    /// <summary>Null if the text is invalid, because an operator can overwrite the config.</summary>
+    public static Demotion? Parse(BrokerId broker, string text)
+    {
+        if (text.Split(';', Fields) is not [var stateText, var epochText, var countText, var ids, var evidence]) return null;
+        if (!Enum.TryParse<DemotionState>(stateText, out var state) || !Enum.IsDefined(state)) return null;
+        if (!long.TryParse(epochText, CultureInfo.InvariantCulture, out var epoch)) return null;
+        if (!ushort.TryParse(countText, CultureInfo.InvariantCulture, out var count)) return null;
+        var directories = new List<Uuid>();
+        foreach (var id in ids.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (!Uuid.TryParse(id, out var directory)) return null;
+            directories.Add(directory);
+        }
+
+        return new(broker, new(epoch), state, count, directories, evidence);
+    }
+}

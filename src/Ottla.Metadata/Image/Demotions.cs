@@ -1,0 +1,66 @@
+using System.Globalization;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Image;
+
+/// <summary>The demotions in a metadata image. Immutable.</summary>
+/// <remarks>They are stored as cluster-wide broker configs, because Apache Kafka could not read a new record type.</remarks>
+internal sealed class Demotions
+{
+    private readonly IReadOnlyDictionary<string, string> _configs;
+    private readonly ClusterImage _cluster;
+    private readonly Demotion[] _inEffect;
+
+    private Demotions(MetadataImage image)
+    {
+        _configs = image.Configs.Of(ConfigResource.DefaultBroker);
+        _cluster = image.Cluster;
+        Stored = [.. _configs.Select(Parse).OfType<Demotion>().OrderBy(demotion => demotion.Broker.Value)];
+        _inEffect = [.. Stored.Where(IsInEffect)];
+    }
+
+    public static Demotions None { get; } = new(MetadataImage.Empty);
+
+    /// <summary>Also those that have ended, or belong to an earlier broker epoch.</summary>
+    public IReadOnlyList<Demotion> Stored { get; }
+
+    public IReadOnlyList<Demotion> InEffect => _inEffect;
+
+    public static string ConfigNameOf(BrokerId broker) => $"{HealthSettings.StatePrefix}{broker.Value}";
+
+    /// <summary>Returns this object if nothing that it depends on has changed.</summary>
+    public Demotions In(MetadataImage image)
+    {
+        var hasSameConfigs = ReferenceEquals(_configs, image.Configs.Of(ConfigResource.DefaultBroker));
+        return hasSameConfigs && ReferenceEquals(_cluster, image.Cluster) ? this : new(image);
+    }
+
+    /// <summary>The broker's demotion, if one is in effect.</summary>
+    public Demotion? Of(int broker)
+    {
+        foreach (var demotion in _inEffect)
+        {
+            if (demotion.Broker.Value == broker) return demotion;
+        }
+
+        return null;
+    }
+
+    public bool IsUnreachable(BrokerId broker) => Of(broker.Value)?.State == DemotionState.Unreachable;
+
+    public bool Covers(PartitionRegistration partition, int broker) => Of(broker)?.Covers(partition.DirectoryOf(broker)) == true;
+
+    /// <summary>A slow replica leaves the ISR only if this many members remain.</summary>
+    public static int IsrFloor(int minInsyncReplicas) => Math.Max(2, minInsyncReplicas);
+
+    private static Demotion? Parse(KeyValuePair<string, string> config)
+    {
+        if (!config.Key.StartsWith(HealthSettings.StatePrefix, StringComparison.Ordinal)) return null;
+        if (!int.TryParse(config.Key.AsSpan(HealthSettings.StatePrefix.Length), CultureInfo.InvariantCulture, out var id)) return null;
+        return config.Key == ConfigNameOf(new(id)) ? Demotion.Parse(new(id), config.Value) : null;
+    }
+
+    private bool IsInEffect(Demotion demotion) =>
+        demotion.State != DemotionState.Ended && _cluster.Broker(demotion.Broker)?.Epoch == demotion.Epoch;
+}

@@ -1,0 +1,15 @@
+namespace Ottla.Runtime.Files;
+
+/// <summary>How long operations took since the previous sample.</summary>
+/// <param name="CompletedMs">The longest operation that ended; null if none did.</param>
+/// <param name="PendingMs">The age of the oldest operation that is still in progress.</param>
+/// <param name="Bytes">The size of the operations that began.</param>
+public readonly record struct LatencySample(long? CompletedMs, long PendingMs, long Bytes)
+{
+    public long LongestMs => Math.Max(CompletedMs ?? 0, PendingMs);
+
+    public LatencySample Merge(LatencySample other) => new(
+        CompletedMs > other.CompletedMs ? CompletedMs : other.CompletedMs ?? CompletedMs,
+        Math.Max(PendingMs, other.PendingMs),
+        Bytes + other.Bytes);
+}

@@ -1,0 +1,85 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Tests.Control;
+
+public sealed class DemotionTests
+{
+    private readonly BalancedCluster _cluster = new(isEnabled: false);
+
+    [Theory]
+    [InlineData(new[] { 2, 3, 1 }, "3 of 3,1")]
+    [InlineData(new[] { 1, 2, 3 }, "1 of 1,3")]
+    [InlineData(new[] { 2, 3 }, "3 of 2,3")]
+    [InlineData(new[] { 2 }, "2 of 2")]
+    public void A_broker_with_a_slow_disk_gives_up_only_what_others_can_take(int[] replicas, string leaderAndIsr)
+    {
+        _cluster.CreateTopic(1, _ => replicas);
+        _cluster.Demote(2, DemotionState.SlowDisk);
+        Assert.Equal([leaderAndIsr], States());
+    }
+
+    [Fact]
+    public void A_partition_without_a_successor_keeps_its_silent_leader_until_the_session_ends()
+    {
+        _cluster.CreateTopic(2, number => number == 0 ? [2, 3] : [2, 1]);
+        _cluster.Configure("unclean.leader.election.enable", "true", ConfigResource.Topic("t"));
+        _cluster.Kill(3);
+        _cluster.Start(3);
+        _cluster.Freeze(2);
+        _cluster.Demote(2, DemotionState.Unreachable);
+        _cluster.Run(8_000, catchesUp: false);
+        Assert.Equal(["2 of 2", "1 of 1"], States());
+        Assert.False(_cluster.Image.Cluster.Brokers[2].Fenced);
+        _cluster.Run(2_000, catchesUp: false);
+        Assert.True(_cluster.Image.Cluster.Brokers[2].Fenced);
+    }
+
+    [Fact]
+    public void A_broker_that_was_fenced_early_keeps_its_session_and_is_not_unfenced_by_its_heartbeats()
+    {
+        _cluster.CreateTopic(1, _ => [2, 3, 1]);
+        _cluster.Demote(2, DemotionState.Unreachable);
+        _cluster.Start(2, expected: ErrorCode.DuplicateBrokerRegistration);
+        var second = _cluster.Successor().Brokers.RegisterBroker(Brain.Registration(2, [new Uuid(7, 2)]));
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, second.Response.ErrorCode);
+
+        _cluster.FailOver();
+        _cluster.Run(catchesUp: false);
+        Assert.True(_cluster.Image.Cluster.Brokers[2].Fenced);
+        _cluster.Demote(2, DemotionState.Recovering);
+        _cluster.Run(500, catchesUp: false);
+        Assert.False(_cluster.Image.Cluster.Brokers[2].Fenced);
+    }
+
+    [Fact]
+    public void A_demoted_replica_in_the_ISR_is_elected_only_as_the_last_one()
+    {
+        _cluster.CreateTopic(1, _ => [2, 3, 1]);
+        _cluster.Demote(2, DemotionState.SlowDisk, shrinksIsr: false);
+        _cluster.Demote(2, DemotionState.Recovering);
+        _cluster.FailOver();
+        _cluster.ElectPreferred();
+        Assert.Equal(["3 of 2,3,1"], States());
+        _cluster.Kill(3);
+        Assert.Equal(["1 of 2,1"], States());
+        _cluster.Kill(1);
+        Assert.Equal(["2 of 2"], States());
+    }
+
+    [Fact]
+    public void The_balancer_waits_for_a_demoted_broker()
+    {
+        var cluster = new BalancedCluster();
+        cluster.CreateTopic(8, number => [1 + (number % 3)]);
+        cluster.Start(4);
+        cluster.Demote(4, DemotionState.Recovering);
+        cluster.Run();
+        Assert.Equal(0, cluster.Reassignments);
+        cluster.Demote(4, DemotionState.Ended);
+        cluster.Run();
+        Assert.Equal([2, 2, 2, 2], cluster.ReplicaCounts(4));
+    }
+
+    private IEnumerable<string> States() => _cluster.Partitions.Select(found => $"{found.Leader} of {string.Join(',', found.Isr)}");
+}
