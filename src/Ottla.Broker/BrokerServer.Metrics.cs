@@ -22,6 +22,7 @@ public sealed partial class BrokerServer
         var sources = new List<IMetricSource> { new NetworkMetrics(_forClients.Concat(_forControllers), _requestMemory), new SecurityMetrics(_security) };
         sources.Add(new ProcessMetrics(_host.Transport, _host.Time, _host.OpenFilesMax, _broker is null ? null : BrokerState));
         sources.Add(new LimitMetrics(_directories.Limits));
+        sources.Add(new HealthMetrics(_member.Health));
         if (_meter is not null) sources.Add(new RequestMetrics(_meter, _host.Time));
         if (_broker is not null) sources.AddRange(_broker.MetricSources());
         if (_broker is not null) sources.Add(new InternalTopicMetrics(() => _cluster.Image, _settings.Config.Static));
@@ -45,7 +46,11 @@ public sealed partial class BrokerServer
     private string? WhyNotServing()
     {
         if (_broker is not null && _cluster.Image.Cluster.Broker(_settings.NodeId) is not { Fenced: false })
-            return $"The controller has fenced broker {_settings.NodeId}: no heartbeat within broker.session.timeout.ms.";
+        {
+            return _member.Health.Standings.Demotions.Of(_settings.NodeId.Value)?.Alert ?? _member.Health.Standings.OwnAlert
+                ?? $"The controller has fenced broker {_settings.NodeId}: no heartbeat within broker.session.timeout.ms.";
+        }
+
         return _controller.Leader.Id == BrokerId.None ? "No controller is known: the quorum has no leader, or none that this node can reach." : null;
     }
 }

@@ -65,7 +65,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _dynamic = new DynamicSettings(settings);
         var loggers = new BrokerLoggers(host.Levels);
         var local = node.IsController ? new LocalController(node.ControllerListenerNames[0], _stopping.Token) : null;
-        _member = new ClusterMember(settings, memberHost, security, _cluster.Reached, local, node.IsController ? Fence : null);
+        _member = new ClusterMember(settings, memberHost, security, _cluster, local, _controller);
         var parts = new NodeParts(settings, host, directories, _cluster, _dynamic, loggers, _controller, _member, security, _stopping.Token);
         _securityWiring = new SecurityWiring(parts);
         if (node.IsBroker) _broker = new BrokerRole(parts);
@@ -87,6 +87,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _forClients = new(address => Bind(address, _broker!.Endpoints, _broker.Quotas), log);
         _forControllers = new(address => Bind(address, controllers!, quotas: null), log);
         _dynamic.Changed += _forClients.Obey;
+        _broker?.Replication.StalledRequests.Connections = _forClients.SelectMany(listener => listener.Open);
         try
         {
             foreach (var listener in node.Listeners) (node.IsControllerListener(listener.Name) ? _forControllers : _forClients).Add(listener);
@@ -244,7 +245,6 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private async Task JoinAlone(AdvertisedAddresses addresses)
     {
         Invariant.That(_broker is not null);
-        _member.ControllerDied += _controller.ConfirmedDead;
         _controller.Subscribe(new UsageReporter(_directories.Limits));
         _controller.Subscribe(_member);
         WarnOfIgnoredConfigs();
@@ -276,7 +276,6 @@ public sealed partial class BrokerServer : IAsyncDisposable
     /// may lack topics, whose logs would be set aside.</summary>
     private async Task JoinOthers(AdvertisedAddresses addresses, CancellationToken cancellation)
     {
-        _member.ControllerDied += _controller.ConfirmedDead;
         if (_broker is null)
         {
             _controller.Subscribe(new CommittedSettings(_cluster, _dynamic));
@@ -324,9 +323,6 @@ public sealed partial class BrokerServer : IAsyncDisposable
 
     private void LeaderIs(LeaderHint leader) =>
         _member.LeaderIs(leader.Id, leader.Epoch, leader.Endpoint is { } at ? new NodeAddress(at.Host, at.Port) : null);
-
-    private async Task Fence(BrokerId id, BrokerEpoch epoch) =>
-        await _controller.Run(controller => controller.Heartbeats.FenceDead(id, epoch), Asker.Self("reporting a failed broker")).ConfigureAwait(false);
 
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message =
         "Connections are limited to {Connections}: the open file limit is {Files} (ulimit -n), and part of it is reserved for the logs")]

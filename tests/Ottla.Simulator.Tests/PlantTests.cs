@@ -78,6 +78,12 @@ public sealed class PlantTests
     [InlineData("CopyContinuesPastRemovals", 4)]
     public Task A_planted_fault_of_compaction_is_found(string plant, int first) => AssertFound(plant, first, ["--compaction"]);
 
+    [Theory]
+    [InlineData("OneWitnessDemotes", 2)]
+    [InlineData("NoProbation", 2)]
+    [InlineData("ResignedLeaderCommits", 2)]
+    public Task A_planted_fault_of_the_failure_detector_is_found(string plant, int first) => AssertFound(plant, first, ["--health"]);
+
     private static async Task AssertFound(string plant, int first, string[] options)
     {
         var run = await SimulatorProgram.Run(["--seeds", $"{first}..{first + SeedsMax - 1}", "--seconds", "20", "--plant", plant, "--until-found", .. options]);

@@ -66,6 +66,14 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task Only_sick_brokers_are_demoted_and_nothing_is_lost()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "2..10", "--seconds", "20", "--health");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(9, run.Runs.Count());
+    }
+
+    [Fact, Long]
     public async Task The_replicas_of_a_compacted_topic_agree_after_long_outages()
     {
         var run = await SimulatorProgram.Run("--seeds", "2..6", "--seconds", "20", "--compaction");

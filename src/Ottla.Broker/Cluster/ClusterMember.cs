@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster.Controllers;
 using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Cluster.Lifecycle;
-using Ottla.Broker.Cluster.Suspicions;
 using Ottla.Broker.Security;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Features;
@@ -24,8 +23,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     private readonly BrokerSettings _settings;
     private readonly BrokerHost _host;
     private readonly NetworkPlatform _platform;
-    private readonly Watchman _watchman;
-    private readonly Coroner? _coroner;
+    private readonly ControllerSearch _search;
     private readonly LocalController? _local;
     private readonly ControllerChannel _forwarded;
     private readonly PublishedMetadata _committed;
@@ -35,11 +33,12 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <param name="settings">The node's.</param>
     /// <param name="host">The world.</param>
     /// <param name="security">For connections to other nodes.</param>
-    /// <param name="reached">Completes when this broker has acted on all of the metadata log below.</param>
+    /// <param name="published">The metadata that this broker has applied.</param>
     /// <param name="local">This node's controller; null where it is a broker alone.</param>
-    /// <param name="fence">Asks this node's controller to fence that epoch of a broker; null where it is a broker alone.</param>
+    /// <param name="controller">This node's replica of the metadata log.</param>
     public ClusterMember(
-        BrokerSettings settings, BrokerHost host, NodeSecurity security, Func<Offset, Task> reached, LocalController? local, Func<BrokerId, BrokerEpoch, Task>? fence)
+        BrokerSettings settings, BrokerHost host, NodeSecurity security, PublishedMetadata published, LocalController? local,
+        ControllerService controller)
     {
         (_settings, _host, _local) = (settings, host, local);
         Incarnation = Uuid.Random(host.Random);
@@ -49,11 +48,10 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         _forwarded = Channel("forwarded requests");
         Own = Channel("requests of this broker");
         Forwarder = new Forwarder(_forwarded);
-        Remote = new RemoteController(Forwarder, Own, reached, host.Time) { IsSecured = _platform.Security is not null || security.Authorizer is not null };
-        _watchman = new Watchman(settings.NodeId, _platform, host.Fault, host.Loops) { ToBrokers = security.ToBrokers };
-        if (fence is null) return;
-        _coroner = new Coroner(settings.NodeId, fence, host.Time, host.Logs.CreateLogger(nameof(Coroner)), host.Fault, host.Loops);
-        _watchman.Found += _coroner.Found;
+        Remote = new RemoteController(Forwarder, Own, published.Reached, host.Time)
+            { IsSecured = _platform.Security is not null || security.Authorizer is not null };
+        _search = new(Active, settings.NodeId, settings.Node.ControllerListenerNames is [var listener, ..] ? listener : "");
+        Health = new(settings, host, security, controller, published, _search);
     }
 
     /// <summary>Who leads the quorum, as this node's replica of the metadata log has heard.</summary>
@@ -71,8 +69,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>This node's broker in the cluster; null before <see cref="JoinAsBroker"/>.</summary>
     public BrokerMembership? Broker { get; private set; }
 
-    /// <summary>The process of the controller that leads is dead, as this node has found out by itself; for the quorum.</summary>
-    public event Action<BrokerId>? ControllerDied;
+    public NodeHealth Health { get; }
 
     /// <summary>This run of the node, to the controller.</summary>
     public Uuid Incarnation { get; }
@@ -110,9 +107,9 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
             AsksBeforeStopping = _settings.Registration.ControlledShutdownEnable,
             DirectoryFailureTimeoutMs = _settings.Log.DirFailureTimeoutMs,
         };
-        Broker = new BrokerMembership(settings, Active, Channel("heartbeats"), _host.Time, _host.Logs.CreateLogger(nameof(BrokerMembership)), mustEnd, _host.Fault,
-            _host.Loops);
-        _watchman.FindingsChanged += Broker.Found;
+        var (channel, log) = (Channel("heartbeats", isForHeartbeats: true), _host.Logs.CreateLogger(nameof(BrokerMembership)));
+        Broker = new BrokerMembership(settings, _search.Candidate, channel, _host.Time, log, mustEnd, _host.Fault, _host.Loops);
+        Health.Attach(Broker);
         return Broker;
     }
 
@@ -131,7 +128,6 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         _enrolment = new ControllerEnrolment(self, Channel("controller registration"), image => image.Features.VersionOrMinimum.ControllersRegister, _platform,
             _host.Logs.CreateLogger(nameof(ControllerEnrolment)), _host.Fault, _host.Loops);
         _enrolment.Published(_committed.Image);
-        _watchman.Found += TellDeath;
     }
 
     /// <summary>Somebody else leads the quorum than before, or nobody does; null where its address is not known.</summary>
@@ -139,18 +135,8 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     {
         var isSelf = leader == _settings.NodeId;
         Active.Set(leader == BrokerId.None || (address is null && !isSelf) ? null : new ControllerSeat(leader, epoch, address ?? default, isSelf));
-        _coroner?.Preside(isSelf);
-        // a voter watches the leader as long as it has not found out that it is dead; a broker waits for what the voters do
-        if (_coroner is not null && leader != BrokerId.None && !isSelf && address is { } place)
-            _watchman.WatchControllers([new Target(Duty.Controller, leader, epoch.Value, place)]);
-        else
-            _watchman.WatchControllers([]);
+        Health.ControllerChanged(Active.Current);
     }
-
-    /// <summary>A heartbeat that this node's controller accepted.</summary>
-    public void Heard(BrokerHeartbeatRequest request, CancellationToken line) =>
-        _coroner?.Heard(
-            new BrokerId(request.BrokerId), new BrokerEpoch(request.BrokerEpoch), Suspicions.Findings.Read(request.UnknownTags), line);
 
     /// <summary>This broker has acted on all of an image.</summary>
     public void Applied(MetadataImage image)
@@ -166,40 +152,24 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     {
         _committed.Publish(image);
         _enrolment?.Published(image);
-        if (ReferenceEquals(old.Cluster, image.Cluster)) return;
-        var active = image.Cluster.Brokers.Values.Where(broker => !broker.Fenced).ToList();
-        _coroner?.Brokers([.. active.Select(broker => (broker.Id, broker.Epoch))]);
-        _watchman.WatchBrokers([.. active.Where(broker => broker.Id != _settings.NodeId).Select(TargetOf).OfType<Target>()]);
+        Health.MetadataCommitted(old, image);
     }
 
     public void Dispose()
     {
         Broker?.Dispose();
         _enrolment?.Dispose();
-        _watchman.Dispose();
-        _coroner?.Dispose();
+        Health.Dispose();
         _forwarded.Dispose();
         Own.Dispose();
     }
 
-    private Target? TargetOf(BrokerRegistration broker) =>
-        (broker.Endpoint(_settings.Node.InterBrokerListenerName) ?? (broker.Endpoints.Count > 0 ? broker.Endpoints[0] : null)) is { } endpoint
-            && CanConnect(endpoint)
-            ? new Target(Duty.Broker, broker.Id, broker.Epoch.Value, new NodeAddress(endpoint.Host, endpoint.Port))
-            : null;
-
-    /// <summary>A node that is only a controller has no credentials for a secured listener of brokers. The other brokers watch it.</summary>
-    private bool CanConnect(NodeEndpoint endpoint) => _watchman.ToBrokers.Security is null
-        ? endpoint.SecurityProtocol == (short)SecurityProtocol.Plaintext
-        : endpoint.Listener == _settings.Node.InterBrokerListenerName;
-
-    private void TellDeath(Target target, Finding finding)
+    private ControllerChannel Channel(string purpose, bool isForHeartbeats = false)
     {
-        if (target.Duty == Duty.Controller && finding == Finding.Refused) ControllerDied?.Invoke(target.Id);
+        var active = isForHeartbeats ? _search.Candidate : Active;
+        var log = _host.Logs.CreateLogger(nameof(ControllerChannel));
+        return new(purpose, _settings.NodeId, active, _local, [.. Controllers()], _platform, log) { FailsOverAtOnce = isForHeartbeats };
     }
-
-    private ControllerChannel Channel(string purpose) => new(
-        purpose, _settings.NodeId, Active, _local, [.. Controllers()], _platform, _host.Logs.CreateLogger(nameof(ControllerChannel)));
 
     /// <summary>As the properties name them.</summary>
     private IEnumerable<NodeAddress> Controllers()

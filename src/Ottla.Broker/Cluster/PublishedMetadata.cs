@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
@@ -11,6 +12,7 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
     private readonly Lock _gate = new();
     private readonly PriorityQueue<TaskCompletionSource, long> _waiting = new();
     private volatile MetadataImage _image = MetadataImage.Empty;
+    private LeaderUpdate? _anticipated;
 
     public string ClusterId => clusterId;
 
@@ -24,7 +26,8 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
         List<TaskCompletionSource>? reached = null;
         lock (_gate)
         {
-            _image = image;
+            if (_anticipated?.Offset <= image.Provenance.EndOffset) _anticipated = null;
+            _image = _anticipated?.ApplyTo(image) ?? image;
             while (_waiting.TryPeek(out var waiter, out var end) && end <= image.Provenance.EndOffset.Value)
             {
                 _waiting.Dequeue();
@@ -33,6 +36,17 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
         }
 
         foreach (var waiter in reached ?? []) waiter.SetResult();
+    }
+
+    /// <summary>Shows clients the new leaders of this broker's partitions until its own metadata have caught up.</summary>
+    public void Anticipate(LeaderUpdate update)
+    {
+        lock (_gate)
+        {
+            if (update.Offset <= _image.Provenance.EndOffset) return;
+            _anticipated = update;
+            _image = update.ApplyTo(_image);
+        }
     }
 
     /// <summary>Completes when all of the metadata log below is true here. Bounded by those who ask: each waits for its own request.</summary>

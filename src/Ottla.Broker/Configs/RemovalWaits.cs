@@ -25,12 +25,8 @@ internal static class RemovalWaits
     /// <summary>The entry is returned only if it is requested by name and a partition waits.</summary>
     public static IEnumerable<ConfigEntry> Describe(MetadataImage image, EffectiveConfig config, IReadOnlyCollection<string>? names)
     {
-        if (names?.Contains(CleanerStatus.WaitingName) != true) return [];
         var byBroker = Find(image, config).GroupBy(wait => wait.Broker, wait => wait.Partition).OrderBy(broker => broker.Key);
-        var text = string.Join('\n', byBroker.Select(Line));
-        if (text.Length == 0) return [];
-        return [new(
-            CleanerStatus.WaitingName, text, ConfigSource.StaticBroker, IsReadOnly: true, IsSensitive: false, ConfigType.String, [])];
+        return StatusEntry.Describe(CleanerStatus.WaitingName, byBroker.Select(Line), names);
     }
 
     private static string Line(IGrouping<int, TopicPartition> broker)

@@ -3,6 +3,7 @@ using Ottla.Broker.Configs;
 using Ottla.Broker.Net;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
 using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
@@ -18,7 +19,8 @@ namespace Ottla.Broker.Handlers;
 /// v1: synonyms and sources (KIP-226). v3: types and documentation (KIP-569). A broker answers for itself and for the cluster's defaults
 /// (the empty name), and for the levels of its own loggers.
 /// </remarks>
-internal sealed class DescribeConfigs(PublishedMetadata cluster, DynamicSettings settings, BrokerLoggers loggers, StateLimits limits)
+internal sealed class DescribeConfigs(
+    PublishedMetadata cluster, DynamicSettings settings, BrokerLoggers loggers, StateLimits limits, NodeHealth health)
     : IHandler<DescribeConfigsRequest, DescribeConfigsResponse>
 {
     public static VersionRange Versions => new(1, 4);
@@ -62,7 +64,8 @@ internal sealed class DescribeConfigs(PublishedMetadata cluster, DynamicSettings
             case ConfigResourceType.Broker:
                 if (name.Length == 0) return effective.DescribeClusterDefaults(names);
                 var waits = RemovalWaits.Describe(image, effective, names);
-                return [.. effective.DescribeBroker(names), .. LimitWarnings.Describe(limits, names), .. waits];
+                var alerts = StatusEntry.Describe(HealthSettings.AlertsName, health.Standings.Alerts, names);
+                return [.. effective.DescribeBroker(names), .. LimitWarnings.Describe(limits, names), .. waits, .. alerts];
             case ConfigResourceType.ClientMetrics:
                 return EffectiveConfig.DescribeClientMetrics(image.Configs.Of(new(type, name)), names);
             case ConfigResourceType.Group:

@@ -24,9 +24,8 @@ internal sealed class BrokerHeartbeat : IControllerApi<BrokerHeartbeatRequest, B
 
 /// <summary>BrokerHeartbeat as a controller's listener serves it: who is dead is judged by what heartbeats tell, too.</summary>
 /// <param name="controller">Decides.</param>
-/// <param name="heard">Hears of each heartbeat that was accepted, and of what is cancelled when the connection ends that it came
-/// by.</param>
-internal sealed class BrokerHeartbeatHere(ControllerLink controller, Action<BrokerHeartbeatRequest, CancellationToken> heard)
+/// <param name="health">Reads each accepted heartbeat.</param>
+internal sealed class BrokerHeartbeatHere(ControllerLink controller, NodeHealth health)
     : IHandler<BrokerHeartbeatRequest, BrokerHeartbeatResponse>
 {
     public static VersionRange Versions => BrokerHeartbeat.Versions;
@@ -37,7 +36,8 @@ internal sealed class BrokerHeartbeatHere(ControllerLink controller, Action<Brok
         var (response, refusal) = await controller.Ask<BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerHeartbeat>(
             request, context.ApiVersion, asker, ForwardedClient.Of(context), context.Ending).ConfigureAwait(false);
         context.Refusal = refusal;
-        if (response.ErrorCode == ErrorCode.None) heard(request, context.Stream?.PeerClosed ?? CancellationToken.None);
+        if (response.ErrorCode == ErrorCode.None)
+            health.HeartbeatAccepted(request, response, context.Stream?.PeerClosed ?? CancellationToken.None);
         return response;
     }
 }

@@ -25,6 +25,9 @@ namespace Ottla.Broker.Net;
 internal sealed partial class Connection(
     IByteStream stream, Endpoints endpoints, RequestContext context, ConnectionLimits limits, TimeProvider time, BadInput badInput, ILogger log)
 {
+    private readonly EarlyResponse _early = new();
+    private AnswerQueue? _answers;
+    private RequestHeader _header;
     private volatile State _state;
     private long _movedSeen = -1;
     private long _idleSince;
@@ -61,6 +64,9 @@ internal sealed partial class Connection(
     /// <summary>The API of the request at work; null where there is none.</summary>
     public ApiKey? AtWork => _state == State.AtWork ? context.ApiKey : null;
 
+    /// <inheritdoc cref="RequestContext.Request"/>
+    public IMessage? Request => context.Request;
+
     /// <summary>How long no byte has gone either way, as far as one look after the other tells; zero while a request is at work or its client is held
     /// back. For one caller.</summary>
     public TimeSpan IdleFor()
@@ -74,6 +80,24 @@ internal sealed partial class Connection(
 
     public void Close() => stream.Close();
 
+    /// <summary>Responds with an error in place of a handler that is stuck, if this request is still in progress. Any thread.</summary>
+    /// <remarks>
+    /// The handler keeps the frame until it ends, because the kernel may still be reading it. The socket is closed, so the client sends its
+    /// later requests again, and they cannot overtake this one.
+    /// </remarks>
+    public void Interrupt(IMessage request, ErrorCode error) => _early.Begin(request, async () =>
+    {
+        try
+        {
+            if (endpoints.Find(_header.ApiKey)!.Refuse(context, error) is { } refusal) Add(_answers!, _header, refusal);
+            await _answers!.Flush().ConfigureAwait(false);
+        }
+        finally
+        {
+            Close();
+        }
+    });
+
     /// <summary>The node stops, as <see cref="RequestContext.Stopping"/> says already: what is at work is answered, then the connection ends.</summary>
     public void Finish()
     {
@@ -86,6 +110,7 @@ internal sealed partial class Connection(
         using var answers = new AnswerQueue(stream, limits.Memory, context.Clock is { } clock ? clock.Failed : null);
         using var login = Security is null ? null : new Authentication(Security, stream, context, endpoints) { Slot = Slot };
         context.Frames = frames;
+        _answers = answers;
         try
         {
             if (login is not null && !await login.Begin().ConfigureAwait(false)) return;
@@ -191,11 +216,19 @@ internal sealed partial class Connection(
         IMessage? response;
         ExceptionDispatchInfo? broken = null;
         var worked = TimeSpan.Zero;
+        Task? early = null;
+        _header = header;
         try
         {
+            _early.Allow(context.Request!);
             var pending = endpoint.Run(context);
             if (begun != 0) worked = time.GetElapsedTime(begun);
-            if (!pending.IsCompleted) broken = await FlushBeside(answers).ConfigureAwait(false);
+            if (!pending.IsCompleted && (early = _early.Forbid()) is null)
+            {
+                broken = await FlushBeside(answers).ConfigureAwait(false);
+                _early.Allow(context.Request!);
+            }
+
             // also where nobody is left to be answered: the request borrows the frame until its handler has ended
             response = await pending.ConfigureAwait(false);
         }
@@ -203,6 +236,13 @@ internal sealed partial class Connection(
         {
             response = Refused(endpoint, fault);
         }
+        finally
+        {
+            early ??= _early.Forbid();
+            if (early is not null) await early.ConfigureAwait(false);
+        }
+
+        if (early is not null) throw new IOException("The request got an early response");
 
         // also who wants no answer (acks=0) is held back
         if (begun != 0 && !context.IsOfNode) context.Throttle(QuotaKind.RequestTime, context.Quotas!.Worked(context.Principal.Name, context.ClientId, worked));

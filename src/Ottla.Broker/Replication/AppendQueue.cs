@@ -54,6 +54,7 @@ internal sealed class AppendQueue
         var append = new QueuedAppend(batch, wantsAllReplicas);
         lock (_gate)
         {
+            if (TryRefuse(append)) return append;
             _waiting.Add(append);
             if (_isOwned) return append;
             _isOwned = true;
@@ -73,6 +74,19 @@ internal sealed class AppendQueue
         }
 
         append.Complete(default, default, ExceptionDispatchInfo.Capture(fault));
+    }
+
+    /// <summary>Refuses the batches whose write has not begun, if this broker no longer leads the partition.</summary>
+    public void RefuseWaiting()
+    {
+        lock (_gate) _waiting.RemoveAll(TryRefuse);
+    }
+
+    private bool TryRefuse(QueuedAppend append)
+    {
+        if (_partition.TryRefuse(new(in append.Batch)) is not { } refusal) return false;
+        append.Complete(refusal, append.Batch, fault: null);
+        return true;
     }
 
     private void Drain()

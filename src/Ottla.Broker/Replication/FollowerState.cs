@@ -24,6 +24,8 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     public int Broker => broker;
 
+    public FetchPace Pace { get; } = new();
+
     /// <summary>None until its first fetch in this leader epoch.</summary>
     public Offset LogEnd { get; private set; } = Offset.None;
 
@@ -49,6 +51,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         if (fetch.LogEnd >= leaderEnd) LastCaughtUpMs = Math.Max(LastCaughtUpMs, nowMs);
         else if (_leaderEndAtLastFetch >= Offset.Zero && fetch.LogEnd >= _leaderEndAtLastFetch)
             LastCaughtUpMs = Math.Max(LastCaughtUpMs, _lastFetchMs);
+        if (fetch.LogEnd != LogEnd) Pace.Progressed(isStillBehind: fetch.LogEnd < leaderEnd, nowMs);
         LogEnd = fetch.LogEnd;
         LogStart = fetch.LogStart;
         Epoch = fetch.Epoch;
@@ -59,8 +62,9 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     /// <summary>The leader's log grew beyond what was all of it until now: the follower was caught up when its session asked last, whatever that was
     /// about.</summary>
-    public void Outgrown()
+    public void Outgrown(long nowMs)
     {
+        Pace.FellBehind(nowMs);
         if (_clock is { } clock) LastCaughtUpMs = Math.Max(LastCaughtUpMs, clock.LastMs);
     }
 

@@ -1,5 +1,7 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Replication;
 
@@ -40,6 +42,9 @@ internal sealed class InSyncReplicas
 
     public LeaderEpoch LeaderEpoch { get; }
 
+    /// <summary>Null if all followers are trusted.</summary>
+    public IFollowerStandings? Standings { get; init; }
+
     /// <summary>The log's end when this epoch began: until the high watermark is there, the leader does not know what is committed
     /// (KIP-207).</summary>
     public Offset EpochStart { get; }
@@ -54,6 +59,9 @@ internal sealed class InSyncReplicas
 
     /// <summary>How many were begun in this epoch (<see cref="CallRoll"/>).</summary>
     public long RollCalls { get; private set; }
+
+    /// <summary>A follower has been behind since the last samples were taken. It can be read without the lock.</summary>
+    public bool HasFetchActivity { get; private set; }
 
     public int ReplicaCount => _followers.Length + 1;
 
@@ -77,13 +85,23 @@ internal sealed class InSyncReplicas
     /// another.</summary>
     public ErrorCode Note(in FollowerFetch fetch, BrokerEpoch registered, Offset leaderEnd, long nowMs)
     {
-        SeeEnd(leaderEnd);
+        SeeEnd(leaderEnd, nowMs);
         if (fetch.LogEnd > leaderEnd || Find(fetch.Broker) is not { } follower) return ErrorCode.NotLeaderOrFollower;
         var latest = Math.Max(registered.Value, follower.Epoch.Value);
         if (fetch.Epoch != BrokerEpoch.None && fetch.Epoch.Value < latest) return ErrorCode.NotLeaderOrFollower;
         follower.Note(fetch, leaderEnd, nowMs);
+        HasFetchActivity |= fetch.LogEnd < leaderEnd;
         return ErrorCode.None;
     }
+
+    /// <summary>Returns each follower's pace since the previous call.</summary>
+    public (int Broker, LatencySample Sample)[] TakeFetchSamples(long nowMs)
+    {
+        HasFetchActivity = Array.Exists(_followers, follower => follower.LogEnd >= Offset.Zero && follower.LogEnd < _leaderEnd);
+        return Array.ConvertAll(_followers, follower => (follower.Broker, follower.Pace.TakeSample(nowMs)));
+    }
+
+    public void NoteSent(int broker, int bytes) => Find(broker)?.Pace.Sent(bytes);
 
     /// <summary>Whether the follower is in sync, has all that there is, and nothing is to be agreed on: its next fetch changes nothing here.</summary>
     public bool KeepsUp(int broker) =>
@@ -127,7 +145,7 @@ internal sealed class InSyncReplicas
     public Offset HighWatermark(Offset current, Offset leaderEnd, int minInsyncReplicas, long nowMs, long lagMaxMs, Func<int, BrokerEpoch> registered)
     {
         Invariant.That(current <= leaderEnd);
-        SeeEnd(leaderEnd);
+        SeeEnd(leaderEnd, nowMs);
         if (IsUnderMinIsr(minInsyncReplicas)) return current;
         var lowest = leaderEnd;
         foreach (var follower in _followers)
@@ -135,7 +153,8 @@ internal sealed class InSyncReplicas
             if (follower.LogEnd >= lowest) continue;
             // one that keeps up and may join is waited for: it could never catch a high watermark that runs ahead with the leader's end
             var isAwaited = IsMember(follower.Broker)
-                || (follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && MayJoin(follower, registered(follower.Broker)));
+                || (follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && MayJoin(follower, registered(follower.Broker))
+                    && !IsKeptOut(follower.Broker));
             if (isAwaited) lowest = follower.LogEnd;
         }
 
@@ -149,16 +168,18 @@ internal sealed class InSyncReplicas
         // KIP-704: a leader that was elected uncleanly says that it has recovered before anybody joins it
         if (_recoveryState != Recovered) return Recover(own);
         if (follower.LogEnd < highWatermark || follower.LogEnd < EpochStart || !MayJoin(follower, registered)) return null;
-        return Propose([.. _isr, broker], own);
+        return IsKeptOut(broker) ? null : Propose([.. _isr, broker], own);
     }
 
-    /// <summary>Members that have lagged, or not answered a roll call, for too long are proposed to leave.</summary>
+    /// <summary>Members that have lagged, or not answered a roll call, for too long are proposed to leave. So are sick ones.</summary>
     public IsrProposal? Shrink(BrokerEpoch own, Offset leaderEnd, long nowMs, long lagMaxMs)
     {
-        SeeEnd(leaderEnd);
+        SeeEnd(leaderEnd, nowMs);
         if (Pending is not null || !_mayPropose) return null;
         var kept = Array.FindAll(_isr, broker => broker == _self || Find(broker) is not { } follower
             || (follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && (follower.AnsweredCall == RollCalls || nowMs - follower.SilentSinceMs <= lagMaxMs)));
+        var healthy = Array.FindAll(kept, broker => broker == _self || Standings?.Of(broker) != ReplicaStanding.Sick);
+        if (healthy.Length >= Standings?.IsrFloor) kept = healthy;
         return kept.Length == _isr.Length ? null : Propose(kept, own);
     }
 
@@ -201,13 +222,14 @@ internal sealed class InSyncReplicas
         Follow(registration.Replicas, broker => Find(broker) ?? new FollowerState(broker, Array.IndexOf(_isr, broker) >= 0 ? nowMs : FollowerState.NeverMs));
     }
 
-    private void SeeEnd(Offset leaderEnd)
+    private void SeeEnd(Offset leaderEnd, long nowMs)
     {
         if (leaderEnd > _leaderEnd)
         {
+            HasFetchActivity = true;
             foreach (var follower in _followers)
             {
-                if (follower.LogEnd == _leaderEnd) follower.Outgrown();
+                if (follower.LogEnd == _leaderEnd) follower.Outgrown(nowMs);
             }
         }
 
@@ -228,6 +250,9 @@ internal sealed class InSyncReplicas
         var epochs = Array.ConvertAll(isr, broker => broker == _self ? own : Find(broker)?.Epoch ?? BrokerEpoch.None);
         return Pending = new IsrProposal(LeaderEpoch, _partitionEpoch, isr, epochs, Recovered);
     }
+
+    /// <summary>A demoted replica is neither admitted nor waited for, unless the ISR is too small without it.</summary>
+    private bool IsKeptOut(int broker) => _isr.Length >= Standings?.IsrFloor && Standings.Of(broker) != ReplicaStanding.Trusted;
 
     /// <summary>In the ISR, or perhaps in it by now.</summary>
     private bool IsMember(int broker) => Array.IndexOf(_isr, broker) >= 0 || (Pending is { } pending && Array.IndexOf(pending.Isr, broker) >= 0);

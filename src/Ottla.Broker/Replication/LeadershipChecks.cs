@@ -15,15 +15,17 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
     /// append would wait.</summary>
     public Task<ErrorCode> Confirm(LeaderEpoch believed)
     {
-        if (partition.Hosted is not { } hosted) return Task.FromResult(ErrorCode.NotLeaderOrFollower);
+        if (partition.Hosted is not { } hosted) return OffsetWaits.NotLeader;
         Task<ErrorCode> confirmed;
         lock (hosted.Writer)
         {
             if (partition.CheckLeader(believed) is not ErrorCode.None and var refusal) return Task.FromResult(refusal);
-            if (partition.Leader.InSync is not { } replicas) return OffsetWaits.Passed;
+            if (partition.Leader.IsSoleReplica) return OffsetWaits.Passed;
+            if (partition.Leader.InSync is not { } replicas) return OffsetWaits.NotLeader;
             if (partition.Leader.IsUnderMinIsr) return Task.FromResult(ErrorCode.NotEnoughReplicas);
             lock (replicas)
             {
+                if (partition.Leader.InSync != replicas) return OffsetWaits.NotLeader;
                 confirmed = _confirmations.Add(new(replicas.CallRoll(context.NowMs)));
                 CompleteConfirmed(replicas);
             }

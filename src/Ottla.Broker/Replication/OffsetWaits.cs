@@ -17,6 +17,8 @@ internal sealed class OffsetWaits
 
     public static readonly Task<ErrorCode> Passed = Task.FromResult(ErrorCode.None);
 
+    public static readonly Task<ErrorCode> NotLeader = Task.FromResult(ErrorCode.NotLeaderOrFollower);
+
     private static readonly Task<ErrorCode> _tooMany = Task.FromResult(ErrorCode.RequestTimedOut);
 
     private readonly Lock _gate = new();

@@ -11,8 +11,8 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>One partition that this broker hosts: who leads it, its log, and who waits for its records.</summary>
 /// <remarks>
-/// Any thread. Appends, truncations and changes of leadership hold the log's writer lock; a write of the system happens inside of it, a
-/// flush and all reading outside.
+/// Any thread. Appends, truncations and the start of a leadership hold the log's writer lock; a write of the system happens inside of it, a
+/// flush and all reading outside. If a write stalls, the leadership ends without the lock, so a writer checks it again afterwards.
 /// The registration, and with it role and epoch, is replaced as a whole by the loop that applies metadata.
 /// Each role has its own class: <see cref="Leader"/>, <see cref="Follower"/>, <see cref="Stalls"/> and <see cref="Remote"/>.
 /// Failure: a disk that refuses takes the log's directory offline (<see cref="LogDirectory.Report"/>) unless it is only full; the answer is
@@ -32,6 +32,9 @@ internal sealed class Partition : IRangeOwner
     private RemoteReplica? _remote;
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
     private volatile bool _isClosed;
+
+    /// <summary>The controller has reported another leader in this epoch, which the metadata may not show yet.</summary>
+    private volatile int _supersededBy = LeaderEpoch.None.Value;
 
     public Partition(HostedTopic topic, TopicPartition name, ReplicaContext context)
     {
@@ -86,7 +89,7 @@ internal sealed class Partition : IRangeOwner
 
     public LeaderEpoch LeaderEpoch => _registration?.LeaderEpoch ?? LeaderEpoch.None;
 
-    public bool IsLeader => _registration?.Leader == _context.Self.Value;
+    public bool IsLeader => _registration is { } registration && LeadsIn(registration);
 
     /// <summary>Its topic was deleted.</summary>
     public bool IsDeleted => _isClosed && _closedWith == ErrorCode.UnknownTopicOrPartition;
@@ -95,7 +98,7 @@ internal sealed class Partition : IRangeOwner
     public HighWatermark HighWatermark => new(_hosted?.HighWatermark ?? Offset.Zero);
 
     /// <summary>How well the partition is replicated, as the cluster agreed to last; nothing is known of it where this broker does not lead.</summary>
-    public ReplicationState State => _registration is { } registration && registration.Leader == _context.Self.Value
+    public ReplicationState State => _registration is { } registration && LeadsIn(registration)
         ? new(registration.Replicas.Length - registration.AddingReplicas.Length, registration.Isr.Length, Topic.Policy.MinInsyncReplicas)
         : default;
 
@@ -117,25 +120,72 @@ internal sealed class Partition : IRangeOwner
             return;
         }
 
-        var leads = registration.Leader == _context.Self.Value;
+        var leads = LeadsIn(registration);
+        if (leads && _registration is { } before) _context.IsrMoves.Changed(before.Isr.Length, registration.Isr.Length);
+        var losesLeadership = IsLeader && !leads;
         IsrProposal? proposal = null;
-        lock (hosted.Writer)
+        var isStalled = !Stalls.TryEnterWriter(hosted);
+        if (!isStalled || !TryApplyDuringWrite(registration, hosted, out proposal))
         {
-            _hosted = hosted;
-            if (!leads) Leader.Resign();
-            else if (_registration is { } before) _context.IsrMoves.Changed(before.Isr.Length, registration.Isr.Length);
-            _registration = registration;
-            if (Log is { } log && leads)
+            if (isStalled) hosted.Writer.Enter();
+            try
             {
-                proposal = Leader.Lead(log, registration);
-                Leader.AdvanceHighWatermark(hosted, log);
+                proposal = ApplyUnderLock(registration, hosted);
+            }
+            finally
+            {
+                hosted.Writer.Exit();
             }
         }
 
         if (proposal is not null) _context.Changes.Propose(this, proposal);
         if (leads) Leader.CompleteCommittedWaits();
-        else Leader.EndWaits(ErrorCode.NotLeaderOrFollower);
+        else FailWaitingRequests();
         Fetches.Wake(FetchSignal.Both);
+        if (losesLeadership && (isStalled || Stalls.IsSlow)) _context.Abandoned(this);
+    }
+
+    /// <summary>Another broker leads in this epoch, although this broker's metadata do not show it yet. It waits for no lock.</summary>
+    public void Supersede(LeaderEpoch epoch)
+    {
+        _supersededBy = Math.Max(_supersededBy, epoch.Value);
+        if (!Leader.TryResignBefore(epoch)) return;
+        FailWaitingRequests();
+        Fetches.Wake(FetchSignal.Both);
+        _context.Abandoned(this);
+    }
+
+    private bool LeadsIn(PartitionRegistration registration) =>
+        registration.Leader == _context.Self.Value && registration.LeaderEpoch.Value >= _supersededBy;
+
+    private IsrProposal? ApplyUnderLock(PartitionRegistration registration, HostedLog hosted)
+    {
+        var leads = LeadsIn(registration);
+        _hosted = hosted;
+        if (!leads) Leader.Resign();
+        _registration = registration;
+        if (!leads || Log is not { } log) return null;
+        var proposal = Leader.Lead(log, registration);
+        Leader.AdvanceHighWatermark(hosted, log);
+        return proposal;
+    }
+
+    /// <summary>Applies a change that does not touch the log, so that a stalled write does not hold up all metadata.</summary>
+    private bool TryApplyDuringWrite(PartitionRegistration registration, HostedLog hosted, out IsrProposal? proposal)
+    {
+        proposal = null;
+        var leads = LeadsIn(registration);
+        if (hosted != _hosted || Leader.IsSoleReplica || (leads && !Leader.TryContinue(registration, out proposal))) return false;
+        _registration = registration;
+        if (leads) Leader.CheckIsr();
+        else Leader.Resign();
+        return true;
+    }
+
+    private void FailWaitingRequests()
+    {
+        Leader.EndWaits(ErrorCode.NotLeaderOrFollower);
+        _appends?.RefuseWaiting();
     }
 
     /// <summary>Takes the writer lock, so that retention and a move between directories cannot continue with the old settings.</summary>
@@ -178,7 +228,7 @@ internal sealed class Partition : IRangeOwner
         // read once: the partition may be closed meanwhile, and then has no leader either
         if (_registration is not { } registration) return _closedWith;
         var error = Check(registration, believed);
-        return error == ErrorCode.None && registration.Leader != _context.Self.Value ? ErrorCode.NotLeaderOrFollower : error;
+        return error == ErrorCode.None && !LeadsIn(registration) ? ErrorCode.NotLeaderOrFollower : error;
     }
 
     /// <summary>Whether this broker has the partition's log, as leader or follower, under the epoch that the client believes in.</summary>
@@ -206,11 +256,14 @@ internal sealed class Partition : IRangeOwner
     {
         if (_hosted is not { } hosted)
             return PartitionAppend.Refused(CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError);
+        if (TryRefuse(batches) is { } early) return early;
         var committed = OffsetWaits.Passed;
         bool isHigher, flushes;
         var bytes = BytesOf(batches);
         using (Stalls.BeginWrite(hosted, bytes))
         {
+            // Read before the check, so that the records never get the epoch of the next leader.
+            var epoch = LeaderEpoch;
             if (CheckLeader(believed ?? LeaderEpoch.None) is not ErrorCode.None and var refusal) return Refuse(batches, refusal);
             if (Log is not { } log) return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
             if (!Topic.Policy.Accepts(origin)) return PartitionAppend.Refused(ErrorCode.PolicyViolation);
@@ -219,16 +272,17 @@ internal sealed class Partition : IRangeOwner
             _refused?.Mark(batches, _context.NowMs);
             try
             {
-                log.Append(batches, LeaderEpoch, origin);
+                log.Append(batches, epoch, origin);
             }
             catch (IOException fault)
             {
                 // each batch that did not get into the log says so itself
                 Failed(log, fault, "appending");
-                _refused ??= new();
+                LazyInitializer.EnsureInitialized(ref _refused);
             }
 
-            NoteRefusals(batches, ErrorCode.None);
+            if (!IsLeader) return Refuse(batches, ErrorCode.NotLeaderOrFollower);
+            _refused?.Note(batches, ErrorCode.None, _context.NowMs);
             Count(batches);
             flushes = log.IsFlushDue;
             if (flushes) Leader.OweFlush();
@@ -242,6 +296,10 @@ internal sealed class Partition : IRangeOwner
         if (isHigher || !committed.IsCompleted) Leader.CompleteCommittedWaits();
         return new(ErrorCode.None, committed);
     }
+
+    /// <summary>Refuses batches without taking the writer lock if this broker does not lead. Returns null if it does.</summary>
+    public PartitionAppend? TryRefuse(ReadOnlySpan<PendingBatch> batches) =>
+        !IsLeader && CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var refusal ? Refuse(batches, refusal) : null;
 
     /// <summary>Where an epoch ends, for one who has that epoch up to an offset. Unless he goes on in the present epoch, the file that says so is compared
     /// with the batches first: once for all who ask the same, as followers and consumers do after a change of leaders.</summary>
@@ -258,7 +316,8 @@ internal sealed class Partition : IRangeOwner
             lock (hosted.Writer)
             {
                 // an epoch in which nothing is written yet stands in no batch
-                if (Log == log && !log.IsClosed && log.RepairEndOf(epoch) && IsLeader) log.AssignEpoch(_registration!.LeaderEpoch);
+                var current = LeaderEpoch;
+                if (Log == log && !log.IsClosed && log.RepairEndOf(epoch) && IsLeader) log.AssignEpoch(current);
                 (found, end) = log.EndOffsetFor(epoch);
                 return (ErrorCode.None, found, end);
             }
@@ -280,7 +339,8 @@ internal sealed class Partition : IRangeOwner
     /// batch shows (<see cref="PartitionLog.BeginVerification"/>), or neither where nothing is to be asked.</summary>
     public (ErrorCode Error, TransactionVerification? Verification) BeginVerification(ProducerId producer, short epoch, int sequence, bool raisesEpochs)
     {
-        if (_hosted is not { } hosted) return (CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var absent ? absent : ErrorCode.KafkaStorageError, null);
+        if (CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var early) return (early, null);
+        if (_hosted is not { } hosted) return (ClosedOr(ErrorCode.KafkaStorageError), null);
         lock (hosted.Writer)
         {
             if (CheckLeader(LeaderEpoch.None) is not ErrorCode.None and var refusal) return (refusal, null);
@@ -325,16 +385,8 @@ internal sealed class Partition : IRangeOwner
 
     private PartitionAppend Refuse(ReadOnlySpan<PendingBatch> batches, ErrorCode why)
     {
-        _refused ??= new();
-        NoteRefusals(batches, why);
+        LazyInitializer.EnsureInitialized(ref _refused).Note(batches, why, _context.NowMs);
         return PartitionAppend.Refused(why);
-    }
-
-    private void NoteRefusals(ReadOnlySpan<PendingBatch> batches, ErrorCode ofAll)
-    {
-        if (_refused is null) return;
-        _refused.Note(batches, ofAll, _context.NowMs);
-        if (_refused.IsOver(_context.NowMs)) _refused = null;
     }
 
     private void Count(ReadOnlySpan<PendingBatch> batches)

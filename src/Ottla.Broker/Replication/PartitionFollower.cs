@@ -14,10 +14,21 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
 {
     /// <summary>Where the log stands for one who is about to follow in that epoch; null where this broker has no log, leads, or is of
     /// another epoch.</summary>
-    public FollowerPosition? PositionIn(LeaderEpoch epoch)
+    /// <returns>False if a stalled write holds the writer lock.</returns>
+    public bool TryGetPosition(LeaderEpoch epoch, out FollowerPosition? position)
     {
-        if (partition.Hosted is not { } hosted) return null;
-        lock (hosted.Writer) return Follows(epoch) && partition.Log is { } log ? PositionOf(hosted, log) : null;
+        position = null;
+        if (partition.Hosted is not { } hosted) return true;
+        if (!partition.Stalls.TryEnterWriter(hosted)) return false;
+        try
+        {
+            if (Follows(epoch) && partition.Log is { } log) position = PositionOf(hosted, log);
+            return true;
+        }
+        finally
+        {
+            hosted.Writer.Exit();
+        }
     }
 
     /// <summary>Does what a fetcher's brain ordered.</summary>

@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Directories;
@@ -10,9 +11,13 @@ namespace Ottla.Broker.Replication;
 /// <remarks>
 /// Any thread. <see cref="InSyncReplicas"/> is its own lock, which is taken inside the log's writer lock or alone, so a follower's fetch
 /// never waits for a write. A partition with one replica has none, and its high watermark is the end of its log.
+/// Leadership of several replicas can end at any time, also during a write. It begins only under the writer lock.
 /// </remarks>
-internal sealed class PartitionLeader(Partition partition, ReplicaContext context)
+internal sealed class PartitionLeader(Partition partition, ReplicaContext context) : IFollowerStandings
 {
+    /// <summary>Smaller responses do not explain a slow fetch, and are not worth taking the lock.</summary>
+    private const int NotedBytesMin = 1 << 10;
+
     private volatile InSyncReplicas? _inSync;
     private LeadershipChecks? _checks;
 
@@ -27,6 +32,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
 
     /// <summary>Null unless this broker leads several replicas. Lock it, and then check that it is still the current one.</summary>
     public InSyncReplicas? InSync => _inSync;
+
+    /// <summary>This broker leads the only replica. It changes only under the writer lock.</summary>
+    public bool IsSoleReplica { get; private set; }
+
+    public int IsrFloor => Demotions.IsrFloor(partition.Topic.Policy.MinInsyncReplicas);
 
     /// <summary>Created on first use, because only the partitions of coordinators need it.</summary>
     public LeadershipChecks Checks => _checks ?? Interlocked.CompareExchange(ref _checks, new(partition, context), null) ?? _checks;
@@ -75,6 +85,16 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         CompleteDeletionWaits();
         return ErrorCode.None;
     }
+
+    /// <summary>Records are being sent to a follower.</summary>
+    public void NoteSent(int broker, int bytes)
+    {
+        if (bytes < NotedBytesMin || _inSync is not { } replicas) return;
+        lock (replicas) replicas.NoteSent(broker, bytes);
+    }
+
+    ReplicaStanding IFollowerStandings.Of(int broker) =>
+        context.Standings().Of(broker, partition.Registration?.DirectoryOf(broker) ?? DirectoryIds.Lost);
 
     /// <summary>Whether a follower's next fetch would change nothing here.</summary>
     public bool KeepsUp(int broker)
@@ -162,7 +182,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 return partition.Failed(log, fault, "deleting records");
             }
 
-            if (_inSync is not null) everywhere = _deletions!.Add(start);
+            if (!IsSoleReplica) everywhere = AddWait(_deletions, start);
             CompleteDeletionWaits();
         }
 
@@ -189,20 +209,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         if (registration is { Replicas.Length: 1, LeaderRecoveryState: 0 } && registration.Isr is [var only] && only == context.Self.Value)
         {
             Resign();
+            IsSoleReplica = true;
             return null;
         }
 
-        if (_inSync is { } replicas && replicas.LeaderEpoch == registration.LeaderEpoch)
-        {
-            lock (replicas)
-            {
-                replicas.Adopt(registration, context.NowMs);
-                return replicas.Recover(context.RegisteredEpoch(context.Self.Value));
-            }
-        }
-
+        if (TryContinue(registration, out var proposal)) return proposal;
         Resign();
-        var begun = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs);
+        var begun = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs) { Standings = this };
         var recovered = begun.Recover(context.RegisteredEpoch(context.Self.Value));
         _commits ??= new();
         _deletions ??= new();
@@ -210,25 +223,50 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         return recovered;
     }
 
-    /// <summary>What the last epoch's leader knew of its followers counts no more; whoever is about to use it finds that out under its
-    /// lock.</summary>
-    public void Resign()
+    /// <summary>Adopts a change within the current leader epoch, which needs no writer lock. Returns false for any other change.</summary>
+    public bool TryContinue(PartitionRegistration registration, out IsrProposal? proposal)
     {
-        if (_inSync is not { } replicas) return;
-        lock (replicas) _inSync = null;
-        _checks?.FailAll();
+        proposal = null;
+        if (_inSync is not { } replicas || replicas.LeaderEpoch != registration.LeaderEpoch) return false;
+        lock (replicas)
+        {
+            replicas.Adopt(registration, context.NowMs);
+            proposal = replicas.Recover(context.RegisteredEpoch(context.Self.Value));
+            return true;
+        }
     }
 
-    /// <summary>Under the writer's lock, of a leader: true where the high watermark went up. With no other replica it is the log's
-    /// end.</summary>
+    /// <summary>Ends the leadership. For a sole replica, the caller must hold the writer lock.</summary>
+    public void Resign()
+    {
+        IsSoleReplica = false;
+        TryResignBefore(new LeaderEpoch(int.MaxValue));
+    }
+
+    /// <summary>Ends the leadership of several replicas, if it is of an earlier epoch. It needs no writer lock.</summary>
+    public bool TryResignBefore(LeaderEpoch epoch)
+    {
+        if (_inSync is not { } replicas || replicas.LeaderEpoch >= epoch) return false;
+        lock (replicas)
+        {
+            if (_inSync != replicas) return false;
+            _inSync = null;
+        }
+
+        _checks?.FailAll();
+        return true;
+    }
+
+    /// <summary>Under the writer's lock: true where the high watermark went up. With no other replica it is the log's end.</summary>
+    /// <remarks>If the leadership has ended during a write, it stays where it is: no follower has those records.</remarks>
     public bool AdvanceHighWatermark(HostedLog hosted, PartitionLog log)
     {
         if (_inSync is { } replicas)
         {
-            lock (replicas) return Advance(hosted, log, replicas);
+            lock (replicas) return _inSync == replicas && Advance(hosted, log, replicas);
         }
 
-        if (hosted.HighWatermark == log.LogEndOffset) return false;
+        if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset) return false;
         hosted.HighWatermark = log.LogEndOffset;
         return true;
     }
@@ -267,9 +305,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         lock (hosted.Writer)
         {
             if (partition.CheckLeader(believed) is not ErrorCode.None and var refusal) return Task.FromResult(refusal);
-            if (_commits is not { } commits || partition.Log is not { } log || log.LogEndOffset <= hosted.HighWatermark)
-                return OffsetWaits.Passed;
-            committed = commits.Add(log.LogEndOffset);
+            if (IsSoleReplica || partition.Log is not { } log || log.LogEndOffset <= hosted.HighWatermark) return OffsetWaits.Passed;
+            committed = AddCommitWait(log.LogEndOffset);
         }
 
         CompleteCommittedWaits();
@@ -277,7 +314,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     }
 
     /// <summary>Completes when the high watermark reaches an offset above it. The caller must hold the writer lock.</summary>
-    public Task<ErrorCode> AddCommitWait(Offset end) => _commits!.Add(end);
+    public Task<ErrorCode> AddCommitWait(Offset end) => AddWait(_commits, end);
+
+    /// <summary>Checks the leadership in the same step. A wait that outlived it could be completed by another leader's records.</summary>
+    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end)
+    {
+        if (_inSync is not { } replicas) return OffsetWaits.NotLeader;
+        lock (replicas) return _inSync == replicas ? waits!.Add(end) : OffsetWaits.NotLeader;
+    }
 
     /// <summary>Holds the high watermark at the log's recovery point until <see cref="FlushBefore"/> has flushed it.</summary>
     public void OweFlush() => Interlocked.Increment(ref _flushesOwed);

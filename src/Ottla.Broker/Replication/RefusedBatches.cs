@@ -9,7 +9,7 @@ namespace Ottla.Broker.Replication;
 /// The batches that were under way behind it get the same answer. OUT_OF_ORDER_SEQUENCE_NUMBER would be true as well, but librdkafka takes
 /// a new epoch on it and sends again what other partitions may have written; and a log that does not know the producer would take the
 /// second batch for its first.
-/// Under the log's writer lock.
+/// Any thread, because a former leader refuses batches while a stalled write still holds the writer lock.
 /// </remarks>
 internal sealed class RefusedBatches
 {
@@ -20,20 +20,24 @@ internal sealed class RefusedBatches
     private const int ProducersMax = 128;
 
     private readonly OrderedDictionary<ProducerId, (short Epoch, int Sequence, ErrorCode Why, long UntilMs)> _first = [];
+    private readonly Lock _gate = new();
     private long _untilMs;
 
     /// <summary>Whether nothing is to be remembered any more.</summary>
-    public bool IsOver(long nowMs) => _first.Count == 0 || nowMs >= _untilMs;
+    public bool IsOver(long nowMs) => _first.Count == 0 || nowMs >= Volatile.Read(ref _untilMs);
 
     /// <summary>Tells the batches that come behind a refused one.</summary>
     public void Mark(Span<PendingBatch> batches, long nowMs)
     {
+        if (IsOver(nowMs)) return;
+        using var locked = _gate.EnterScope();
         foreach (ref var batch in batches) batch = batch with { RefusalBefore = Before(batch, nowMs) };
     }
 
     /// <summary>What became of batches: all were refused for one reason, or, without one, each says so itself.</summary>
     public void Note(ReadOnlySpan<PendingBatch> batches, ErrorCode ofAll, long nowMs)
     {
+        using var locked = _gate.EnterScope();
         foreach (ref readonly var batch in batches)
         {
             ref readonly var header = ref batch.Header;

@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Log.Directories;
 using Ottla.Log.Durability;
@@ -29,6 +30,11 @@ internal sealed class ReplicaContext
 
     /// <summary>Whether the metadata say that a broker has lost the log directory with this ID.</summary>
     public Func<int, Uuid, bool> IsDirectoryOffline { get; init; } = static (_, _) => false;
+
+    public Func<ReplicaStandings> Standings { get; init; } = static () => ReplicaStandings.None;
+
+    /// <summary>Called when this broker has stopped leading a partition without waiting for its disk.</summary>
+    public Action<Partition> Abandoned { get; init; } = static _ => { };
 
     public required IIsrChanges Changes { get; init; }
 

@@ -53,11 +53,14 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
     /// <summary>Await this before taking the writer lock. If the log is slow, the caller continues on a thread of its directory.</summary>
     public Task LeaveThreadIfSlow()
     {
-        if (!IsSlow) return Task.CompletedTask;
+        if (!IsSlow || !partition.IsLeader) return Task.CompletedTask;
         var moved = new TaskCompletionSource();
         PostToDisk(moved.SetResult);
         return moved.Task;
     }
+
+    /// <summary>Takes the writer lock unless it is held for long. The caller must release it.</summary>
+    public bool TryEnterWriter(HostedLog hosted) => hosted.Writer.TryEnter() || (!IsSlow && hosted.Writer.TryEnter(DiskActivity.Slow));
 
     /// <summary>Takes the writer lock for an append, and times it until the result is disposed.</summary>
     public TimedWrite BeginWrite(HostedLog hosted, long bytes) => new(this, hosted, bytes);
@@ -72,7 +75,7 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
         public TimedWrite(WriteStalls stalls, HostedLog hosted, long bytes)
         {
             (_stalls, _hosted, _bytes) = (stalls, hosted, bytes);
-            _operation = hosted.Directory.Writes.Begin();
+            _operation = hosted.Directory.Writes.Begin(bytes);
             hosted.Writer.Enter();
             Volatile.Write(ref stalls._writingSince, _operation.Started);
         }

@@ -1,3 +1,4 @@
+using Ottla.Broker.Replication;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
@@ -5,10 +6,23 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Wiring;
 
 /// <summary>Reports to a coordinator which partitions of its topic this broker has started or stopped leading.</summary>
-internal static class CoordinatorLeadership
+internal sealed class CoordinatorLeadership(NodeParts node, string topic, Func<int, LeaderEpoch, Task> elected, Action<int> resigned)
 {
-    public static void Apply(NodeParts node, MetadataDelta delta, string topic, Func<int, LeaderEpoch, Task> elected, Action<int> resigned)
+    /// <summary>Keeps a late call of <see cref="Abandon"/> from undoing a later election.</summary>
+    private readonly Lock _gate = new();
+
+    /// <summary>The broker has lost a partition ahead of its metadata. Any thread.</summary>
+    public void Abandon(Partition partition)
     {
+        lock (_gate)
+        {
+            if (partition.Name.Topic == topic && !partition.IsLeader) resigned(partition.Name.Partition);
+        }
+    }
+
+    public void Apply(MetadataDelta delta)
+    {
+        using var locked = _gate.EnterScope();
         foreach (var deleted in delta.Topics.Deleted)
         {
             if (deleted.Name != topic) continue;

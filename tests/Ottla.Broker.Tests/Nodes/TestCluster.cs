@@ -92,7 +92,8 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         var outcome = StorageFormatter.Format(DiskOf(id), TimeProvider.System, new Random(id), new FormatRequest
         {
-            ClusterId = ClusterId, NodeId = new BrokerId(id), LogDirs = ["/data"], MetadataLogDir = "/data", HasStaticVoters = true, IsOneOfSeveral = true,
+            ClusterId = ClusterId, NodeId = new BrokerId(id), LogDirs = Settings(id).Config.Static["log.dirs"]!.Split(','),
+            MetadataLogDir = "/data", HasStaticVoters = true, IsOneOfSeveral = true,
             IsController = _roles[id].Contains("controller"),
         });
         Assert.Null(outcome.Error);
@@ -110,8 +111,9 @@ internal sealed class TestCluster : IAsyncDisposable
             ["listeners"] = string.Join(',', listeners),
             ["controller.listener.names"] = "CONTROLLER",
             ["controller.quorum.voters"] = string.Join(',', _controllerPorts.Select(at => $"{at.Key}@127.0.0.1:{at.Value}")),
-            // A stall of a busy machine must not change the active controller.
+            // A stall of a busy machine must not change the active controller or demote a broker.
             ["controller.quorum.fetch.timeout.ms"] = "10000",
+            ["ottla.health.enable"] = "false",
             ["log.dirs"] = "/data",
             ["group.initial.rebalance.delay.ms"] = "0",
         };

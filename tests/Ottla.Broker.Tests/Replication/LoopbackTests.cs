@@ -98,7 +98,7 @@ public sealed class LoopbackTests : IAsyncLifetime
         await Patience.UntilEqual(1, () => _nodes[2].Partition.HighWatermark.Value.Value);
         var late = All.ToDictionary(id => id, id => _nodes[id].Scene.Host(_nodes[id].Partition.Topic, 1, All, [1, 2], leader: 1));
         var append = ReplicaScene.Append(late[1], "b");
-        _nodes[2].Fetcher(1)!.Follow(late[2], new LeaderEpoch(0));
+        _nodes[2].Fetcher(1)!.Follow(late[2], new LeaderEpoch(0), ReplicaScene.PositionOf(late[2], 0)!.Value);
         _nodes[2].Fetcher(1)!.Hurry();
         Assert.Equal(ErrorCode.None, await append.Committed.WaitAsync(Patience.Long));
     }
@@ -223,7 +223,7 @@ public sealed class LoopbackTests : IAsyncLifetime
 
             if (leader == Id) return;
             if (!_fetchers.TryGetValue(leader, out var found)) _fetchers.Add(leader, found = new ReplicaFetcher(leader, 0, _test._nodes[leader].Address, _context));
-            found.Follow(Partition, new LeaderEpoch(epoch));
+            found.Follow(Partition, new LeaderEpoch(epoch), ReplicaScene.PositionOf(Partition, epoch)!.Value);
         }
 
         HostedTopic? IHostedTopics.Find(string topic) => topic == Partition.Topic.Name ? Partition.Topic : null;

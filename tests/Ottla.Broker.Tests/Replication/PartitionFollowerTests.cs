@@ -19,7 +19,7 @@ public sealed class PartitionFollowerTests
         {
             var order = new FollowerOrder(key, new LeaderEpoch(epoch), FollowerAction.TruncateTo, Offset.Zero);
             Assert.Equal(ErrorCode.NotLeaderOrFollower, partition.Follower.Obey(order, []).Error);
-            Assert.Null(partition.Follower.PositionIn(new LeaderEpoch(epoch)));
+            Assert.Null(ReplicaScene.PositionOf(partition, epoch));
         }
 
         Assert.Equal(2, partition.Log!.LogEndOffset.Value);

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Coordination.Tests;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Replication.Following;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
@@ -29,6 +31,7 @@ internal sealed class ReplicaScene : IIsrChanges
     private readonly LogDirectories _directories;
     private readonly TopicPolicy _policy;
     private readonly ReplicaContext _context;
+    private ReplicaStandings _standings = ReplicaStandings.None;
 
     /// <remarks>Where `flushes` is given, each record is flushed, when that says so.</remarks>
     public ReplicaScene(IFileSystem files, int minInsyncReplicas = 1, int self = 1, ManualTime? time = null, TimeProvider? system = null, ILoopScheduler? flushes = null)
@@ -45,6 +48,7 @@ internal sealed class ReplicaScene : IIsrChanges
         _context = new ReplicaContext
         {
             Self = new BrokerId(self), Time = clock, LagTimeMaxMs = LagMs, Changes = this, Flushes = _directories.Flushes, Threads = _directories.Threads,
+            Standings = () => _standings,
             RegisteredEpoch = broker => Registered.TryGetValue(broker, out var epoch) ? new BrokerEpoch(epoch) : BrokerEpoch.None,
         };
         _directories.Load(_ => _policy.Log);
@@ -97,6 +101,15 @@ internal sealed class ReplicaScene : IIsrChanges
         var pending = new PendingBatch(bytes, header);
         return partition.Append(new Span<PendingBatch>(ref pending), wantsAllReplicas: true);
     }
+
+    public static FollowerPosition? PositionOf(Partition partition, int epoch)
+    {
+        Assert.True(partition.Follower.TryGetPosition(new LeaderEpoch(epoch), out var position));
+        return position;
+    }
+
+    public void Demote(int broker, ReplicaStanding standing) =>
+        _standings = _standings with { Exclusions = [new(new(broker, Directory), standing, "")] };
 
     public void Close() => _directories.Close(BrokerEpoch.None);
 

@@ -351,7 +351,7 @@ internal sealed class ReplicationRun : IHostedTopics
             if (leader != FollowsFrom) Brain.Broke();
             FollowsFrom = leader;
             if (leader == Id || Brain.Find(key)?.Epoch.Value == epoch) return;
-            if (Partition.Follower.PositionIn(new(epoch)) is { } position) Brain.Follow(key, new(epoch), position);
+            if (ReplicaScene.PositionOf(Partition, epoch) is { } position) Brain.Follow(key, new(epoch), position);
         }
 
         public FetchResponse Answer(FetchRequest request)

@@ -24,6 +24,7 @@ internal sealed record SimulatorOptions
           --pace PACE       of the clients, Calm or Brisk; else one seed in 16 is brisk
           --share-group     adds share consumers and a dead-letter topic to the workload
           --tiered          adds a tiered topic and a faulty object store; some seeds change its configs or lose its metadata
+          --health          demotes slow and silent brokers; even seeds have one such fault at a time, and check the reaction
           --compaction      lets tombstones and markers expire, and compares each replica with a model; even seeds have long outages
           --registry        registers schemas on all nodes, and checks that every node knows what was acknowledged
           --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
@@ -66,7 +67,7 @@ internal sealed record SimulatorOptions
         for (var at = 0; at < args.Count; at++)
         {
             var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--tiered" or "--balancer"
-                or "--registry" or "--compaction" or "--loud";
+                or "--registry" or "--health" or "--compaction" or "--loud";
             if (!isFlag && at + 1 == args.Count) return null;
             var next = isFlag ? options.With(args[at]) : options.With(args[at], args[++at]);
             if (next is null) return null;
@@ -91,6 +92,7 @@ internal sealed record SimulatorOptions
         .. run.Pace is { } pace ? ["--pace", $"{pace}"] : Array.Empty<string>(),
         .. run.HasShareGroup ? ["--share-group"] : Array.Empty<string>(),
         .. run.IsTiered ? ["--tiered"] : Array.Empty<string>(),
+        .. run.Demotes ? ["--health"] : Array.Empty<string>(),
         .. run.ExpiresTombstones ? ["--compaction"] : Array.Empty<string>(),
         .. run.HasRegistry ? ["--registry"] : Array.Empty<string>(),
         .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
@@ -103,6 +105,7 @@ internal sealed record SimulatorOptions
         "--until-found" => this with { IsUntilFound = true },
         "--share-group" => this with { Run = Run with { HasShareGroup = true } },
         "--tiered" => this with { Run = Run with { IsTiered = true } },
+        "--health" => this with { Run = Run with { Demotes = true } },
         "--compaction" => this with { Run = Run with { ExpiresTombstones = true } },
         "--registry" => this with { Run = Run with { HasRegistry = true } },
         "--balancer" => this with { Run = Run with { HasBalancer = true } },

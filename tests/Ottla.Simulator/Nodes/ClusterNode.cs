@@ -83,6 +83,9 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
 
     public bool IsDiskSlow { get; set; }
 
+    /// <summary>The names of the loops that wait for the disk.</summary>
+    public string[] BlockedLoops { get; set; } = [];
+
     /// <summary>`log.dirs` names the directories in the other order, from the next start on.</summary>
     public bool AreDirectoriesTurned { get; set; }
 
@@ -193,7 +196,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
             files, transport, new WorldClock(universe, process, () => Skew), new Random(universe.Random.Next()), new WorldLogs(universe, process),
             fault => Ended(process, fault))
         {
-            Loops = new WorldLoops(universe, process, () => IsDiskSlow),
+            Loops = new WorldLoops(universe, process, () => IsDiskSlow) { IsBlocked = name => BlockedLoops.Contains(name) },
             SecureRandom = new Random(id + layout.Nodes * _runs).NextBytes,
             OpenBucket = _ => bucket.ClientOf(process),
         };

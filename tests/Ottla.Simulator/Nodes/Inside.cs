@@ -20,6 +20,10 @@ internal static class Inside
         /// <summary>All partitions that this broker hosts.</summary>
         public Partitions Partitions => RoleOf(server).Replication.Partitions;
 
+        public IEnumerable<Log.Directories.LogDirectory> Directories => RoleOf(server).Storage.Logs.All;
+
+        public NodeHealth Health => MemberOf(server).Health;
+
         public Registry.RegistryService Registry => RoleOf(server).Registry.Service();
 
         /// <summary>The metadata that this broker goes by and tells clients.</summary>
@@ -46,6 +50,9 @@ internal static class Inside
         /// <summary>How far the log is on the disk, as far as this node knows.</summary>
         public Offset Flushed => CoreOf(quorum).Log.Flushed;
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_member")]
+    private static extern ref ClusterMember MemberOf(BrokerServer server);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_core")]
     private static extern ref QuorumCore CoreOf(QuorumNode quorum);

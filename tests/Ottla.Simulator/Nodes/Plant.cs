@@ -92,6 +92,15 @@ internal enum Plant
     /// <summary>A broker whose connection to the controller ended is taken for dead.</summary>
     FalseFencing,
 
+    /// <summary>One node's word is enough to demote a broker as unreachable.</summary>
+    OneWitnessDemotes,
+
+    /// <summary>A demoted broker is trusted again as soon as its fault is gone.</summary>
+    NoProbation,
+
+    /// <summary>A leader that has resigned during a write takes itself for the only replica.</summary>
+    ResignedLeaderCommits,
+
     /// <summary>A broker is given some images of the metadata behind the next ones.</summary>
     ImagesOutOfOrder,
 

@@ -64,6 +64,12 @@ internal sealed record RunOptions(int Seed)
     /// <summary>Whether <see cref="CompactionOutages"/> replaces the usual faults and workloads.</summary>
     public bool HasLongOutages => ExpiresTombstones && Seed % 2 == 0;
 
+    /// <summary>Enables the demotion of slow and silent brokers.</summary>
+    public bool Demotes { get; init; }
+
+    /// <summary>Whether <see cref="SickBrokers"/> replaces the usual faults.</summary>
+    public bool HasSickBrokers => Demotes && Seed % 2 == 0;
+
     public bool IsLoud { get; init; }
 }
 
@@ -92,6 +98,9 @@ internal sealed class Run : IDisposable
     /// <summary>A producer gives a record up after 120 s.</summary>
     private const int DrainMsMax = 150_000;
 
+    /// <summary>The longest probation of a demoted broker, and time to rejoin.</summary>
+    private const int ProbationMsMax = 660_000;
+
     private const int LookEachMs = 500;
 
     /// <summary>By then each node has written down where its logs begin.</summary>
@@ -115,7 +124,7 @@ internal sealed class Run : IDisposable
     private Run(RunOptions options)
     {
         _options = options;
-        _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 900));
+        _universe = new Universe(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + (options.Demotes ? 1_800 : 900)));
         _universe.Trace.IsLoud = options.IsLoud;
         var network = new WorldNetwork(_universe);
         var layout = Layout.Draw(_universe.Random, options.Nodes).With(options.HasShareGroup ? QueueWorkload.BrokerConfigs : [])
@@ -125,6 +134,7 @@ internal sealed class Run : IDisposable
         _grows = options.Grows && (!layout.IsDynamic || layout.HasAutoJoin);
         if (_grows) layout = layout.With(ArchiveGrowth.BrokerConfigs);
         if (options.HasLongOutages) layout = layout.With(CompactionOutages.BrokerConfigs);
+        layout = layout.With([("ottla.health.enable", $"{options.Demotes}"), .. options.HasSickBrokers ? SickBrokers.BrokerConfigs : []]);
         _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances) { ChangesProducers = options.HasLongOutages }, new WorkQueue(_cluster, Jobs));
@@ -199,8 +209,12 @@ internal sealed class Run : IDisposable
         var keepsArchive = _archive?.Run(_options.ChangesTiering ? untilTicks : null) ?? Task.CompletedTask;
         var bucketFaults = _archive is null ? Task.CompletedTask : _cluster.Bucket.Misbehave(untilTicks);
         var registering = registry?.Run(untilTicks) ?? Task.CompletedTask;
-        await Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks), bucketFaults).ConfigureAwait(false);
+        var faults = _options.HasSickBrokers
+            ? new SickBrokers(_cluster, Topic, DemotionsEnd).Run()
+            : Task.WhenAll(_nemesis.Run(untilTicks), _operator.Run(untilTicks));
+        await Task.WhenAll(faults, bucketFaults).ConfigureAwait(false);
         _nemesis.End();
+        if (_options.Demotes && !await DemotionsEnd().ConfigureAwait(false)) return;
         access.IsToStop = true;
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync ({_lastLook.Ailment})").ConfigureAwait(false)) return;
         if (_options.HasBalancer && !await DrainsAndRefills().ConfigureAwait(false)) return;
@@ -233,6 +247,14 @@ internal sealed class Run : IDisposable
         if (await AreAsOne().ConfigureAwait(false) && (await _lastLook.OfGroup().ConfigureAwait(false) ?? _cluster.Memory.LookAtRest()) is { } wrong) _universe.Find(wrong);
         if (registry is not null) await registry.CheckAll().ConfigureAwait(false);
         if (_archive is not null) await JudgeArchive(_archive).ConfigureAwait(false);
+    }
+
+    private Task<bool> DemotionsEnd()
+    {
+        var alerts = _cluster.Nodes.SelectMany(node => node.Server?.Health.Standings.Alerts ?? []);
+        return Within(
+            ProbationMsMax, async () => !alerts.Any() && await _lastLook.IsHealthy().ConfigureAwait(false),
+            () => alerts.FirstOrDefault() ?? _lastLook.Ailment);
     }
 
     private async Task<bool> Grow(ArchiveWorkload archive)

@@ -14,10 +14,14 @@ internal sealed class WorldLoops(Universe universe, Process process, Func<bool> 
 
     private const long FlushTicksMin = Universe.TicksPerMs / 10;
     private const long FlushTicksMax = 5 * Universe.TicksPerMs;
+    private const long BlockedPollTicks = 20 * Universe.TicksPerMs;
     private const int Slowness = 100;
 
     /// <summary>Else each short step finds its loop at work.</summary>
     public bool LendsThreads { get; } = universe.Random.Next(2) == 0;
+
+    /// <summary>Whether the loop with this name is blocked in a write now.</summary>
+    public Func<string, bool> IsBlocked { get; init; } = static _ => false;
 
     public void Schedule(EventLoop loop)
     {
@@ -25,6 +29,12 @@ internal sealed class WorldLoops(Universe universe, Process process, Func<bool> 
         var wait = isFlush ? universe.Between(FlushTicksMin, FlushTicksMax) * (isDiskSlow() ? Slowness : 1) : universe.Between(0, TurnTicksMax);
         universe.After(wait, process, () =>
         {
+            if (IsBlocked(loop.Name))
+            {
+                universe.After(BlockedPollTicks, process, () => Schedule(loop));
+                return;
+            }
+
             universe.Trace.Add(universe.Now, "turn", process.Name, loop.Name);
             if (loop.RunOne()) Schedule(loop);
         });

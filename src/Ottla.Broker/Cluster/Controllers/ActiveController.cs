@@ -24,6 +24,9 @@ internal sealed class ActiveController
     /// <summary>What it serves; null until it was reached.</summary>
     public PeerVersions? Versions => _versions;
 
+    /// <summary>It also learns what the controller serves.</summary>
+    public ActiveController? SharesVersionsWith { get; init; }
+
     /// <summary>Raised after each change, on the thread that brings it.</summary>
     public event Action? Changed;
 
@@ -45,6 +48,7 @@ internal sealed class ActiveController
     /// <summary>A controller was reached, which may lead no longer by now.</summary>
     public void Serves(ControllerSeat seat, PeerVersions versions)
     {
+        SharesVersionsWith?.Serves(seat, versions);
         lock (_gate)
         {
             if (_current == seat) _versions = versions;

@@ -64,6 +64,9 @@ internal sealed partial class ControllerChannel : IDisposable
     /// is as long.</summary>
     public const int RequestMsMax = 30_000;
 
+    /// <summary>Its requests can be repeated safely, so they go to a new controller without waiting for the old one.</summary>
+    public bool FailsOverAtOnce { get; init; }
+
     /// <summary>What the active controller serves; null where no channel of this node has reached it since it leads, which heartbeats do at once.</summary>
     public VersionRange? VersionsOf(ApiKey key)
     {
@@ -124,15 +127,17 @@ internal sealed partial class ControllerChannel : IDisposable
         where TRequest : class, IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
     {
-        if (seat.IsSelf && _local is not null) return await _local.Ask(api, request, _options.ClientId).ConfigureAwait(false);
-        if (LinkTo(seat) is not { } link) return (null, new LinkError(LinkFailure.ClosedHere, seat.Address, "This node is stopping"));
+        var local = seat.IsSelf ? _local : null;
+        if (local is not null && !FailsOverAtOnce) return await local.Ask(api, request, _options.ClientId).ConfigureAwait(false);
         var left = Math.Clamp(deadline.LeftMs, 1, RequestMsMax);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var asked = Exchange(seat, link, api, request, left, over.Token);
+        var asked = local?.Ask(api, request, _options.ClientId).AsTask().WaitAsync(over.Token)
+            ?? Exchange(seat, api, request, left, over.Token);
         // that nobody is known to lead says little of whom was asked: it may well answer
         for (var known = seat; !asked.IsCompleted && (known is null || known == seat); known = _active.Current)
             await Task.WhenAny(asked, _active.After(known)).ConfigureAwait(false);
-        if (!asked.IsCompleted) await Task.WhenAny(asked, Task.Delay(TimeSpan.FromMilliseconds(DeposedMs), _platform.Time, over.Token)).ConfigureAwait(false);
+        if (!asked.IsCompleted && !FailsOverAtOnce)
+            await Task.WhenAny(asked, Task.Delay(TimeSpan.FromMilliseconds(DeposedMs), _platform.Time, over.Token)).ConfigureAwait(false);
         if (!asked.IsCompleted) await over.CancelAsync().ConfigureAwait(false);
         try
         {
@@ -144,11 +149,12 @@ internal sealed partial class ControllerChannel : IDisposable
         }
     }
 
-    private async Task<(TResponse? Response, LinkError? Error)> Exchange<TRequest, TResponse>(ControllerSeat seat, NodeLink link, Api<TRequest, TResponse> api,
-        Func<short, TRequest> request, int leftMs, CancellationToken cancellation)
+    private async Task<(TResponse? Response, LinkError? Error)> Exchange<TRequest, TResponse>(
+        ControllerSeat seat, Api<TRequest, TResponse> api, Func<short, TRequest> request, int leftMs, CancellationToken cancellation)
         where TRequest : class, IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
     {
+        if (LinkTo(seat) is not { } link) return (null, new LinkError(LinkFailure.ClosedHere, seat.Address, "This node is stopping"));
         var opened = await link.Open(Deadline.In(_platform.Time, leftMs), cancellation).ConfigureAwait(false);
         if (opened.Connection is not { } connection) return (null, opened.Error);
         _active.Serves(seat, connection.Versions);

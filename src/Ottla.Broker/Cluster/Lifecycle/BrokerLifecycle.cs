@@ -1,4 +1,4 @@
-using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -40,6 +40,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private BrokerEpoch _epoch = BrokerEpoch.None;
     private Offset _applied = Offset.Zero;
     private ReadOnlyMemory<byte> _findings = Findings.None;
+    private LifecycleInput.HealthChanged? _health;
     private Stage _stage = Stage.Waiting;
     private bool _isReady;
     private bool _isUnderWay;
@@ -81,7 +82,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     /// <summary>When a broker that stops no longer waits for a silent controller.</summary>
     private long GiveUpMs => _stage == Stage.Stopping ? _heardMs + Math.Min(StopSilenceMsMax, settings.SessionTimeoutMs) : long.MaxValue;
 
-    private bool WantsFence => !_isReady || _applied.Value <= _epoch.Value;
+    private bool WantsFence => !_isReady || _applied.Value <= _epoch.Value || _health?.WantsFence == true;
 
     public IReadOnlyList<LifecycleOutput> Step(LifecycleInput input, long nowMs)
     {
@@ -152,6 +153,10 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             case LifecycleInput.FindingsChanged(var findings):
                 _findings = findings;
                 _isUrgent = true;
+                break;
+            case LifecycleInput.HealthChanged health:
+                _health = health;
+                _isUrgent |= health.IsUrgent;
                 break;
             case LifecycleInput.StopWanted:
                 WantStop(now);
@@ -313,6 +318,8 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private void SendHeartbeat()
     {
         _offlineSent = _offline.Count;
+        List<UnknownTag> tags = [new(Findings.Tag, _findings)];
+        if (_health is not null) tags.Add(_health.Report.ToTag());
         _outputs.Add(new LifecycleOutput.Heartbeat(new BrokerHeartbeatRequest
         {
             BrokerId = settings.Registration.BrokerId,
@@ -323,7 +330,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             WantShutDown = _stage == Stage.Stopping,
             OfflineLogDirs = [.. _offline],
             CordonedLogDirs = [.. _cordoned],
-            UnknownTags = [new UnknownTag(Findings.Tag, _findings)],
+            UnknownTags = tags,
         }));
     }
 

@@ -1,8 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster.Controllers;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Cluster.Lifecycle;
@@ -55,6 +57,9 @@ internal sealed partial class BrokerMembership : IDisposable
         active.Changed += TellChange;
     }
 
+    /// <summary>Raised on any thread with what the response carries for the failure detector.</summary>
+    public event Action<LeaderUpdate?>? HeartbeatSucceeded;
+
     /// <summary>The epoch of the registration; none before. Any thread.</summary>
     public BrokerEpoch Epoch => new(Interlocked.Read(ref _epoch));
 
@@ -84,6 +89,8 @@ internal sealed partial class BrokerMembership : IDisposable
     public void Cordoned(IReadOnlyList<Uuid> directories) => Post(new LifecycleInput.Cordoned(directories));
 
     public void Found(ReadOnlyMemory<byte> findings) => Post(new LifecycleInput.FindingsChanged(findings));
+
+    public void Report(HealthAction.SendReport sent) => Post(new LifecycleInput.HealthChanged(sent.Report, sent.WantsFence, sent.IsUrgent));
 
     /// <summary>Asks the controller to take this broker's leaders away, and completes when it has or can't be asked.</summary>
     public Task Stop()
@@ -159,13 +166,25 @@ internal sealed partial class BrokerMembership : IDisposable
         answer => new LifecycleInput.Registered(answer.ErrorCode, new BrokerEpoch(answer.BrokerEpoch)));
 
     private Task Send(BrokerHeartbeatRequest request) => Ask(
-        NodeApis.BrokerHeartbeat, version => Trimmed(request, version), answer => answer.ErrorCode,
-        answer => new LifecycleInput.HeartbeatAnswered(answer.ErrorCode, answer.IsFenced, answer.ShouldShutDown));
+        NodeApis.BrokerHeartbeat, version => Trimmed(request, version), answer => answer.ErrorCode, TakeHeartbeat);
+
+    private LifecycleInput TakeHeartbeat(BrokerHeartbeatResponse response)
+    {
+        try
+        {
+            if (response.ErrorCode == ErrorCode.None) HeartbeatSucceeded?.Invoke(LeaderUpdate.Read(response.UnknownTags));
+            return new LifecycleInput.HeartbeatAnswered(response.ErrorCode, response.IsFenced, response.ShouldShutDown);
+        }
+        catch (MalformedMessageException malformed)
+        {
+            return new LifecycleInput.Unanswered($"the controller's response is invalid: {malformed.Message}");
+        }
+    }
 
     private async Task Ask<TRequest, TResponse>(Api<TRequest, TResponse> api, Func<short, TRequest> request, Func<TResponse, ErrorCode> errorOf,
         Func<TResponse, LifecycleInput> taken)
-        where TRequest : class, Protocol.Wire.IRequest<TRequest>
-        where TResponse : class, Protocol.Wire.IResponse<TResponse>
+        where TRequest : class, IRequest<TRequest>
+        where TResponse : class, IResponse<TResponse>
     {
         try
         {

@@ -45,8 +45,11 @@ internal abstract record LifecycleInput
     /// <summary>`cordoned.log.dirs` says something else than before.</summary>
     public sealed record Cordoned(IReadOnlyList<Uuid> Directories) : LifecycleInput;
 
-    /// <summary>There is news of other brokers to be told with a heartbeat (<see cref="Suspicions.Findings"/>).</summary>
+    /// <summary>There is news of other brokers to be told with a heartbeat (<see cref="Health.Findings"/>).</summary>
     public sealed record FindingsChanged(ReadOnlyMemory<byte> Findings) : LifecycleInput;
+
+    /// <summary>The failure detector has a new report for the heartbeats.</summary>
+    public sealed record HealthChanged(Health.HealthReport Report, bool WantsFence, bool IsUrgent) : LifecycleInput;
 
     /// <summary>The node is to stop.</summary>
     public sealed record StopWanted : LifecycleInput;

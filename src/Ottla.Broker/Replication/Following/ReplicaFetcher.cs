@@ -76,10 +76,9 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     }
 
     /// <summary>The partition follows this leader from now on, or in a new epoch.</summary>
-    public void Follow(Partition partition, LeaderEpoch epoch)
+    public void Follow(Partition partition, LeaderEpoch epoch, FollowerPosition position)
     {
         var key = new FollowKey(partition.Topic.Id, partition.Name.Partition);
-        if (partition.Follower.PositionIn(epoch) is not { } position) return;
         lock (_brain)
         {
             _partitions[key] = partition;

@@ -11,6 +11,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 {
     private readonly Dictionary<int, Leader> _leaders = [];
     private readonly Dictionary<Partition, (int Leader, ReplicaFetcher Fetcher)> _followed = [];
+    private readonly HashSet<Partition> _stalled = [];
     private readonly List<Task> _ending = [];
     private volatile ReplicaFetcher[] _atWork = [];
     private bool _isStopped;
@@ -18,24 +19,42 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     /// <summary>Any thread.</summary>
     public FetcherFigures[] Figures() => Array.ConvertAll(_atWork, static fetcher => fetcher.Figures());
 
+    /// <summary>Some partitions wait for a stalled write before they can follow their leader.</summary>
+    public bool HasStalled => _stalled.Count > 0;
+
     /// <summary>The partition's registration, or its log, is another: follows whom it says, or nobody.</summary>
     public void Update(Partition partition, ClusterImage cluster)
     {
         if (_isStopped) return;
         if (partition.Registration is not { } registration || partition.Log is null || !registration.HasLeader || registration.Leader == context.Self.Value
-            || FetcherOf(partition, registration.Leader, cluster) is not { } fetcher)
+            || AddressOf(registration.Leader, cluster) is null)
         {
             Unfollow(partition);
             return;
         }
 
-        if (_followed.TryGetValue(partition, out var before) && before.Fetcher != fetcher) Unfollow(partition);
+        if (_followed.TryGetValue(partition, out var before) && before.Leader != registration.Leader) Unfollow(partition);
+        if (!partition.Follower.TryGetPosition(registration.LeaderEpoch, out var position))
+        {
+            _stalled.Add(partition);
+            return;
+        }
+
+        _stalled.Remove(partition);
+        var fetcher = FetcherOf(partition, registration.Leader, cluster);
         _followed[partition] = (registration.Leader, fetcher);
-        fetcher.Follow(partition, registration.LeaderEpoch);
+        if (position is not null) fetcher.Follow(partition, registration.LeaderEpoch, position.Value);
+    }
+
+    public void RetryStalled(ClusterImage cluster)
+    {
+        foreach (var partition in _stalled.ToArray()) Update(partition, cluster);
+        Settle();
     }
 
     public void Unfollow(Partition partition)
     {
+        _stalled.Remove(partition);
         if (_followed.Remove(partition, out var before)) before.Fetcher.Unfollow(partition);
     }
 
@@ -81,24 +100,22 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
         foreach (var leader in _leaders.Values) End(leader);
         _leaders.Clear();
         _followed.Clear();
+        _stalled.Clear();
         await Task.WhenAll(_ending).ConfigureAwait(false);
     }
 
     private int FetcherCount => Math.Max(1, fetchersPerLeader());
 
-    private ReplicaFetcher? FetcherOf(Partition partition, int id, ClusterImage cluster)
+    private ReplicaFetcher FetcherOf(Partition partition, int id, ClusterImage cluster)
     {
         if (!_leaders.TryGetValue(id, out var leader))
-        {
-            if (AddressOf(id, cluster) is not { } address) return null;
-            _leaders.Add(id, leader = new(address, new ReplicaFetcher?[FetcherCount]));
-        }
+            _leaders.Add(id, leader = new(AddressOf(id, cluster)!.Value, new ReplicaFetcher?[FetcherCount]));
 
         // the same in every run and on every node
         var spread = (uint)(partition.Topic.Id.Low ^ partition.Topic.Id.High) * 31 + (uint)partition.Name.Partition;
         var number = (int)(spread % (uint)leader.Fetchers.Length);
         if (leader.Fetchers[number] is null) _atWork = [.. _atWork, leader.Fetchers[number] = new ReplicaFetcher(id, number, leader.Address, context)];
-        return leader.Fetchers[number];
+        return leader.Fetchers[number]!;
     }
 
     private NodeAddress? AddressOf(int broker, ClusterImage cluster) =>

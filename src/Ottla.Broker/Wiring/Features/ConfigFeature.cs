@@ -14,7 +14,7 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     public override IEnumerable<Endpoint> Endpoints() =>
     [
         Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
-            new(node.Cluster, node.Dynamic, node.Loggers, node.Limits)),
+            new(node.Cluster, node.Dynamic, node.Loggers, node.Limits, node.Member.Health)),
         Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsHere>(new(link, _own)),
         Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsHere>(
             new(link, node.Loggers, node.Cluster.Self, _own)),

@@ -14,6 +14,7 @@ namespace Ottla.Broker.Wiring.Features;
 internal sealed class GroupFeature : BrokerFeature
 {
     private readonly NodeParts _node;
+    private readonly CoordinatorLeadership _leadership;
     private readonly EndOffsets _endOffsets;
 
     public GroupFeature(NodeParts node, ReplicationFeature replication, TopicFeature topics)
@@ -30,6 +31,8 @@ internal sealed class GroupFeature : BrokerFeature
             StateLimits = node.Limits,
         };
         _endOffsets = new EndOffsets(replication.Partitions, node.Cluster, topics.LeaderLinks, host.Time);
+        _leadership = new(node, TopicNames.ConsumerOffsets, Coordinator.OnElected, Coordinator.OnResigned);
+        replication.Abandoned += _leadership.Abandon;
     }
 
     public GroupCoordinator Coordinator { get; }
@@ -60,7 +63,7 @@ internal sealed class GroupFeature : BrokerFeature
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
-        CoordinatorLeadership.Apply(_node, delta, TopicNames.ConsumerOffsets, Coordinator.OnElected, Coordinator.OnResigned);
+        _leadership.Apply(delta);
         if (delta.Topics.Deleted.Count > 0) Coordinator.OnTopicsDeleted(delta.Topics.Deleted.ToDictionary(topic => topic.Name, topic => topic.Id));
     }
 

@@ -20,6 +20,8 @@ namespace Ottla.Broker.Wiring.Features;
 [SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
 internal sealed class ReplicationFeature : BrokerFeature
 {
+    private static readonly TimeSpan _stalledRetryDelay = TimeSpan.FromMilliseconds(50);
+
     private readonly NodeParts _node;
     private readonly StorageFeature _storage;
     private readonly MetadataApplier _applier;
@@ -28,6 +30,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     private readonly IsrChecks _isrChecks;
     private readonly ReplicaFetchers _fetchers;
     private readonly Upkeep _upkeep;
+    private ITimer? _stalledRetry;
 
     public ReplicationFeature(NodeParts node, StorageFeature storage, MetadataApplier applier, Func<Partition, RemoteReplica>? attachRemote)
     {
@@ -42,6 +45,8 @@ internal sealed class ReplicationFeature : BrokerFeature
             LagTimeMaxMs = settings.Replication.LagTimeMaxMs,
             RegisteredEpoch = RegisteredEpoch,
             IsDirectoryOffline = IsDirectoryOffline,
+            Standings = () => node.Member.Health.Standings,
+            Abandoned = OnAbandoned,
             Changes = _isrChanges,
             Flushes = storage.Logs.Flushes,
             Threads = storage.Logs.Threads,
@@ -60,7 +65,14 @@ internal sealed class ReplicationFeature : BrokerFeature
         _isrChecks = new IsrChecks(Partitions, settings.Replication.LagTimeMaxMs, host.Time, node.Logger(nameof(IsrChecks)), host.Fault, host.Loops);
         Finder = new PartitionFinder(Partitions, node.Cluster, throttles.Leader, settings.Replication.IsRackAware);
         _upkeep = new Upkeep(storage.Logs, TryMissingLogs, host.Time, host.Fault, host.Loops);
+        StalledRequests = new(Partitions, host.Time, host.Fault);
+        node.Member.Health.Replicas = new ReplicaHealth(Partitions, storage.Logs, _isrChecks, replicas);
     }
+
+    /// <inheritdoc cref="ReplicaContext.Abandoned"/>
+    public event Action<Partition>? Abandoned;
+
+    public StalledRequests StalledRequests { get; }
 
     public Partitions Partitions { get; }
 
@@ -109,6 +121,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         Partitions.Forget(delta);
         // a follower that is fenced now is waited for no longer
         if (delta.ClusterChanged) _isrChecks.Wake();
+        ScheduleStalledFollowers();
     }
 
     public override async Task StopWork()
@@ -120,8 +133,32 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public override async Task Close()
     {
+        _stalledRetry?.Dispose();
         await _fetchers.Stop().ConfigureAwait(false);
         _upkeep.Dispose();
+    }
+
+    private void OnAbandoned(Partition partition)
+    {
+        // Coordinators resign first, so that no further request gets stuck.
+        Abandoned?.Invoke(partition);
+        StalledRequests.Release(partition);
+    }
+
+    private void ScheduleStalledFollowers()
+    {
+        if (!_fetchers.HasStalled || _stalledRetry is not null) return;
+        var delay = _stalledRetryDelay;
+        _stalledRetry = _node.Host.Time.CreateTimer(_ => _applier.PostIfIdle(RetryStalledFollowers), null, delay, delay);
+    }
+
+    private void RetryStalledFollowers()
+    {
+        if (_node.Stopping.IsCancellationRequested) return;
+        _fetchers.RetryStalled(_node.Cluster.Image.Cluster);
+        if (_fetchers.HasStalled) return;
+        _stalledRetry?.Dispose();
+        _stalledRetry = null;
     }
 
     private IEnumerable<RemovalWait> LedRemovalWaits() =>

@@ -23,6 +23,7 @@ namespace Ottla.Broker.Wiring.Features;
 internal sealed class ShareFeature : BrokerFeature
 {
     private readonly NodeParts _node;
+    private readonly CoordinatorLeadership _leadership;
     private readonly GroupFeature _groups;
     private readonly PartitionFinder _finder;
     private readonly Func<string, ShareGroupSettings> _settingsOf;
@@ -57,6 +58,8 @@ internal sealed class ShareFeature : BrokerFeature
         _sessions = new ShareSessions(_partitions, () => config.ValueOf("group.share.max.share.sessions").AsInt(), _counters, host.Fault);
         _lookups = new PartitionLookups(_finder, cluster, topics.LeaderLinks);
         _progress = new ShareProgress(store, _lookups, cluster, _settingsOf, host.Time);
+        _leadership = new(node, TopicNames.ShareGroupState, _coordinator.OnElected, _coordinator.OnResigned);
+        replication.Abandoned += _leadership.Abandon;
     }
 
     public override IEnumerable<Endpoint> Endpoints()
@@ -89,7 +92,7 @@ internal sealed class ShareFeature : BrokerFeature
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
-        CoordinatorLeadership.Apply(_node, delta, TopicNames.ShareGroupState, _coordinator.OnElected, _coordinator.OnResigned);
+        _leadership.Apply(delta);
         if (delta.Topics.Deleted.Count > 0) _coordinator.OnTopicsDeleted(delta.Topics.Deleted.Select(static topic => topic.Id).ToHashSet());
         if (!delta.Topics.IsEmpty) _partitions.CheckLeadership();
         if (delta.ChangedConfigs.Count > 0) _partitions.WakeWaiters();

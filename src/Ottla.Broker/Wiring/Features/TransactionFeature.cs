@@ -23,6 +23,7 @@ namespace Ottla.Broker.Wiring.Features;
 internal sealed class TransactionFeature : BrokerFeature
 {
     private readonly NodeParts _node;
+    private readonly CoordinatorLeadership _leadership;
     private readonly GroupFeature _groups;
     private readonly TopicCreation _creation;
     private readonly ProducerIdBlocks _producerIds;
@@ -51,6 +52,8 @@ internal sealed class TransactionFeature : BrokerFeature
         _verifier = new TransactionVerifier(
             Coordinator, cluster, _questionLinks, settings.Transactions.AddPartitionsRetryBackoffMs, settings.Transactions.AddPartitionsRetryBackoffMaxMs, host.Time);
         Gate = new TransactionGate(_verifier, Verifies);
+        _leadership = new(node, TopicNames.TransactionState, Coordinator.OnElected, Coordinator.OnResigned);
+        replication.Abandoned += _leadership.Abandon;
     }
 
     public TransactionCoordinator Coordinator { get; }
@@ -74,7 +77,7 @@ internal sealed class TransactionFeature : BrokerFeature
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
-        CoordinatorLeadership.Apply(_node, delta, TopicNames.TransactionState, Coordinator.OnElected, Coordinator.OnResigned);
+        _leadership.Apply(delta);
         _sender.MetadataChanged();
     }
 

@@ -1,5 +1,5 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Cluster.Lifecycle;
-using Ottla.Broker.Cluster.Suspicions;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

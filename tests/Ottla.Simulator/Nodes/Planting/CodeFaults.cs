@@ -1,5 +1,5 @@
 using HarmonyLib;
-using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Coordination.Offsets;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions;
@@ -60,7 +60,11 @@ internal static class CodeFaults
         [Plant.HighWatermarkGoesBack] = Patch.Behind<InSyncReplicas>("HighWatermark", typeof(ReplicationFaults), nameof(ReplicationFaults.ToSlowestMember)),
         [Plant.SequencesForgotten] = Patch.Before<ProducerState>("Load", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip)),
         [Plant.FetchSessionSkips] = Patch.Behind<FetchSession>("Next", typeof(ReplicationFaults), nameof(ReplicationFaults.WithoutSecondPartitions)),
-        [Plant.FalseFencing] = Patch.Before<Coroner>("LineEnded", typeof(MemberFaults), nameof(MemberFaults.TakeForDead)),
+        [Plant.FalseFencing] =
+            Patch.Before<HealthMonitor>("HeartbeatConnectionClosed", typeof(MemberFaults), nameof(MemberFaults.TakeForDead)),
+        [Plant.OneWitnessDemotes] = Patch.Behind<ClusterReports>("IsMajority", typeof(MemberFaults), nameof(MemberFaults.AnyWitness)),
+        [Plant.NoProbation] = Patch.Behind(typeof(HealthTiming), "ProbationMs", typeof(MemberFaults), nameof(MemberFaults.NoTime)),
+        [Plant.ResignedLeaderCommits] = Patch.Before<Partition>("Supersede", typeof(MemberFaults), nameof(MemberFaults.BecomeSoleReplica)),
         [Plant.ImagesOutOfOrder] = Patch.Before<MetadataApplier>("Publish", typeof(MemberFaults), nameof(MemberFaults.PutOff)),
         [Plant.AbortsForgotten] = Patch.Behind(typeof(LogReader), "ReadCommitted", typeof(LogFaults), nameof(LogFaults.NoneAborted)),
         [Plant.MarkerLost] = Patch.Before<MarkerWriter>("Append", typeof(TransactionFaults), nameof(TransactionFaults.LoseSome)),

@@ -2,7 +2,8 @@ using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using HarmonyLib;
-using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Cluster.Health;
+using Ottla.Broker.Replication;
 using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
@@ -17,16 +18,27 @@ internal static class MemberFaults
 
     private static readonly ConditionalWeakTable<MetadataApplier, Late> _late = [];
 
-    public static void TakeForDead(Coroner __instance)
+    public static void AnyWitness(List<BrokerId> witnesses, ref bool __result) => __result = witnesses.Count > 0;
+
+    public static void NoTime(ref long __result) => __result = 0;
+
+    public static bool BecomeSoleReplica(Partition __instance, LeaderEpoch epoch)
     {
-        var brain = Traverse.Create(__instance).Field("_brain");
+        if (__instance.Leader.TryResignBefore(epoch)) Traverse.Create(__instance.Leader).Property("IsSoleReplica").SetValue(true);
+        return false;
+    }
+
+    public static void TakeForDead(HealthMonitor __instance)
+    {
+        var brain = Traverse.Create(__instance).Field("_detector").Field("_dead");
         if (!brain.Field("_presides").GetValue<bool>()) return;
-        var fence = Traverse.Create(__instance).Field("_fence").GetValue<Func<BrokerId, BrokerEpoch, Task>>();
+        var perform = Traverse.Create(__instance).Field("_perform").GetValue<Action<HealthAction>>();
         foreach (var known in (IEnumerable)brain.Field("_cases").GetValue())
         {
             var broker = Traverse.Create(known);
+            var (id, epoch) = (broker.Property("Id").GetValue<BrokerId>(), broker.Property("Epoch").GetValue<BrokerEpoch>());
             if (broker.Property("Line").GetValue<CancellationToken?>() is { IsCancellationRequested: true })
-                _ = fence(broker.Property("Id").GetValue<BrokerId>(), broker.Property("Epoch").GetValue<BrokerEpoch>());
+                perform(new HealthAction.FenceDead(id, epoch, new(HealthEventKind.Dead, "planted")));
         }
     }
 

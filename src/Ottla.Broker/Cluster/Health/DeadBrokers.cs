@@ -1,10 +1,10 @@
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Cluster.Suspicions;
+namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>Whether a broker is dead, as the active controller judges it from what it and the others found: a step function.</summary>
 /// <remarks>
-/// Owned by the loop `inquest` of a controller. No method waits, reads a clock or fences; what is due is an answer of <see cref="Due"/>.
+/// Part of the <see cref="FailureDetector"/>. No method waits, reads a clock or fences; what is due is an answer of <see cref="Due"/>.
 /// All of this must hold for one epoch of a broker, else its session decides, as Kafka's does:
 /// (1) this controller's own node was refused at the very listener that it had reached in that epoch: it decides, so it asks itself;
 /// (2) where other brokers watch, whose nodes this one does not take for dead as well, at least one of them was refused, too, and none
@@ -15,7 +15,7 @@ namespace Ottla.Broker.Cluster.Suspicions;
 /// A broker that was restarted listens again: then it is reached, (1) and (2) fail, and its former epoch is over with its session, unless
 /// it was confirmed dead before it was back.
 /// </remarks>
-internal sealed class Inquest(BrokerId node)
+internal sealed class DeadBrokers(BrokerId node)
 {
     /// <summary>A tenth of the second in which clients are to be served again. Reconnecting takes 20 ms at first, and is tried at
     /// once.</summary>

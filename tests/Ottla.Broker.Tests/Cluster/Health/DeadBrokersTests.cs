@@ -1,19 +1,19 @@
-using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Tests.Cluster.Suspicions;
+namespace Ottla.Broker.Tests.Cluster.Health;
 
 /// <summary>Node 1 leads; brokers 1, 2 and 3 are unfenced, each with its id as its epoch.</summary>
-public sealed class InquestTests
+public sealed class DeadBrokersTests
 {
-    private readonly Inquest _inquest = new(new BrokerId(1));
+    private readonly DeadBrokers _dead = new(new BrokerId(1));
     private readonly CancellationTokenSource _lineOf3;
     private long _now;
 
-    public InquestTests()
+    public DeadBrokersTests()
     {
-        _inquest.Brokers([Key(1), Key(2), Key(3)]);
-        _inquest.Preside(true);
+        _dead.Brokers([Key(1), Key(2), Key(3)]);
+        _dead.Preside(true);
         Hear(1);
         _lineOf3 = Hear(3);
     }
@@ -26,7 +26,7 @@ public sealed class InquestTests
         Refuse(2);
         Hear(3, Refused(2));
         Assert.Empty(Due());
-        _now += Inquest.GraceMs;
+        _now += DeadBrokers.GraceMs;
         Assert.Equal([Key(2)], Due());
     }
 
@@ -41,7 +41,7 @@ public sealed class InquestTests
     [Fact]
     public void A_broker_that_another_node_reaches_is_cut_off_from_one_node_alone()
     {
-        _inquest.Brokers([Key(1), Key(2), Key(3), Key(4)]);
+        _dead.Brokers([Key(1), Key(2), Key(3), Key(4)]);
         Refuse(2);
         Hear(3, Refused(2));
         Hear(4, new FoundTarget(new BrokerId(2), new BrokerEpoch(2), Finding.Reached));
@@ -83,7 +83,7 @@ public sealed class InquestTests
     [Fact]
     public void Where_nobody_else_watches_the_controller_alone_decides()
     {
-        _inquest.Brokers([Key(1), Key(2)]);
+        _dead.Brokers([Key(1), Key(2)]);
         Refuse(2);
         Wait();
         Assert.Equal([Key(2)], Due());
@@ -92,7 +92,7 @@ public sealed class InquestTests
     [Fact]
     public void A_broker_that_watches_nobody_is_no_witness_that_would_be_waited_for()
     {
-        _inquest.Heard(new BrokerId(3), new BrokerEpoch(3), null, CancellationToken.None);
+        _dead.Heard(new BrokerId(3), new BrokerEpoch(3), null, CancellationToken.None);
         Refuse(2);
         Wait();
         Assert.Equal([Key(2)], Due());
@@ -111,8 +111,8 @@ public sealed class InquestTests
     [Fact]
     public void A_new_leader_waits_for_the_brokers_that_have_not_spoken_to_it_yet()
     {
-        _inquest.Preside(false);
-        _inquest.Preside(true);
+        _dead.Preside(false);
+        _dead.Preside(true);
         Refuse(2);
         Wait();
         Assert.Empty(Due());
@@ -123,12 +123,12 @@ public sealed class InquestTests
     [Fact]
     public void What_concerns_another_epoch_concerns_another_run()
     {
-        _inquest.Found(new BrokerId(2), new BrokerEpoch(1), Finding.Refused, _now);
+        _dead.Found(new BrokerId(2), new BrokerEpoch(1), Finding.Refused, _now);
         Hear(3, new FoundTarget(new BrokerId(2), new BrokerEpoch(1), Finding.Refused));
         Wait();
         Assert.Empty(Due());
         Refuse(2);
-        _inquest.Brokers([Key(1), (new BrokerId(2), new BrokerEpoch(22)), Key(3)]);
+        _dead.Brokers([Key(1), (new BrokerId(2), new BrokerEpoch(22)), Key(3)]);
         Hear(3, Refused(2));
         Wait();
         Assert.Empty(Due());
@@ -148,7 +148,7 @@ public sealed class InquestTests
     {
         Refuse(2);
         Hear(3, Refused(2));
-        _inquest.Preside(false);
+        _dead.Preside(false);
         Wait();
         Assert.Empty(Due());
     }
@@ -161,7 +161,7 @@ public sealed class InquestTests
         Wait();
         Assert.Equal([Key(2)], Due());
         Assert.Empty(Due());
-        _now = _inquest.Deadline;
+        _now = _dead.Deadline;
         Assert.Equal([Key(2)], Due());
     }
 
@@ -169,16 +169,16 @@ public sealed class InquestTests
 
     private static FoundTarget Refused(int id) => new(new BrokerId(id), new BrokerEpoch(id), Finding.Refused);
 
-    private void Refuse(int id) => _inquest.Found(new BrokerId(id), new BrokerEpoch(id), Finding.Refused, _now);
+    private void Refuse(int id) => _dead.Found(new BrokerId(id), new BrokerEpoch(id), Finding.Refused, _now);
 
     private CancellationTokenSource Hear(int id, params FoundTarget[] findings)
     {
         var line = new CancellationTokenSource();
-        _inquest.Heard(new BrokerId(id), new BrokerEpoch(id), findings, line.Token);
+        _dead.Heard(new BrokerId(id), new BrokerEpoch(id), findings, line.Token);
         return line;
     }
 
-    private void Wait() => _now += Inquest.GraceMs;
+    private void Wait() => _now += DeadBrokers.GraceMs;
 
-    private IReadOnlyList<(BrokerId, BrokerEpoch)> Due() => _inquest.Due(_now);
+    private IReadOnlyList<(BrokerId, BrokerEpoch)> Due() => _dead.Due(_now);
 }

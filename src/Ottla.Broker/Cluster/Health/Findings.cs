@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Broker.Cluster.Suspicions;
+namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>What a broker tells the controller of other brokers, beside its heartbeat: a tagged field that only Ottla knows.</summary>
 /// <remarks>
@@ -45,19 +45,8 @@ internal static class Findings
     /// <exception cref="MalformedMessageException">The tag is there and makes no sense.</exception>
     public static IReadOnlyList<FoundTarget>? Read(IReadOnlyList<UnknownTag>? tags)
     {
-        if (tags is null) return null;
-        foreach (var tag in tags)
-        {
-            if (tag.Tag == Tag) return Read(tag.Data.Span);
-        }
-
-        return null;
-    }
-
-    private static List<FoundTarget>? Read(ReadOnlySpan<byte> bytes)
-    {
-        if (bytes.Length == 0 || bytes[0] != Version) return null;
-        var rest = bytes[1..];
+        if (HealthTags.Find(tags, Tag, Version) is not { } bytes) return null;
+        var rest = bytes.Span;
         if (rest.Length % EntryBytes != 0 || rest.Length / EntryBytes > EntriesMax)
             throw new MalformedMessageException($"findings of {bytes.Length} bytes");
         var found = new List<FoundTarget>(rest.Length / EntryBytes);

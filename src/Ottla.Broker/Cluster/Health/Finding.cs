@@ -1,7 +1,7 @@
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Cluster.Suspicions;
+namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>What somebody has found out about another node's listener.</summary>
 internal enum Finding : byte

@@ -1,9 +1,9 @@
-using Ottla.Broker.Cluster.Suspicions;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Broker.Tests.Cluster.Suspicions;
+namespace Ottla.Broker.Tests.Cluster.Health;
 
 public sealed class FindingsTests
 {

@@ -2,59 +2,69 @@ using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 
-namespace Ottla.Broker.Cluster.Suspicions;
+namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>What happens between a node and those that it watches.</summary>
-internal abstract record SuspicionInput
+internal abstract record ProbeInput
 {
-    private SuspicionInput()
+    private ProbeInput()
     {
     }
 
     /// <summary>Whom to watch from now on; a target whose epoch or address changed is another.</summary>
-    public sealed record TargetsChanged(IReadOnlyList<Target> Targets) : SuspicionInput;
+    public sealed record TargetsChanged(IReadOnlyList<Target> Targets) : ProbeInput;
 
-    /// <summary>A <see cref="SuspicionOutput.Dial"/> reached its target, and the connection stands.</summary>
-    public sealed record Opened(Target Target) : SuspicionInput;
+    /// <summary>A <see cref="ProbeOutput.Dial"/> reached its target, and the connection stands.</summary>
+    public sealed record Opened(Target Target) : ProbeInput;
 
-    /// <summary>The connection that stood has ended, and not on this side.</summary>
-    public sealed record Ended(Target Target) : SuspicionInput;
+    /// <summary>The connection that stood was closed by the peer, or a ping timed out.</summary>
+    public sealed record Ended(Target Target, bool IsTimeout = false) : ProbeInput;
 
-    /// <summary>A <see cref="SuspicionOutput.Dial"/> reached nobody.</summary>
-    public sealed record NotOpened(Target Target, LinkFailure Failure) : SuspicionInput;
+    /// <summary>A <see cref="ProbeOutput.Dial"/> reached nobody.</summary>
+    public sealed record NotOpened(Target Target, LinkFailure Failure) : ProbeInput;
 
-    public sealed record TimePassed : SuspicionInput;
+    /// <summary>A <see cref="ProbeOutput.Ping"/> got its response. A quota can mute the connection for a while after it.</summary>
+    public sealed record Responded(Target Target, int ThrottleMs) : ProbeInput;
+
+    public sealed record PingsDue : ProbeInput;
+
+    /// <summary>This process did not run for a while, so the time that it has waited for responses is no evidence.</summary>
+    public sealed record Paused : ProbeInput;
+
+    public sealed record TimePassed : ProbeInput;
 }
 
 /// <summary>What a node that watches wants done.</summary>
-internal abstract record SuspicionOutput
+internal abstract record ProbeOutput
 {
-    private SuspicionOutput()
+    private ProbeOutput()
     {
     }
 
     /// <summary>Connect, and keep the connection; the answer is an input.</summary>
-    public sealed record Dial(Target Target) : SuspicionOutput;
+    public sealed record Dial(Target Target) : ProbeOutput;
+
+    /// <summary>Send a request on the open connection.</summary>
+    public sealed record Ping(Target Target) : ProbeOutput;
 
     /// <summary>It is watched no more: close the connection if there is one.</summary>
-    public sealed record HangUp(Target Target) : SuspicionOutput;
+    public sealed record HangUp(Target Target) : ProbeOutput;
 
     /// <summary>Something was found out, or found again.</summary>
-    public sealed record Found(Target Target, Finding Finding) : SuspicionOutput;
+    public sealed record Found(Target Target, Finding Finding) : ProbeOutput;
 }
 
-/// <summary>Watches other nodes by an idle connection to each, and asks where one ends: a step function, the same in brokers and
+/// <summary>Watches other nodes by a connection to each, and asks where one ends: a step function, the same in brokers and
 /// controllers.</summary>
 /// <remarks>
-/// Owned by the loop `suspicion`. No method waits, reads a clock or opens anything.
+/// Part of the <see cref="FailureDetector"/>. No method waits, reads a clock or opens anything.
 /// A process that dies leaves ended streams and a port that refuses, at once. The end of a stream alone says nothing: it is a hint, and the
 /// listener is asked. A refusal counts from one who has reached that very listener in that very epoch, since a firewall or a listener that
 /// was never there refuse in the same way; one who only ever failed has nothing to tell. No answer, or an unclear one, takes back what was
-/// found:
-/// a frozen process, or a machine that is gone, are left to the session's time-out.
+/// found. A frozen process or a lost machine shows as silence instead: its pings and new connections get no response.
 /// A peer that lets in and closes again (it has its `max.connections`) is reached, each time; it is asked less and less often.
 /// </remarks>
-internal sealed class Suspicion
+internal sealed class PeerProbes
 {
     /// <summary>After a refusal: so a node that is back is seen, and whoever leads the quorum later has a finding that is fresh.</summary>
     private const int RefusedPauseMs = 250;
@@ -72,7 +82,7 @@ internal sealed class Suspicion
     private const int QuietMs = 10_000;
 
     private readonly List<Watched> _watched = [];
-    private readonly List<SuspicionOutput> _outputs = [];
+    private readonly List<ProbeOutput> _outputs = [];
 
     /// <summary>When time alone changes something.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
@@ -84,27 +94,46 @@ internal sealed class Suspicion
             .Select(w => new FoundTarget(w.Target.Id, new BrokerEpoch(w.Target.Epoch), w.Finding)),
     ];
 
-    public IReadOnlyList<SuspicionOutput> Step(SuspicionInput input, long now)
+    /// <summary>The peers that have been reached in their current epoch.</summary>
+    public List<PeerLatency> Latencies(long now) =>
+    [
+        .. from watched in _watched
+           where watched.HasReached
+           select new PeerLatency(watched.Target, now - (watched.WaitingSinceMs ?? now), watched.RoundTripMs, watched.BestRoundTripMs ?? 0),
+    ];
+
+    public IReadOnlyList<ProbeOutput> Step(ProbeInput input, long now)
     {
         _outputs.Clear();
         switch (input)
         {
-            case SuspicionInput.TargetsChanged(var targets):
+            case ProbeInput.TargetsChanged(var targets):
                 Watch(targets, now);
                 break;
-            case SuspicionInput.Opened(var target):
+            case ProbeInput.Opened(var target):
                 if (Find(target) is { } opened) Open(opened);
                 break;
-            case SuspicionInput.Ended(var target):
-                if (Find(target) is { } ended) End(ended, now);
+            case ProbeInput.Ended(var target, var isTimeout):
+                if (Find(target) is not { } ended) break;
+                if (!isTimeout) ended.WaitingSinceMs = null;
+                End(ended, now);
                 break;
-            case SuspicionInput.NotOpened(var target, var failure):
+            case ProbeInput.NotOpened(var target, var failure):
                 if (Find(target) is { } asked) Fail(asked, failure, now);
                 break;
-            case SuspicionInput.TimePassed:
+            case ProbeInput.Responded(var target, var throttleMs):
+                if (Find(target) is { } responded) NoteResponse(responded, throttleMs, now);
+                break;
+            case ProbeInput.PingsDue:
+                PingAll(now);
+                break;
+            case ProbeInput.Paused:
+                foreach (var watched in _watched.Where(w => w.WaitingSinceMs is not null)) watched.WaitingSinceMs = now;
+                break;
+            case ProbeInput.TimePassed:
                 break;
             default:
-                throw new InvariantException($"Suspicion does not know {input.GetType()}");
+                throw new InvariantException($"PeerProbes does not know {input.GetType()}");
         }
 
         DialDue(now);
@@ -116,7 +145,7 @@ internal sealed class Suspicion
         foreach (var gone in _watched.Where(w => !targets.Contains(w.Target)).ToList())
         {
             _watched.Remove(gone);
-            _outputs.Add(new SuspicionOutput.HangUp(gone.Target));
+            _outputs.Add(new ProbeOutput.HangUp(gone.Target));
         }
 
         foreach (var target in targets)
@@ -125,8 +154,28 @@ internal sealed class Suspicion
         }
     }
 
+    private void PingAll(long now)
+    {
+        foreach (var watched in _watched)
+        {
+            if (!watched.IsOpen || watched.WaitingSinceMs is not null || now < watched.MutedUntilMs) continue;
+            watched.WaitingSinceMs = now;
+            _outputs.Add(new ProbeOutput.Ping(watched.Target));
+        }
+    }
+
+    private static void NoteResponse(Watched watched, int throttleMs, long now)
+    {
+        if (!watched.IsOpen || watched.WaitingSinceMs is not { } since) return;
+        watched.RoundTripMs = now - since;
+        watched.BestRoundTripMs = Math.Min(watched.BestRoundTripMs ?? long.MaxValue, watched.RoundTripMs);
+        watched.WaitingSinceMs = null;
+        watched.MutedUntilMs = now + throttleMs;
+    }
+
     private void Open(Watched watched)
     {
+        watched.WaitingSinceMs = null;
         watched.IsDialing = false;
         watched.IsOpen = true;
         watched.HasReached = true;
@@ -149,6 +198,10 @@ internal sealed class Suspicion
     {
         watched.IsDialing = false;
         watched.IsOpen = false;
+
+        // A peer that rejects a login, or is at its connection limit, has responded.
+        var isSilence = failure is LinkFailure.TimedOut or LinkFailure.Unreachable or LinkFailure.Refused or LinkFailure.UnknownName;
+        if (!isSilence) watched.WaitingSinceMs = null;
         switch (failure)
         {
             case LinkFailure.Refused when watched.HasReached:
@@ -170,7 +223,7 @@ internal sealed class Suspicion
     {
         Invariant.That(finding != Finding.Refused || watched.HasReached);
         watched.Finding = finding;
-        _outputs.Add(new SuspicionOutput.Found(watched.Target, finding));
+        _outputs.Add(new ProbeOutput.Found(watched.Target, finding));
     }
 
     private void DialDue(long now)
@@ -182,7 +235,8 @@ internal sealed class Suspicion
             if (watched.NextMs <= now)
             {
                 watched.IsDialing = true;
-                _outputs.Add(new SuspicionOutput.Dial(watched.Target));
+                watched.WaitingSinceMs ??= now;
+                _outputs.Add(new ProbeOutput.Dial(watched.Target));
             }
             else
             {
@@ -210,5 +264,14 @@ internal sealed class Suspicion
         public long EndedMs { get; set; } = long.MinValue / 2;
 
         public long NextMs { get; set; }
+
+        /// <summary>The time of the oldest ping or connection attempt since the peer last responded.</summary>
+        public long? WaitingSinceMs { get; set; }
+
+        public long RoundTripMs { get; set; }
+
+        public long? BestRoundTripMs { get; set; }
+
+        public long MutedUntilMs { get; set; }
     }
 }

@@ -1,0 +1,43 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Controllers;
+
+/// <summary>Where heartbeats go: to the known controller, or to each in turn while the metadata log hangs and cannot name it.</summary>
+/// <remarks>Any thread. Other requests are not redirected, because not all of them can be repeated safely.</remarks>
+internal sealed class ControllerSearch
+{
+    private readonly Lock _gate = new();
+    private readonly ActiveController _known;
+    private readonly BrokerId _self;
+    private readonly string _listener;
+
+    public ControllerSearch(ActiveController known, BrokerId self, string listener)
+    {
+        (_known, _self, _listener) = (known, self, listener);
+        Candidate = new() { SharesVersionsWith = known };
+        known.Changed += End;
+    }
+
+    public ActiveController Candidate { get; }
+
+    public void TryNext(ClusterImage cluster)
+    {
+        var seats =
+            (from controller in cluster.Controllers.Values
+             let endpoint = controller.Endpoint(_listener)
+             where controller.Id != _self && endpoint is not null
+             select new ControllerSeat(controller.Id, LeaderEpoch.None, new(endpoint.Host, endpoint.Port), IsSelf: false)).ToList();
+        if (seats.Count == 0) return;
+        lock (_gate)
+        {
+            var current = seats.FindIndex(seat => seat.Id == Candidate.Current?.Id);
+            Candidate.Set(seats[(current + 1) % seats.Count]);
+        }
+    }
+
+    public void End()
+    {
+        lock (_gate) Candidate.Set(_known.Current);
+    }
+}

@@ -1,0 +1,113 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>A fault that justifies a demotion.</summary>
+/// <param name="Directories">Empty if the whole broker is affected.</param>
+internal sealed record Diagnosis(DemotionState State, IReadOnlyList<Uuid> Directories, string Evidence);
+
+/// <summary>Compares the latest reports of all nodes on the active controller. Part of the <see cref="FailureDetector"/>.</summary>
+/// <param name="reportAgeMsMax">An older report does not count: its sender may be frozen itself.</param>
+internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
+{
+    /// <summary>One node alone cannot tell whether it or its peer is cut off.</summary>
+    private const int WitnessesMin = 2;
+
+    /// <summary>The evidence is stored in a config value.</summary>
+    private const int PathLengthMax = 200;
+
+    private readonly Dictionary<BrokerId, Heartbeat> _heartbeats = [];
+
+    /// <summary>This node's observations. They count even if it is not a broker.</summary>
+    public HealthReport Own { get; set; } = new();
+
+    /// <param name="report">Null from a broker that sends none, such as Apache Kafka.</param>
+    public void Add(BrokerId id, BrokerEpoch epoch, HealthReport? report, long now) => _heartbeats[id] = new(epoch, report, now, true);
+
+    /// <summary>Must be called with the current time before the other members are used.</summary>
+    public void Expire(HealthView view, long now)
+    {
+        foreach (var (id, heartbeat) in _heartbeats.ToList())
+        {
+            if (view.Broker(id)?.Epoch != heartbeat.Epoch) _heartbeats.Remove(id);
+            else if (now - heartbeat.AtMs > reportAgeMsMax) _heartbeats[id] = heartbeat with { IsRecent = false };
+        }
+    }
+
+    public void Clear() => _heartbeats.Clear();
+
+    public bool IsHeard(BrokerId id) => id == self || _heartbeats.GetValueOrDefault(id).IsRecent;
+
+    /// <summary>The broker's report, if it is recent.</summary>
+    public HealthReport? Of(BrokerId id) => IsHeard(id) ? LastOf(id) : null;
+
+    public Diagnosis? Diagnose(BrokerRegistration broker, HealthView view) => DiagnoseSilence(broker, view) ?? DiagnoseDisks(broker, view);
+
+    /// <summary>The broker sends heartbeats, and no majority of its peers misses it.</summary>
+    public bool IsReachable(BrokerRegistration broker, HealthView view) =>
+        IsHeard(broker.Id) && !IsMajority(Witnesses(broker, HealthLevel.Suspect, view), broker, view);
+
+    public bool HasHealthyDisks(BrokerId id) => IsHeard(id) && (Of(id)?.WorstDisk ?? HealthLevel.Healthy) == HealthLevel.Healthy;
+
+    private static IEnumerable<BrokerRegistration> Others(BrokerRegistration broker, HealthView view) =>
+        view.Brokers.Where(other => other.Id != broker.Id && !other.Fenced);
+
+    private HealthReport? LastOf(BrokerId id) => id == self ? Own : _heartbeats.GetValueOrDefault(id).Report;
+
+    private Diagnosis? DiagnoseSilence(BrokerRegistration broker, HealthView view)
+    {
+        if (!view.Settings.FencesEarly || LastOf(broker.Id) is { AllowsFencing: false }) return null;
+        var witnesses = Witnesses(broker, HealthLevel.Sick, view);
+        if (!IsMajority(witnesses, broker, view)) return null;
+        if (Others(broker, view).Any(other => Witnesses(other, HealthLevel.Suspect, view).Count >= WitnessesMin)) return null;
+        return new(DemotionState.Unreachable, [], $"nodes {string.Join(", ", witnesses)} had no response from it for 1.5 s");
+    }
+
+    private List<BrokerId> Witnesses(BrokerRegistration broker, HealthLevel level, HealthView view)
+    {
+        var observers = Others(broker, view).Select(other => other.Id);
+        if (view.Broker(self) is null) observers = observers.Append(self);
+        return [.. observers.Where(id => Of(id)?.SilenceOf(broker.Id, broker.Epoch) >= level)];
+    }
+
+    /// <summary>Brokers that are known to monitor nobody abstain. So does a dedicated controller that reaches the broker.</summary>
+    private bool IsMajority(List<BrokerId> witnesses, BrokerRegistration broker, HealthView view)
+    {
+        if (witnesses.Count < WitnessesMin) return false;
+        var dissenters = Others(broker, view).Count(other => !witnesses.Contains(other.Id) && !Abstains(other.Id));
+        return witnesses.Count > dissenters;
+
+        bool Abstains(BrokerId id) => IsHeard(id) && Of(id) is null;
+    }
+
+    private Diagnosis? DiagnoseDisks(BrokerRegistration broker, HealthView view)
+    {
+        if (Of(broker.Id) is not { WorstDisk: HealthLevel.Sick } report) return null;
+        var others = Others(broker, view).ToList();
+        if (others.Count == 0 || !others.TrueForAll(other => HasHealthyDisks(other.Id))) return null;
+
+        var sick = report.Disks.Where(disk => disk.Level == HealthLevel.Sick).ToList();
+        var worst = sick.MaxBy(disk => disk.LatencyMs);
+        var othersMs = MedianMs(others.SelectMany(other => Of(other.Id)?.Disks ?? []));
+        var isOutlier = worst.IsHung || worst.LatencyMs >= HealthTiming.OutlierFactor * othersMs;
+        if (!isOutlier) return null;
+
+        var path = string.Concat(worst.Path.Where(letter => !char.IsControl(letter)).Take(PathLengthMax));
+        var fault = worst.IsHung ? $"a write to {path} has hung for {worst.LatencyMs} ms" : $"writes to {path} take {worst.LatencyMs} ms";
+        var evidence = othersMs is null ? fault : $"{fault}; the others take {othersMs} ms";
+        var directories = broker.Directories.Where(id => sick.Exists(disk => disk.Id == id)).ToList();
+        if (sick.Count == report.Disks.Count) return new(DemotionState.SlowDisk, [], evidence);
+
+        // With an old metadata.version, the controller does not know which replicas a directory holds.
+        return directories.Count == 0 ? null : new(DemotionState.SlowDisk, directories, evidence);
+    }
+
+    private static long? MedianMs(IEnumerable<DiskReport> disks)
+    {
+        var latencies = disks.Select(disk => disk.LatencyMs).Where(ms => ms >= 0).Order().ToList();
+        return latencies.Count == 0 ? null : Math.Max(1, latencies[(latencies.Count - 1) / 2]);
+    }
+
+    private readonly record struct Heartbeat(BrokerEpoch Epoch, HealthReport? Report, long AtMs, bool IsRecent);
+}

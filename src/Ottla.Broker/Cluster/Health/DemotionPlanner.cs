@@ -1,0 +1,132 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>Decides on the active controller when demotions begin and end. Part of the <see cref="FailureDetector"/>.</summary>
+/// <remarks>
+/// It proposes one change at a time, based on the committed demotions. A new controller has a new planner, so a failover restarts the
+/// clocks: it can lengthen a probation but never shorten it.
+/// </remarks>
+/// <param name="recoveryFromMs">Before this time, not all brokers may have reported, so a lack of evidence means nothing.</param>
+internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromMs)
+{
+    /// <summary>If all disks stall together, the other brokers' reports arrive within this time.</summary>
+    private const int ConfirmationMs = 200;
+
+    /// <summary>A sick broker can get new partitions, and a successor can come into sync. Each repetition reads all partitions.</summary>
+    private const int RepeatMs = 1_000;
+
+    /// <summary>The probation stops growing before this count.</summary>
+    private const int CountMax = 100;
+
+    private readonly Dictionary<BrokerId, Clocks> _clocks = [];
+
+    public HealthAction? Next(HealthView view, long now)
+    {
+        reports.Expire(view, now);
+        if (view.Demotions.Stored.FirstOrDefault(stored => IsObsolete(stored, view, now)) is { } obsolete) return Delete(obsolete, view);
+        if (!view.Settings.IsEnabled) return null;
+
+        HealthAction? next = null;
+        foreach (var broker in view.Brokers)
+        {
+            var diagnosis = broker.IsActive ? reports.Diagnose(broker, view) : null;
+            var clocks = ClocksOf(broker.Id, now);
+            clocks.SickSinceMs = diagnosis is null ? null : clocks.SickSinceMs ?? now;
+            next ??= diagnosis is null ? Recover(broker, clocks, view, now) : Demote(broker, diagnosis, clocks, view, now);
+        }
+
+        return next;
+    }
+
+    private bool IsObsolete(Demotion stored, HealthView view, long now)
+    {
+        if (!view.Settings.IsEnabled || view.Broker(stored.Broker) is null) return true;
+        var clocks = ClocksOf(stored.Broker, now);
+        if (view.Demotions.Of(stored.Broker.Value) is not null) clocks.InEffectMs = now;
+        return now - clocks.InEffectMs >= HealthTiming.RelapseMs;
+    }
+
+    private HealthAction.DeleteDemotion Delete(Demotion stored, HealthView view)
+    {
+        _clocks.Remove(stored.Broker);
+        var text = $"Broker {stored.Broker} is no longer demoted, because ottla.health.enable is false.";
+        return new(stored.Broker, view.Demotions.Of(stored.Broker.Value) is null ? null : new(HealthEventKind.Restored, text));
+    }
+
+    private HealthAction.StoreDemotion? Demote(BrokerRegistration broker, Diagnosis diagnosis, Clocks clocks, HealthView view, long now)
+    {
+        clocks.HealthySinceMs = now;
+        var current = view.Demotions.Of(broker.Id.Value);
+        var shrinksIsr = view.Settings.ShrinksIsrEarly && reports.Of(broker.Id)?.AllowsIsrShrink != false;
+        var directories = current is null ? diagnosis.Directories : Union(current.Directories, diagnosis.Directories);
+        if (current?.State == diagnosis.State && directories.Count == current.Directories.Count)
+        {
+            if (now - clocks.AppliedMs < RepeatMs) return null;
+            clocks.AppliedMs = now;
+            return new(current, shrinksIsr, Event: null);
+        }
+
+        if (diagnosis.State == DemotionState.SlowDisk)
+        {
+            if (now - clocks.SickSinceMs < ConfirmationMs) return null;
+            if (current is null && OtherDemotion(broker, view) is { } other) return Restore(other, HealthTiming.ProbationMs(1), now);
+        }
+
+        var earlier = view.Demotions.Stored.FirstOrDefault(stored => stored.Broker == broker.Id)?.Count ?? 0;
+        var count = current is { IsSick: true } ? earlier : Math.Min(earlier + 1, CountMax);
+        var demotion = new Demotion(broker.Id, broker.Epoch, diagnosis.State, count, directories, diagnosis.Evidence);
+        Invariant.That(demotion.IsSick && broker.IsActive);
+        clocks.AppliedMs = now;
+        var kind = diagnosis.State == DemotionState.SlowDisk ? HealthEventKind.SlowDisk : HealthEventKind.Unreachable;
+        return new(demotion, shrinksIsr, new(kind, demotion.Alert));
+    }
+
+    /// <summary>Only one running broker at a time is demoted for its disk.</summary>
+    private static Demotion? OtherDemotion(BrokerRegistration broker, HealthView view) =>
+        view.Demotions.InEffect.FirstOrDefault(other => other.Broker != broker.Id && view.Image.Cluster.IsActive(other.Broker.Value));
+
+    /// <summary>An empty list stands for all directories.</summary>
+    private static IReadOnlyList<Uuid> Union(IReadOnlyList<Uuid> first, IReadOnlyList<Uuid> second) =>
+        first.Count == 0 || second.Count == 0 ? [] : [.. first.Union(second)];
+
+    private HealthAction.StoreDemotion? Recover(BrokerRegistration broker, Clocks clocks, HealthView view, long now)
+    {
+        if (view.Demotions.Of(broker.Id.Value) is not { } current) return null;
+        var isReachable = now >= recoveryFromMs && reports.IsReachable(broker, view);
+
+        // A disk that is only suspect does not count here, or a busy broker would never return.
+        var isHealthy = isReachable && reports.Of(broker.Id)?.WorstDisk != HealthLevel.Sick;
+        if (!isHealthy || current.IsSick) clocks.HealthySinceMs = now;
+        if (!current.IsSick) return Restore(current, HealthTiming.ProbationMs(current.Count), now);
+
+        var isCured = current.State == DemotionState.Unreachable ? isReachable : isHealthy;
+        return isCured ? new(current with { State = DemotionState.Recovering }, ShrinksIsr: false, Event: null) : null;
+    }
+
+    private HealthAction.StoreDemotion? Restore(Demotion demotion, long probationMs, long now)
+    {
+        var healthyMs = now - ClocksOf(demotion.Broker, now).HealthySinceMs;
+        if (demotion.IsSick || healthyMs < probationMs) return null;
+        Invariant.That(demotion.State == DemotionState.Recovering);
+        var text = $"Broker {demotion.Broker} is no longer demoted: it has been healthy for {healthyMs / 1000} s.";
+        return new(demotion with { State = DemotionState.Ended }, ShrinksIsr: false, new(HealthEventKind.Restored, text));
+    }
+
+    private Clocks ClocksOf(BrokerId broker, long now) =>
+        _clocks.TryGetValue(broker, out var clocks) ? clocks : _clocks[broker] = new() { HealthySinceMs = now, InEffectMs = now };
+
+    private sealed class Clocks
+    {
+        public long? SickSinceMs { get; set; }
+
+        public long HealthySinceMs { get; set; }
+
+        /// <summary>When its demotion was last applied to its partitions.</summary>
+        public long AppliedMs { get; set; } = long.MinValue / 2;
+
+        /// <summary>When it was last seen to be demoted.</summary>
+        public long InEffectMs { get; set; }
+    }
+}

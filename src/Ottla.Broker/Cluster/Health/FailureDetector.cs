@@ -1,0 +1,252 @@
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>Decides which nodes are dead, silent or slow, and what this node does about them. A state machine without I/O.</summary>
+/// <remarks>
+/// Owned by the loop of the <see cref="HealthMonitor"/>, which calls <see cref="Decide"/> after each input. Every node observes; the active
+/// controller also compares the nodes' reports. A wrong decision costs an election or a smaller ISR, but never a committed record.
+/// </remarks>
+internal sealed class FailureDetector
+{
+    /// <summary>How late a heartbeat may be.</summary>
+    private const int HeartbeatDelayMs = 1_000;
+
+    /// <summary>After a pause of this process, the heartbeats that queued up meanwhile are replaced within this time.</summary>
+    private const int DistrustMs = 1_000;
+
+    private readonly BrokerId _self;
+    private readonly StaticConfig _file;
+    private readonly long _reportAgeMsMax;
+    private readonly List<HealthAction> _actions = [];
+    private readonly PeerProbes _probes = new();
+    private readonly OwnDisks _disks = new();
+    private readonly MetadataStall _stall = new();
+    private readonly DeadBrokers _dead;
+    private readonly SlowFollowers _followers;
+    private readonly VoluntaryFencing _fencing;
+    private readonly ClusterReports _reports;
+    private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
+    private ReplicaStandings _standings = ReplicaStandings.None;
+    private ReadOnlyMemory<byte> _findings = Findings.None;
+    private IReadOnlyList<Target> _brokers = [];
+    private Target? _quorumLeader;
+
+    /// <summary>Null unless this node is the active controller.</summary>
+    private DemotionPlanner? _planner;
+    private bool _isPlanDue;
+    private bool _isDemotionPending;
+    private bool _controllerDemotes = true;
+    private bool _mayResign;
+    private long _trustedFromMs;
+
+    public FailureDetector(BrokerId self, StaticConfig file, int heartbeatIntervalMs)
+    {
+        (_self, _file) = (self, file);
+        _reportAgeMsMax = (long)heartbeatIntervalMs + HeartbeatDelayMs;
+        _dead = new(self);
+        _followers = new(self);
+        _fencing = new(self, file);
+        _reports = new(self, _reportAgeMsMax);
+    }
+
+    /// <summary>When <see cref="Tick"/> is due. A node that is alone has no ticks.</summary>
+    public long NextTickMs { get; private set; } = long.MaxValue;
+
+    /// <summary>When time alone can change something.</summary>
+    public long Deadline => Math.Min(NextTickMs, Math.Min(_probes.Deadline, _dead.Deadline));
+
+    private bool NeedsTicks =>
+        _view.Settings.IsEnabled && (_view.Brokers.Any(broker => broker.Id != _self) || _view.Image.Cluster.Controllers.Count > 1);
+
+    /// <summary>A Kafka controller would never end the demotions that an Ottla controller has left behind.</summary>
+    private Demotions CurrentDemotions => _view.Settings.IsEnabled && _controllerDemotes ? _view.Demotions : Demotions.None;
+
+    /// <param name="targetOf">Where this node can reach a broker; null if it cannot.</param>
+    public void MetadataCommitted(MetadataImage image, Func<BrokerRegistration, Target?> targetOf, long now)
+    {
+        var before = _view;
+        _view = new(image, before.Demotions.In(image), HealthSettings.Of(_file, image.Configs.Of(ConfigResource.DefaultBroker)));
+        if (_view.Demotions == before.Demotions && _view.Settings == before.Settings) return;
+
+        _isPlanDue = true;
+        _dead.Brokers([.. _view.Monitored.Select(broker => (broker.Id, broker.Epoch))]);
+        _brokers = [.. _view.Monitored.Where(broker => broker.Id != _self).Select(targetOf).OfType<Target>()];
+        UpdateTargets(now);
+        if (NeedsTicks) NextTickMs = Math.Min(NextTickMs, now + HealthTiming.TickMs);
+        else StopTicks(now);
+    }
+
+    /// <param name="leader">Null if this node leads the quorum, or knows no leader.</param>
+    public void QuorumChanged(bool isActiveController, Target? leader, long now)
+    {
+        _dead.Preside(isActiveController);
+        _reports.Clear();
+        _planner = isActiveController ? new(_reports, now + _reportAgeMsMax) : null;
+        _isPlanDue = true;
+        _mayResign = false;
+        _quorumLeader = leader;
+        UpdateTargets(now);
+    }
+
+    public void Probed(ProbeInput input, long now)
+    {
+        var outputs = _probes.Step(input, now);
+        foreach (var output in outputs)
+        {
+            if (output is not ProbeOutput.Found(var target, var finding)) _actions.Add(new HealthAction.Probe(output));
+            else if (target.Duty == Duty.Broker) _dead.Found(target.Id, new BrokerEpoch(target.Epoch), finding, now);
+            else if (finding == Finding.Refused) _actions.Add(new HealthAction.QuorumLeaderDead(target.Id));
+        }
+
+        if (!outputs.Any(output => output is ProbeOutput.Found or ProbeOutput.HangUp)) return;
+        var findings = Findings.Write(_probes.OfBrokers);
+        if (!findings.Span.SequenceEqual(_findings.Span)) _actions.Add(new HealthAction.SendFindings(_findings = findings));
+    }
+
+    /// <summary>This node's controller accepted a heartbeat. Returns whether it came on a new connection.</summary>
+    public bool HeartbeatAccepted(AcceptedHeartbeat heartbeat, long now)
+    {
+        _reports.Add(heartbeat.Broker, heartbeat.Epoch, heartbeat.Report, now);
+
+        // Comparing all reports is quadratic, so an ordinary heartbeat waits for the next tick.
+        _isPlanDue |= heartbeat.Report is { Silences.Count: > 0 } or { WorstDisk: HealthLevel.Sick };
+        return _dead.Heard(heartbeat.Broker, heartbeat.Epoch, heartbeat.Findings, heartbeat.Connection);
+    }
+
+    /// <summary>This broker's heartbeat got a response.</summary>
+    public void ControllerResponded(LeaderUpdate? update, long now)
+    {
+        _controllerDemotes = update is not null;
+        _stall.ControllerResponded(update, now);
+    }
+
+    /// <summary>The last change of a demotion was committed or has failed.</summary>
+    public void DemotionSettled()
+    {
+        Invariant.That(_isDemotionPending);
+        _isDemotionPending = false;
+    }
+
+    public void Tick(HealthSamples samples, long now)
+    {
+        Invariant.That(now >= NextTickMs);
+        var wasPaused = now - NextTickMs >= HealthTiming.PauseMs;
+        NextTickMs = now + HealthTiming.TickMs;
+        if (wasPaused)
+        {
+            Probed(new ProbeInput.Paused(), now);
+            _followers.DiscardEvidence();
+            _trustedFromMs = now + DistrustMs;
+        }
+
+        var peers = _probes.Latencies(now);
+        if (!wasPaused) ObserveSamples(samples, peers, now);
+        Probed(new ProbeInput.PingsDue(), now);
+        CheckQuorumLeader(peers);
+        Report(peers, now);
+        _isPlanDue = true;
+    }
+
+    /// <summary>Returns what the inputs since the last call have led to.</summary>
+    public IReadOnlyList<HealthAction> Decide(long now)
+    {
+        if (now >= _probes.Deadline) Probed(new ProbeInput.TimePassed(), now);
+        foreach (var (id, epoch) in _dead.Due(now))
+        {
+            var text = $"Broker {id} (epoch {epoch}) is dead: its connections closed and its address refuses new ones. "
+                + "Fencing it without waiting for its session to expire";
+            _actions.Add(new HealthAction.FenceDead(id, epoch, new(HealthEventKind.Dead, text)));
+        }
+
+        if (_isPlanDue && !_isDemotionPending && now >= _trustedFromMs) Plan(now);
+        var standings = new ReplicaStandings(CurrentDemotions, _followers.Exclusions, _view.Settings.ShrinksIsrEarly, _fencing.Alert);
+        if (!standings.IsSameAs(_standings)) _actions.Add(new HealthAction.PublishStandings(_standings = standings));
+        HealthAction[] actions = [.. _actions];
+        _actions.Clear();
+        return actions;
+    }
+
+    private void Plan(long now)
+    {
+        _isPlanDue = false;
+        if (_planner?.Next(_view, now) is not { } change) return;
+        _isDemotionPending = true;
+        _actions.Add(change);
+    }
+
+    private void UpdateTargets(long now) =>
+        Probed(new ProbeInput.TargetsChanged(_quorumLeader is null ? _brokers : [.. _brokers, _quorumLeader]), now);
+
+    private void StopTicks(long now)
+    {
+        NextTickMs = long.MaxValue;
+        _trustedFromMs = now;
+        _disks.Reset();
+        _followers.Clear();
+        ObserveSamples(new(default, [], [], _view.Image.Provenance.EndOffset), [], now);
+        Report([], now);
+    }
+
+    private void ObserveSamples(HealthSamples samples, List<PeerLatency> peers, long now)
+    {
+        _disks.Observe(samples);
+        var hasSickDisk = _disks.Reports.Any(disk => disk.Level == HealthLevel.Sick);
+        if (_stall.Observe(samples, _view.Image.Provenance.EndOffset, hasSickDisk, now) is { } search) _actions.Add(search);
+        if (!_view.Settings.ShrinksIsrEarly)
+        {
+            _followers.Clear();
+            return;
+        }
+
+        _followers.Observe(samples.Followers, peers, _view with { Demotions = CurrentDemotions }, now);
+        var areOthersSlow = _disks.Reports.Any(disk => disk.Level != HealthLevel.Healthy)
+            || CurrentDemotions.InEffect.Any(demotion => demotion.IsSick && _view.Image.Cluster.IsActive(demotion.Broker.Value));
+        _actions.AddRange(_followers.Decide(areOthersSlow, now).Select(decided => new HealthAction.Log(decided)));
+    }
+
+    private void CheckQuorumLeader(List<PeerLatency> peers)
+    {
+        var isSilent = peers.Exists(peer => peer.Target == _quorumLeader && peer.Level == HealthLevel.Sick);
+        if (isSilent && _view.Settings.ReplacesQuorumLeaderEarly)
+            _actions.Add(new HealthAction.QuorumLeaderSilent(new((int)_quorumLeader!.Epoch)));
+        if (_planner is null) return;
+
+        // A node that was elected with a slow disk stays, so that the leadership does not circle among slow controllers.
+        var log = _disks.MetadataLog;
+        _mayResign |= log is { Level: HealthLevel.Healthy, LatencyMs: not null };
+        if (!_mayResign || log.Level != HealthLevel.Sick) return;
+        if (_view.Brokers.Any(other => other.Id != _self && _reports.Of(other.Id)?.MetadataLog > HealthLevel.Healthy)) return;
+        _mayResign = false;
+        var text = $"Node {_self} resigned as the active controller: writes to its metadata log take {log.LatencyMs} ms.";
+        _actions.Add(new HealthAction.ResignFromQuorum(new(HealthEventKind.Resigned, text)));
+    }
+
+    private void Report(List<PeerLatency> peers, long now)
+    {
+        var settings = _view.Settings;
+        var mayFenceItself = !_controllerDemotes && settings.FencesEarly && settings.ShrinksIsrEarly;
+        var fencingChange = _fencing.Decide(_disks.Reports, mayFenceItself, _view, now);
+        if (fencingChange is not null) _actions.Add(new HealthAction.Log(fencingChange));
+
+        var silences =
+            from peer in peers
+            where settings.FencesEarly && peer.Target.Duty == Duty.Broker && peer.Level != HealthLevel.Healthy
+            select new SilenceReport(peer.Target.Id, new(peer.Target.Epoch), peer.Level);
+        var report = new HealthReport
+        {
+            AllowsFencing = settings.FencesEarly,
+            AllowsIsrShrink = settings.ShrinksIsrEarly,
+            MetadataLog = _disks.MetadataLog.Level,
+            NeedsLeadersAfter = _stall.NeedsLeadersAfter,
+            Disks = _disks.Reports,
+            Silences = [.. silences],
+        };
+        var isUrgent = fencingChange is not null || (NeedsTicks && report.IsNewsAfter(_reports.Own));
+        _reports.Own = report;
+        _actions.Add(new HealthAction.SendReport(report, WantsFence: _fencing.Alert is not null, isUrgent));
+    }
+}

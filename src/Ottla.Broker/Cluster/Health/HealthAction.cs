@@ -1,0 +1,59 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>The values of the label `action` of the metric that counts the detector's actions.</summary>
+internal enum HealthEventKind
+{
+    Dead,
+    Unreachable,
+    SlowDisk,
+    SlowFollower,
+    Resigned,
+    Restored,
+}
+
+/// <summary>One log line with its evidence, and one count of the metric.</summary>
+internal sealed record HealthEvent(HealthEventKind Kind, string Text);
+
+/// <summary>What the <see cref="FailureDetector"/> wants done.</summary>
+internal abstract record HealthAction
+{
+    private HealthAction()
+    {
+    }
+
+    public sealed record Probe(ProbeOutput Output) : HealthAction;
+
+    /// <summary>The next heartbeats carry these <see cref="Findings"/>.</summary>
+    public sealed record SendFindings(ReadOnlyMemory<byte> Findings) : HealthAction;
+
+    /// <param name="WantsFence">See <see cref="VoluntaryFencing"/>.</param>
+    public sealed record SendReport(HealthReport Report, bool WantsFence, bool IsUrgent) : HealthAction;
+
+    public sealed record FenceDead(BrokerId Broker, BrokerEpoch Epoch, HealthEvent Event) : HealthAction;
+
+    /// <summary>The outcome must be reported with <see cref="FailureDetector.DemotionSettled"/>.</summary>
+    /// <param name="Event">Logged once the change is committed; null for a repetition.</param>
+    public sealed record StoreDemotion(Demotion Demotion, bool ShrinksIsr, HealthEvent? Event) : HealthAction;
+
+    /// <inheritdoc cref="StoreDemotion"/>
+    public sealed record DeleteDemotion(BrokerId Broker, HealthEvent? Event) : HealthAction;
+
+    public sealed record QuorumLeaderDead(BrokerId Leader) : HealthAction;
+
+    public sealed record QuorumLeaderSilent(LeaderEpoch Epoch) : HealthAction;
+
+    public sealed record ResignFromQuorum(HealthEvent Event) : HealthAction;
+
+    /// <summary>The metadata log hangs and heartbeats get no response, so they should go to another controller.</summary>
+    public sealed record TryNextController : HealthAction;
+
+    /// <summary>The metadata log works again, and knows the active controller.</summary>
+    public sealed record EndControllerSearch : HealthAction;
+
+    public sealed record PublishStandings(ReplicaStandings Standings) : HealthAction;
+
+    public sealed record Log(HealthEvent Event) : HealthAction;
+}

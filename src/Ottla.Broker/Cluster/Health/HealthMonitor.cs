@@ -1,0 +1,76 @@
+using Ottla.Network;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>Runs a <see cref="FailureDetector"/>: its loop, its timer and its connections.</summary>
+/// <remarks>Nothing on this loop waits for a disk or a writer lock, so it keeps running when they hang.</remarks>
+internal sealed class HealthMonitor : IDisposable
+{
+    private readonly FailureDetector _detector;
+    private readonly Func<HealthSamples> _sample;
+    private readonly Action<HealthAction> _perform;
+    private readonly TimeProvider _time;
+    private readonly EventLoop _loop;
+    private readonly PeerConnections _peers;
+    private readonly ITimer _timer;
+    private long _timerAtMs = long.MaxValue;
+    private volatile bool _isDisposed;
+
+    /// <param name="perform">Called on the loop with each action except probes. It must not block.</param>
+    public HealthMonitor(
+        BrokerId node, FailureDetector detector, BrokerHost host, Func<Duty, NetworkPlatform> platformOf,
+        Func<HealthSamples> sample, Action<HealthAction> perform)
+    {
+        (_detector, _sample, _perform, _time) = (detector, sample, perform, host.Time);
+        _loop = new EventLoop("failure-detector", host.Fault, host.Loops);
+        _peers = new(node, platformOf, _loop, input => Step((_, now) => _detector.Probed(input, now)), host.Fault);
+        _timer = _time.CreateTimer(_ => Post(TimerFired), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Gives the detector an input, with the current time. Any thread.</summary>
+    public void Post(Action<FailureDetector, long> input) => _loop.Post(() => Step(input));
+
+    /// <summary>Any thread.</summary>
+    public void HeartbeatAccepted(AcceptedHeartbeat heartbeat) => Post((detector, now) =>
+    {
+        // The end of the connection may be the last evidence that a broker is dead.
+        if (detector.HeartbeatAccepted(heartbeat, now)) heartbeat.Connection.UnsafeRegister(_ => HeartbeatConnectionClosed(), null);
+    });
+
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _loop.Post(() =>
+        {
+            _timer.Dispose();
+            _peers.Dispose();
+        });
+    }
+
+    private void HeartbeatConnectionClosed() => Post(static (_, _) => { });
+
+    /// <summary>The timer can be slightly early, and must then be set again for the same deadline.</summary>
+    private void TimerFired(FailureDetector detector, long now) => _timerAtMs = long.MaxValue;
+
+    private void Step(Action<FailureDetector, long> input)
+    {
+        if (_isDisposed) return;
+        var now = _time.MonotonicMs();
+
+        // The tick comes first, so that a pause is noticed before anything is decided.
+        if (now >= _detector.NextTickMs) _detector.Tick(_sample(), now);
+        input(_detector, now);
+        foreach (var action in _detector.Decide(now))
+        {
+            if (action is HealthAction.Probe probe) _peers.Perform(probe.Output);
+            else _perform(action);
+        }
+
+        if (_detector.Deadline >= _timerAtMs) return;
+        _timerAtMs = _detector.Deadline;
+        _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, _timerAtMs - now)), Timeout.InfiniteTimeSpan);
+    }
+}

@@ -1,0 +1,110 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>The state of one log directory.</summary>
+/// <param name="LatencyMs">-1 if nothing was written recently.</param>
+internal readonly record struct DiskReport(Uuid Id, string Path, HealthLevel Level, bool IsHung, long LatencyMs);
+
+/// <summary>A broker that does not respond to the reporting node.</summary>
+internal readonly record struct SilenceReport(BrokerId Broker, BrokerEpoch Epoch, HealthLevel Level);
+
+/// <summary>What a broker has observed, as a tagged field of its heartbeats. Apache Kafka ignores the field.</summary>
+internal sealed record HealthReport
+{
+    public const int Tag = 10_002;
+
+    private const byte Version = 0;
+    private const int DiskBytesMin = Uuid.Size + 11;
+    private const int SilenceBytes = 13;
+
+    /// <summary>The broker's own settings allow the controller to fence it before its session expires.</summary>
+    public bool AllowsFencing { get; init; }
+
+    /// <summary>The broker's own settings allow the controller to remove it from ISRs for being slow.</summary>
+    public bool AllowsIsrShrink { get; init; }
+
+    public HealthLevel MetadataLog { get; init; }
+
+    /// <summary>Set while the broker cannot apply metadata. It then needs the <see cref="LeaderUpdate"/> after this offset.</summary>
+    public Offset? NeedsLeadersAfter { get; init; }
+
+    public IReadOnlyList<DiskReport> Disks { get; init; } = [];
+
+    public IReadOnlyList<SilenceReport> Silences { get; init; } = [];
+
+    public HealthLevel WorstDisk => Disks.Count == 0 ? HealthLevel.Healthy : Disks.Max(disk => disk.Level);
+
+    public HealthLevel SilenceOf(BrokerId broker, BrokerEpoch epoch) =>
+        Silences.FirstOrDefault(silence => silence.Broker == broker && silence.Epoch == epoch).Level;
+
+    /// <summary>Whether the difference is worth a heartbeat of its own. Latencies alone are not.</summary>
+    public bool IsNewsAfter(HealthReport earlier) =>
+        NeedsLeadersAfter is not null
+        || (AllowsFencing, AllowsIsrShrink, MetadataLog) != (earlier.AllowsFencing, earlier.AllowsIsrShrink, earlier.MetadataLog)
+        || !Silences.SequenceEqual(earlier.Silences)
+        || !Disks.Select(disk => (disk.Level, disk.IsHung)).SequenceEqual(earlier.Disks.Select(disk => (disk.Level, disk.IsHung)));
+
+    public UnknownTag ToTag()
+    {
+        using var writer = new MessageWriter();
+        writer.WriteUInt8(Version);
+        writer.WriteBool(AllowsFencing);
+        writer.WriteBool(AllowsIsrShrink);
+        writer.WriteUInt8((byte)MetadataLog);
+        writer.WriteInt64(NeedsLeadersAfter?.Value ?? -1);
+        writer.WriteArrayLength(Disks.Count, flexible: true);
+        foreach (var disk in Disks)
+        {
+            writer.WriteUuid(disk.Id);
+            writer.WriteString(disk.Path, flexible: true);
+            writer.WriteUInt8((byte)disk.Level);
+            writer.WriteBool(disk.IsHung);
+            writer.WriteInt64(disk.LatencyMs);
+        }
+
+        writer.WriteArrayLength(Silences.Count, flexible: true);
+        foreach (var silence in Silences)
+        {
+            writer.WriteInt32(silence.Broker.Value);
+            writer.WriteInt64(silence.Epoch.Value);
+            writer.WriteUInt8((byte)silence.Level);
+        }
+
+        return new(Tag, writer.WrittenSpan.ToArray());
+    }
+
+    /// <summary>Null if the heartbeat has no report, or one of a later version.</summary>
+    /// <exception cref="MalformedMessageException">The field is invalid.</exception>
+    public static HealthReport? Read(IReadOnlyList<UnknownTag>? tags)
+    {
+        if (HealthTags.Find(tags, Tag, Version) is not { } bytes) return null;
+        var reader = new MessageReader(bytes);
+        var report = new HealthReport
+        {
+            AllowsFencing = reader.ReadBool(),
+            AllowsIsrShrink = reader.ReadBool(),
+            MetadataLog = ReadLevel(ref reader),
+            NeedsLeadersAfter = reader.ReadInt64() is >= 0 and var offset ? new Offset(offset) : null,
+        };
+        var disks = new List<DiskReport>();
+        for (var left = reader.ReadArrayLength(flexible: true, DiskBytesMin); left > 0; left--)
+        {
+            var id = reader.ReadUuid();
+            var path = reader.ReadString(flexible: true);
+            disks.Add(new(id, path, ReadLevel(ref reader), reader.ReadBool(), reader.ReadInt64()));
+        }
+
+        var silences = new List<SilenceReport>();
+        for (var left = reader.ReadArrayLength(flexible: true, SilenceBytes); left > 0; left--)
+            silences.Add(new(new(reader.ReadInt32()), new(reader.ReadInt64()), ReadLevel(ref reader)));
+        return report with { Disks = disks, Silences = silences };
+    }
+
+    private static HealthLevel ReadLevel(ref MessageReader reader)
+    {
+        var level = (HealthLevel)reader.ReadUInt8();
+        return level <= HealthLevel.Sick ? level : throw new MalformedMessageException($"health level {level}");
+    }
+}

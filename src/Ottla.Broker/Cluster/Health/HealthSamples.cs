@@ -1,0 +1,19 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>The writes to one online log directory since the previous tick.</summary>
+internal readonly record struct DirectorySample(Uuid Id, string Path, LatencySample Writes);
+
+/// <summary>The replicas in one log directory of a broker.</summary>
+internal readonly record struct ReplicaGroup(int Broker, Uuid Directory);
+
+/// <summary>How long a group of followers took to fetch new records from this broker since the previous tick.</summary>
+/// <param name="IsInSync">False for replicas outside the ISR, which are catching up or were removed.</param>
+internal readonly record struct FollowerSample(ReplicaGroup Group, bool IsInSync, LatencySample Fetches);
+
+/// <summary>What a node measures about itself at each tick.</summary>
+/// <param name="AppliedOffset">The end of the metadata that its broker has applied.</param>
+internal sealed record HealthSamples(
+    LatencySample MetadataLog, IReadOnlyList<DirectorySample> Directories, IReadOnlyList<FollowerSample> Followers, Offset AppliedOffset);

@@ -1,0 +1,78 @@
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>When an operation counts as slow, and how long that must last.</summary>
+/// <param name="BytesPerMs">Operations get extra time for their size at this rate, so that load and large batches are not faults.</param>
+/// <param name="SlowTicks">The number of slow samples that make it sick.</param>
+/// <param name="HungMs">It is sick sooner if one operation is overdue by this time.</param>
+internal sealed record LatencyLimits(int SlowMs, int BytesPerMs, int SlowTicks, int HungMs)
+{
+    public static LatencyLimits LogDirectory { get; } = new(SlowMs: 100, BytesPerMs: 50_000, SlowTicks: 10, HungMs: 1_100);
+
+    /// <summary>Its operations include an fsync, which also waits for the data of other files.</summary>
+    public static LatencyLimits MetadataLog { get; } = new(SlowMs: 250, BytesPerMs: 10_000, SlowTicks: 10, HungMs: 1_250);
+
+    /// <summary>More patient than for a disk, so that a follower's own report, which names the cause, comes first.</summary>
+    public static LatencyLimits Follower { get; } = new(SlowMs: 200, BytesPerMs: 2_000, SlowTicks: 14, HungMs: 2_000);
+}
+
+/// <summary>Turns one latency sample per tick into a <see cref="HealthLevel"/>. Part of the <see cref="FailureDetector"/>.</summary>
+/// <remarks>A slow tick adds one point and a fast one removes two, so occasional slow operations never add up.</remarks>
+internal sealed class LatencyTracker(LatencyLimits limits)
+{
+    private const int SuspectTicks = 2;
+
+    /// <summary>A hang must be seen repeatedly, because a single sample can span a jump of the clock.</summary>
+    private const int HungTicksMin = 4;
+
+    /// <summary>Without any operation for five seconds, the evidence is too old.</summary>
+    private const int IdleTicksMax = 20;
+
+    private const int SizeAllowanceMsMax = 10_000;
+
+    private int _points;
+    private int _idleTicks;
+    private int _ticksOverLimit;
+    private long _recentBytes;
+    private bool _isSick;
+
+    public HealthLevel Level => _isSick ? HealthLevel.Sick
+        : Math.Max(_points, _ticksOverLimit) >= SuspectTicks ? HealthLevel.Suspect
+        : HealthLevel.Healthy;
+
+    /// <summary>The latest measurement; null if nothing has happened for a while.</summary>
+    public long? LatencyMs { get; private set; }
+
+    public bool IsHung { get; private set; }
+
+    /// <param name="extraMs">Time that the distance to the other node explains.</param>
+    public void Observe(LatencySample sample, long extraMs = 0)
+    {
+        // The allowance fades only while no operation that it may apply to is in progress.
+        var isOverdue = sample.PendingMs >= limits.SlowMs;
+        _recentBytes = Math.Max(sample.Bytes, isOverdue ? _recentBytes : _recentBytes * 3 / 4);
+        IsHung = false;
+        if (sample.CompletedMs is null && !isOverdue)
+        {
+            _idleTicks = Math.Min(_idleTicks + 1, IdleTicksMax);
+            if (_idleTicks == IdleTicksMax) Reset();
+            return;
+        }
+
+        var allowedMs = limits.SlowMs + extraMs + Math.Min(_recentBytes / limits.BytesPerMs, SizeAllowanceMsMax);
+        _idleTicks = 0;
+        LatencyMs = sample.LongestMs;
+        _ticksOverLimit = sample.LongestMs >= limits.SlowMs + extraMs ? Math.Min(_ticksOverLimit + 1, SuspectTicks) : 0;
+        _points = Math.Clamp(_points + (sample.LongestMs >= allowedMs ? 1 : -2), 0, limits.SlowTicks);
+        IsHung = _points >= HungTicksMin && sample.PendingMs >= allowedMs + limits.HungMs;
+        _isSick = IsHung || _points == limits.SlowTicks || (_isSick && _points > 0);
+    }
+
+    public void Reset()
+    {
+        _points = _ticksOverLimit = 0;
+        _isSick = IsHung = false;
+        LatencyMs = null;
+    }
+}

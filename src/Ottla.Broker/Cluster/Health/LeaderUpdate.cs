@@ -1,0 +1,65 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>The partitions of a broker that others lead, as a tagged field of a heartbeat response.</summary>
+/// <remarks>
+/// A broker whose disk hangs cannot append to its metadata log, so it would never learn that it has lost its partitions.
+/// Other brokers get an empty update, which shows that the controller maintains demotions.
+/// </remarks>
+/// <param name="Offset">The end of the committed metadata that it was taken from.</param>
+internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord> Partitions)
+{
+    private const byte Version = 0;
+    private const short RecordVersion = 2;
+
+    public static LeaderUpdate Empty { get; } = new(Offset.Zero, []);
+
+    public static LeaderUpdate For(int broker, MetadataImage image)
+    {
+        var records =
+            from topic in image.Topics.ById.Values
+            from number in Enumerable.Range(0, topic.PartitionCount)
+            let partition = topic.Partition(number)
+            where partition is not null && partition.Leader != broker && partition.Replicas.Contains(broker)
+            select partition.ToRecord(topic.Id, number, RecordVersion);
+        return new(image.Provenance.EndOffset, [.. records]);
+    }
+
+    /// <summary>Null if the controller is Apache Kafka or an Ottla without demotions.</summary>
+    /// <exception cref="MalformedMessageException">The field is invalid.</exception>
+    public static LeaderUpdate? Read(IReadOnlyList<UnknownTag>? tags)
+    {
+        if (HealthTags.Find(tags, HealthReport.Tag, Version) is not { } bytes) return null;
+        var reader = new MessageReader(bytes);
+        var offset = new Offset(reader.ReadInt64());
+        var partitions = new List<PartitionRecord>();
+        while (reader.Remaining > 0) partitions.Add(PartitionRecord.Read(ref reader, RecordVersion));
+        return new(offset, partitions);
+    }
+
+    public UnknownTag ToTag()
+    {
+        using var writer = new MessageWriter();
+        writer.WriteUInt8(Version);
+        writer.WriteInt64(Offset.Value);
+        foreach (var partition in Partitions) partition.Write(writer, RecordVersion);
+        return new(HealthReport.Tag, writer.WrittenSpan.ToArray());
+    }
+
+    /// <summary>The image with those of these partitions that have a later leader epoch.</summary>
+    public MetadataImage ApplyTo(MetadataImage image)
+    {
+        var delta = new MetadataDelta(image, new SharedLists());
+        foreach (var record in Partitions)
+        {
+            var known = image.Topics.Find(record.TopicId)?.Partition(record.PartitionId);
+            if (known?.LeaderEpoch.Value < record.LeaderEpoch) delta.Replay(record);
+        }
+
+        return delta.Apply(image.Provenance, image.LastTimestampMs);
+    }
+}

@@ -1,0 +1,54 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>Notices that this broker cannot store or apply metadata. Part of the <see cref="FailureDetector"/>.</summary>
+/// <remarks>The broker then learns of new partition leaders from heartbeat responses, and finds a new controller by trying each.</remarks>
+internal sealed class MetadataStall
+{
+    private const int StallMs = 500;
+
+    /// <summary>The quorum does not replace its leader much sooner.</summary>
+    private const int SearchAfterMs = 1_500;
+
+    /// <summary>The time that each controller has to respond.</summary>
+    private const int AttemptMs = 450;
+
+    private Offset _applied;
+    private Offset _updated;
+    private long _progressMs;
+    private long _attemptMs;
+    private bool _isSearching;
+
+    /// <inheritdoc cref="HealthReport.NeedsLeadersAfter"/>
+    public Offset? NeedsLeadersAfter { get; private set; }
+
+    public void ControllerResponded(LeaderUpdate? update, long now)
+    {
+        _attemptMs = now;
+        _updated = Offset.Max(_updated, update?.Offset ?? Offset.Zero);
+    }
+
+    /// <param name="hasSickDisk">Without one, the broker has lost no partitions and can wait.</param>
+    public HealthAction? Observe(HealthSamples samples, Offset committed, bool hasSickDisk, long now)
+    {
+        if (samples.AppliedOffset != _applied || samples.AppliedOffset >= committed) _progressMs = now;
+        _applied = samples.AppliedOffset;
+        var isStalled = hasSickDisk && Math.Max(samples.MetadataLog.PendingMs, now - _progressMs) >= StallMs;
+        if (NeedsLeadersAfter is null) _attemptMs = now;
+        NeedsLeadersAfter = isStalled ? Offset.Max(_applied, _updated) : null;
+
+        if (!isStalled || samples.MetadataLog.PendingMs < SearchAfterMs) return EndSearch();
+        if (now - _attemptMs < AttemptMs) return null;
+        _attemptMs = now;
+        _isSearching = true;
+        return new HealthAction.TryNextController();
+    }
+
+    private HealthAction.EndControllerSearch? EndSearch()
+    {
+        if (!_isSearching) return null;
+        _isSearching = false;
+        return new();
+    }
+}

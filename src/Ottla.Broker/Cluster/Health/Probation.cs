@@ -1,0 +1,33 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>A measure that a node takes by itself, and that lasts until the fault has been gone for a while.</summary>
+internal sealed class Probation
+{
+    private long _healthySinceMs;
+    private long _endedMs;
+    private int _count;
+
+    public bool IsActive { get; private set; }
+
+    public void Begin(long now)
+    {
+        Invariant.That(!IsActive);
+        _count = now - _endedMs < HealthTiming.RelapseMs ? _count + 1 : 1;
+        _healthySinceMs = now;
+        IsActive = true;
+    }
+
+    public void NoteFault(long now) => _healthySinceMs = now;
+
+    /// <param name="isNeeded">Another node is sick now, so relapses do not lengthen it.</param>
+    public bool IsServed(long now, bool isNeeded = false) => now - _healthySinceMs >= HealthTiming.ProbationMs(isNeeded ? 1 : _count);
+
+    public void End(long now)
+    {
+        Invariant.That(IsActive);
+        _endedMs = now;
+        IsActive = false;
+    }
+}

@@ -1,0 +1,47 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>How a partition leader treats a follower.</summary>
+internal enum ReplicaStanding
+{
+    Trusted,
+
+    /// <summary>It joins the ISR only if that is too small.</summary>
+    OnProbation,
+
+    /// <summary>It also leaves the ISR if enough members remain.</summary>
+    Sick,
+}
+
+/// <summary>Followers that this broker has found to be slow.</summary>
+internal readonly record struct Exclusion(ReplicaGroup Group, ReplicaStanding Standing, string Alert);
+
+/// <summary>The failure detector's current verdicts, for other threads. Immutable.</summary>
+/// <param name="ShrinksIsr">False if the operator's `replica.lag.time.max.ms` alone decides when a follower leaves.</param>
+/// <param name="OwnAlert">Set while this broker has asked to be fenced.</param>
+internal sealed record ReplicaStandings(Demotions Demotions, Exclusion[] Exclusions, bool ShrinksIsr, string? OwnAlert)
+{
+    public static ReplicaStandings None { get; } = new(Demotions.None, [], ShrinksIsr: false, OwnAlert: null);
+
+    public IEnumerable<string> Alerts => Demotions.InEffect.Select(demotion => demotion.Alert)
+        .Concat(Exclusions.Select(exclusion => exclusion.Alert))
+        .Concat(OwnAlert is null ? [] : [OwnAlert]);
+
+    public ReplicaStanding Of(int broker, Uuid directory)
+    {
+        if (Demotions.Of(broker) is { } demotion && demotion.Covers(directory))
+            return demotion.IsSick && ShrinksIsr ? ReplicaStanding.Sick : ReplicaStanding.OnProbation;
+        foreach (var exclusion in Exclusions)
+        {
+            if (exclusion.Group == new ReplicaGroup(broker, directory)) return exclusion.Standing;
+        }
+
+        return ReplicaStanding.Trusted;
+    }
+
+    public bool IsSameAs(ReplicaStandings other) =>
+        (Demotions, ShrinksIsr, OwnAlert) == (other.Demotions, other.ShrinksIsr, other.OwnAlert)
+        && Exclusions.SequenceEqual(other.Exclusions);
+}

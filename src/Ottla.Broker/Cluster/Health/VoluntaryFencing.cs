@@ -1,0 +1,63 @@
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Sources;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Cluster.Health;
+
+/// <summary>Lets a broker whose disks all hang ask a Kafka controller to fence it. Part of the <see cref="FailureDetector"/>.</summary>
+/// <remarks>
+/// Kafka's protocol has no other way to give up leadership without stopping. Nobody compares the brokers' disks then, so a slow disk is not
+/// enough. Brokers wait in the order of their IDs, so that each sees the effect of the one before.
+/// </remarks>
+internal sealed class VoluntaryFencing(BrokerId self, StaticConfig file)
+{
+    private const int RankDelayMs = 500;
+
+    private readonly Probation _probation = new();
+    private long _workedMs;
+
+    /// <summary>Not null while the broker wants to be fenced.</summary>
+    public string? Alert { get; private set; }
+
+    public HealthEvent? Decide(IReadOnlyList<DiskReport> disks, bool isAllowed, HealthView view, long now)
+    {
+        var isHung = disks.Count > 0 && disks.All(disk => disk.IsHung);
+        if (!isHung) _workedMs = now;
+        if (_probation.IsActive)
+        {
+            if (disks.Any(disk => disk.Level == HealthLevel.Sick)) _probation.NoteFault(now);
+            if (isAllowed && !_probation.IsServed(now) && IsDispensable(view.Image)) return null;
+            _probation.End(now);
+            Alert = null;
+            return new(HealthEventKind.Restored, $"Broker {self} no longer asks to be fenced.");
+        }
+
+        if (!isAllowed || !isHung) return null;
+        var rank = view.Brokers.Count(broker => broker.IsActive && broker.Id.Value < self.Value);
+        if (now - _workedMs < rank * RankDelayMs || !IsDispensable(view.Image)) return null;
+        _probation.Begin(now);
+        Alert = $"Broker {self} asked to be fenced: a write to {disks[0].Path} has hung for {disks[0].LatencyMs} ms.";
+        return new(HealthEventKind.SlowDisk, Alert);
+    }
+
+    /// <summary>The metadata can be stale, so a topic that allows unclean elections rules it out.</summary>
+    private bool IsDispensable(MetadataImage image)
+    {
+        var configs = image.Configs;
+        var effective = new EffectiveConfig(file, configs.Of(ConfigResource.DefaultBroker), configs.Of(ConfigResource.Broker(self)));
+        foreach (var topic in image.Topics.ById.Values)
+        {
+            var overrides = configs.Of(ConfigResource.Topic(topic.Name));
+            var floor = Demotions.IsrFloor(effective.TopicValueOf("min.insync.replicas", overrides).AsInt());
+            var allowsUnclean = effective.TopicValueOf("unclean.leader.election.enable", overrides).AsBoolean();
+            for (var number = 0; number < topic.PartitionCount; number++)
+            {
+                if (topic.Partition(number) is not { } partition || !partition.Replicas.Contains(self.Value)) continue;
+                if (allowsUnclean || partition.Isr.Count(id => id != self.Value) < floor) return false;
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,188 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Cluster.Controllers;
+using Ottla.Broker.Cluster.Health;
+using Ottla.Broker.Cluster.Lifecycle;
+using Ottla.Broker.Security;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Control;
+using Ottla.Metadata.Image;
+using Ottla.Metadata.Service;
+using Ottla.Network;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Cluster;
+
+/// <summary>Connects the <see cref="FailureDetector"/> to the node's controller, heartbeats and partitions. Any thread.</summary>
+internal sealed partial class NodeHealth : IDisposable
+{
+    private static readonly Asker _asker = Asker.Self("failure detection");
+
+    private readonly BrokerSettings _settings;
+    private readonly NodeSecurity _security;
+    private readonly ControllerService _controller;
+    private readonly PublishedMetadata _published;
+    private readonly ControllerSearch _search;
+    private readonly HealthMonitor _monitor;
+    private readonly ILogger _log;
+    private readonly Action<Exception> _fault;
+    private readonly long[] _events = new long[(int)HealthEventKind.Restored + 1];
+    private volatile ReplicaStandings _standings = ReplicaStandings.None;
+    private long _topicsChangedAt;
+
+    // These two belong to the monitor's loop.
+    private BrokerMembership? _membership;
+    private HealthAction.SendReport? _report;
+
+    public NodeHealth(
+        BrokerSettings settings, BrokerHost host, NodeSecurity security, ControllerService controller,
+        PublishedMetadata published, ControllerSearch search)
+    {
+        (_settings, _security, _controller, _published, _search) = (settings, security, controller, published, search);
+        _fault = host.Fault;
+        _log = host.Logs.CreateLogger(nameof(FailureDetector));
+        var detector = new FailureDetector(settings.NodeId, settings.Config.Static, settings.Registration.HeartbeatIntervalMs);
+        _monitor = new(settings.NodeId, detector, host, PlatformOf, Sample, Perform);
+    }
+
+    /// <summary>Set before the node starts; null on a node that is only a controller.</summary>
+    public IReplicaHealth? Replicas { get; set; }
+
+    public ReplicaStandings Standings => _standings;
+
+    public long CountOf(HealthEventKind kind) => Interlocked.Read(ref _events[(int)kind]);
+
+    /// <summary>The detector's reports go with this broker's heartbeats from now on.</summary>
+    public void Attach(BrokerMembership membership)
+    {
+        membership.HeartbeatSucceeded += TakeResponse;
+        _monitor.Post((_, _) =>
+        {
+            _membership = membership;
+            if (_report is not null) membership.Report(_report);
+        });
+    }
+
+    public void MetadataCommitted(MetadataImage old, MetadataImage image)
+    {
+        if (!ReferenceEquals(old.Topics, image.Topics)) Volatile.Write(ref _topicsChangedAt, image.Provenance.EndOffset.Value);
+        _monitor.Post((detector, now) => detector.MetadataCommitted(image, TargetOf, now));
+    }
+
+    public void ControllerChanged(ControllerSeat? seat)
+    {
+        var leader = seat is { IsSelf: false } ? new Target(Duty.Controller, seat.Id, seat.Epoch.Value, seat.Address) : null;
+        _monitor.Post((detector, now) => detector.QuorumChanged(seat?.IsSelf == true, leader, now));
+    }
+
+    /// <summary>Reads the reports of a heartbeat that this node's controller has accepted, and completes its response.</summary>
+    public void HeartbeatAccepted(BrokerHeartbeatRequest request, BrokerHeartbeatResponse response, CancellationToken connection)
+    {
+        var report = HealthReport.Read(request.UnknownTags);
+        var findings = Health.Findings.Read(request.UnknownTags);
+        _monitor.HeartbeatAccepted(new(new(request.BrokerId), new(request.BrokerEpoch), findings, report, connection));
+        if (findings is null) return;
+        var hasNewLeaders = report?.NeedsLeadersAfter?.Value < Volatile.Read(ref _topicsChangedAt);
+        response.UnknownTags = [(hasNewLeaders ? LeaderUpdate.For(request.BrokerId, _controller.Image) : LeaderUpdate.Empty).ToTag()];
+    }
+
+    public void Dispose() => _monitor.Dispose();
+
+    private void TakeResponse(LeaderUpdate? update) => _monitor.Post((detector, now) =>
+    {
+        detector.ControllerResponded(update, now);
+        if (update is not { Partitions.Count: > 0 }) return;
+        _published.Anticipate(update);
+        Replicas?.Supersede(update);
+    });
+
+    private NetworkPlatform PlatformOf(Duty duty) => duty == Duty.Broker ? _security.ToBrokers : _security.ToControllers;
+
+    private Target? TargetOf(BrokerRegistration broker)
+    {
+        var listener = _settings.Node.InterBrokerListenerName;
+        if ((broker.Endpoint(listener) ?? (broker.Endpoints is [var first, ..] ? first : null)) is not { } endpoint) return null;
+
+        // A node that is only a controller has no credentials for a secured broker listener. The other brokers monitor it.
+        var canConnect = _security.ToBrokers.Security is null
+            ? endpoint.SecurityProtocol == (short)SecurityProtocol.Plaintext
+            : endpoint.Listener == listener;
+        return canConnect ? new Target(Duty.Broker, broker.Id, broker.Epoch.Value, new NodeAddress(endpoint.Host, endpoint.Port)) : null;
+    }
+
+    private HealthSamples Sample() => new(
+        _controller.Writes.TakeSample(),
+        Replicas?.SampleDirectories() ?? [],
+        Replicas?.SampleFollowers() ?? [],
+        _published.Image.Provenance.EndOffset);
+
+    private void Perform(HealthAction action)
+    {
+        switch (action)
+        {
+            case HealthAction.SendFindings(var findings):
+                _membership?.Found(findings);
+                break;
+            case HealthAction.SendReport report:
+                _report = report;
+                _membership?.Report(report);
+                break;
+            case HealthAction.FenceDead(var broker, var epoch, var fenced):
+                Record(fenced);
+                Unawaited.Watch(_controller.Run(controller => controller.Heartbeats.FenceDead(broker, epoch), _asker), _fault);
+                break;
+            case HealthAction.StoreDemotion(var demotion, var shrinksIsr, var stored):
+                Unawaited.Watch(ChangeDemotion(controller => controller.Demotions.Apply(demotion, shrinksIsr), stored), _fault);
+                break;
+            case HealthAction.DeleteDemotion(var broker, var deleted):
+                Unawaited.Watch(ChangeDemotion(_ => DemotionControl.Delete(broker), deleted), _fault);
+                break;
+            case HealthAction.QuorumLeaderDead(var leader):
+                if (_settings.Node.IsController) _controller.ConfirmedDead(leader);
+                break;
+            case HealthAction.QuorumLeaderSilent(var epoch):
+                _controller.LeaderSilent(epoch);
+                break;
+            case HealthAction.ResignFromQuorum(var resigned):
+                Unawaited.Watch(Resign(resigned), _fault);
+                break;
+            case HealthAction.TryNextController:
+                _search.TryNext(_controller.Image.Cluster);
+                break;
+            case HealthAction.EndControllerSearch:
+                _search.End();
+                break;
+            case HealthAction.PublishStandings(var standings):
+                _standings = standings;
+                Replicas?.StandingsChanged();
+                break;
+            case HealthAction.Log(var logged):
+                Record(logged);
+                break;
+            default:
+                throw new InvariantException($"Unexpected action {action.GetType()}");
+        }
+    }
+
+    private async Task ChangeDemotion(Func<Controller, MetadataDecision<Done>> change, HealthEvent? committed)
+    {
+        var outcome = await _controller.Run(change, _asker).ConfigureAwait(false);
+        if (committed is not null && outcome.Response?.Error == ErrorCode.None) Record(committed);
+        _monitor.Post(static (detector, _) => detector.DemotionSettled());
+    }
+
+    private async Task Resign(HealthEvent resigned)
+    {
+        if (await _controller.TryResign().ConfigureAwait(false)) Record(resigned);
+    }
+
+    private void Record(HealthEvent happened)
+    {
+        Interlocked.Increment(ref _events[(int)happened.Kind]);
+        LogEvent(_log, happened.Kind == HealthEventKind.Restored ? LogLevel.Information : LogLevel.Warning, happened.Text);
+    }
+
+    [LoggerMessage(EventId = 1431, Message = "{Text}")]
+    private static partial void LogEvent(ILogger logger, LogLevel level, string text);
+}

@@ -1,0 +1,32 @@
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>Measures how long a follower takes to make progress while its leader has records for it.</summary>
+/// <remarks>Owned by its <see cref="FollowerState"/>.</remarks>
+internal sealed class FetchPace
+{
+    private long? _behindSinceMs;
+    private long? _longestMs;
+    private long _bytes;
+
+    /// <summary>The leader has appended beyond the follower's log end.</summary>
+    public void FellBehind(long nowMs) => _behindSinceMs = nowMs;
+
+    /// <summary>The follower's log end has moved.</summary>
+    public void Progressed(bool isStillBehind, long nowMs)
+    {
+        if (_behindSinceMs is { } since) _longestMs = Math.Max(_longestMs ?? 0, nowMs - since);
+        _behindSinceMs = isStillBehind ? nowMs : null;
+    }
+
+    public void Sent(int bytes) => _bytes += bytes;
+
+    /// <summary>Returns what happened since the previous call.</summary>
+    public LatencySample TakeSample(long nowMs)
+    {
+        var sample = new LatencySample(_longestMs, nowMs - (_behindSinceMs ?? nowMs), _bytes);
+        (_longestMs, _bytes) = (null, 0);
+        return sample;
+    }
+}

@@ -1,0 +1,89 @@
+using Ottla.Broker.Cluster;
+using Ottla.Broker.Net;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>Responds to the requests that are stuck behind a stalled write after this broker has lost the partition.</summary>
+/// <remarks>
+/// Any thread. Such a request may be blocked in the kernel, in a lock or in a coordinator's loop, so it is found from outside: it was in
+/// progress when the partition was lost, and still is shortly afterwards. Later requests are refused before they can block.
+/// Except for Produce, this can also hit a slow request for another partition. Its client retries once.
+/// </remarks>
+internal sealed class StalledRequests(IHostedTopics topics, TimeProvider time, Action<Exception> fault)
+{
+    /// <summary>A request that is not stuck ends within this time.</summary>
+    private static readonly TimeSpan _grace = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private bool _isRunning;
+    private bool _hasLostPartition;
+    private bool _hasLostCoordinator;
+
+    /// <summary>Enumerates the connections that are open at that time.</summary>
+    public IEnumerable<Connection> Connections { get; set; } = [];
+
+    public void Release(Partition partition)
+    {
+        lock (_gate)
+        {
+            _hasLostPartition = true;
+            _hasLostCoordinator |= TopicNames.IsInternal(partition.Topic.Name);
+            if (_isRunning) return;
+            _isRunning = true;
+        }
+
+        Unawaited.Watch(Run(), fault);
+    }
+
+    private async Task Run()
+    {
+        while (TakeLosses(out var hasLostCoordinator))
+        {
+            var inProgress = Connections.Select(connection => (connection, connection.Request)).ToList();
+            await Task.Delay(_grace, time).ConfigureAwait(false);
+            foreach (var (connection, request) in inProgress)
+            {
+                if (request is not null && request == connection.Request && ErrorFor(request, hasLostCoordinator) is { } error)
+                    connection.Interrupt(request, error);
+            }
+        }
+    }
+
+    private bool TakeLosses(out bool hasLostCoordinator)
+    {
+        lock (_gate)
+        {
+            hasLostCoordinator = _hasLostCoordinator;
+            _isRunning = _hasLostPartition;
+            _hasLostPartition = _hasLostCoordinator = false;
+            return _isRunning;
+        }
+    }
+
+    private ErrorCode? ErrorFor(IMessage request, bool hasLostCoordinator) => request switch
+    {
+        ProduceRequest produce => produce.TopicData.Exists(HasLostPartition) ? ErrorCode.NotLeaderOrFollower : null,
+        WriteTxnMarkersRequest or DeleteRecordsRequest or OffsetForLeaderEpochRequest or DescribeProducersRequest =>
+            ErrorCode.NotLeaderOrFollower,
+        _ => hasLostCoordinator && IsForCoordinator(request) ? ErrorCode.NotCoordinator : null,
+    };
+
+    private bool HasLostPartition(ProduceRequest.TopicProduceData data)
+    {
+        var topic = data.TopicId.IsZero ? topics.Find(data.Name) : topics.Find(data.TopicId);
+
+        // Schema validation may be removing partitions from the list, which leaves a null behind for a moment.
+        return data.PartitionData.Exists(partition => partition is not null && topic?.Find(partition.Index) is { IsLeader: false });
+    }
+
+    private static bool IsForCoordinator(IMessage request) => request
+        is OffsetCommitRequest or OffsetFetchRequest or OffsetDeleteRequest or DeleteGroupsRequest or DescribeGroupsRequest
+        or JoinGroupRequest or SyncGroupRequest or HeartbeatRequest or LeaveGroupRequest
+        or ConsumerGroupHeartbeatRequest or ConsumerGroupDescribeRequest or ShareGroupHeartbeatRequest or StreamsGroupHeartbeatRequest
+        or InitProducerIdRequest or AddPartitionsToTxnRequest or AddOffsetsToTxnRequest or TxnOffsetCommitRequest or EndTxnRequest
+        or InitializeShareGroupStateRequest or ReadShareGroupStateRequest or WriteShareGroupStateRequest;
+}

@@ -1,0 +1,238 @@
+using Ottla.Broker.Cluster.Health;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using static Ottla.Broker.Tests.Cluster.Health.DetectorScene;
+
+namespace Ottla.Broker.Tests.Cluster.Health;
+
+public sealed class FailureDetectorTests
+{
+    private static readonly LatencySample Hung = new(null, 5_000, 0);
+
+    private DetectorScene _scene = new();
+
+    [Fact]
+    public void A_frozen_broker_is_demoted_after_one_and_a_half_seconds()
+    {
+        _scene.Frozen.Add(2);
+        _scene.Run(1.25);
+        Assert.Empty(_scene.Events);
+        _scene.Run(0.25);
+        Assert.Equal(["Broker 2 was demoted: nodes 1, 3 had no response from it for 1.5 s."], _scene.Events);
+    }
+
+    [Theory]
+    [InlineData(3, new[] { 3 }, false)]
+    [InlineData(4, new[] { 3, 4 }, true)]
+    [InlineData(5, new[] { 3, 4 }, false)]
+    [InlineData(2, new[] { 1 }, false)]
+    public void A_broker_that_sends_heartbeats_is_demoted_if_most_peers_cannot_reach_it(int brokers, int[] cutOff, bool isDemoted)
+    {
+        _scene = new(brokers);
+        _scene.Cuts.UnionWith(cutOff.Select(peer => (peer, 2)));
+        _scene.Run(60);
+        Assert.Equal(isDemoted ? ReplicaStanding.Sick : ReplicaStanding.Trusted, _scene.StandingOf(2));
+    }
+
+    [Fact]
+    public void Two_silent_brokers_are_left_to_their_sessions()
+    {
+        _scene = new(5);
+        _scene.Frozen.Add(2);
+        _scene.Run(0.25);
+        _scene.Frozen.Add(3);
+        _scene.Run(8);
+        Assert.Empty(_scene.Events);
+    }
+
+    [Fact]
+    public void Observers_that_were_paused_do_not_count_the_pause_as_silence()
+    {
+        _scene = new(4);
+        _scene.Cuts.UnionWith([(3, 2), (4, 2)]);
+        _scene.Run(0.25);
+        _scene.Frozen.UnionWith([3, 4]);
+        _scene.Run(3);
+        _scene.Frozen.Clear();
+        _scene.Run(0.75);
+        _scene.Cuts.Clear();
+        _scene.Run(3);
+        Assert.Empty(_scene.Events);
+    }
+
+    [Fact]
+    public void A_slow_disk_is_reported_once_with_its_evidence()
+    {
+        _scene.Disks[2] = Slow;
+        _scene.Run(60);
+        Assert.Equal(["Broker 2 was demoted: writes to /data1 take 310 ms; the others take 1 ms."], _scene.Events);
+    }
+
+    [Theory]
+    [InlineData(310, 0)]
+    [InlineData(90, 0)]
+    [InlineData(1, 50 << 20)]
+    public void A_disk_is_not_at_fault_if_the_others_are_similar_or_its_load_explains_it(int othersMs, int bytesPerTick)
+    {
+        _scene.Disks[2] = Slow with { Bytes = bytesPerTick };
+        _scene.Disks[1] = _scene.Disks[3] = new(othersMs, 0, 0);
+        _scene.Run(60);
+        Assert.Empty(_scene.Events);
+    }
+
+    [Fact]
+    public void Two_hung_disks_cause_no_demotion()
+    {
+        _scene.Disks[2] = _scene.Disks[3] = Hung;
+        _scene.Run(60);
+        Assert.Empty(_scene.Events);
+    }
+
+    [Fact]
+    public void Occasional_slow_writes_do_not_add_up()
+    {
+        for (var second = 0; second < 60; second++)
+        {
+            _scene.Disks[2] = second % 2 == 0 ? Slow : Fast;
+            _scene.Run(1);
+        }
+
+        Assert.Empty(_scene.Events);
+    }
+
+    [Fact]
+    public void Each_relapse_doubles_the_probation_also_after_a_controller_failover()
+    {
+        foreach (var seconds in new[] { 10, 20, 40 })
+        {
+            _scene.Disks[2] = Slow;
+            _scene.Run(5);
+            _scene.Disks.Clear();
+            _scene.FailOver();
+            _scene.Run(seconds);
+            Assert.Equal(ReplicaStanding.OnProbation, _scene.StandingOf(2));
+            _scene.Run(5);
+            Assert.Equal(ReplicaStanding.Trusted, _scene.StandingOf(2));
+        }
+
+        _scene.Run(1_800);
+        Assert.Empty(_scene.Standings.Demotions.Stored);
+    }
+
+    [Fact]
+    public void Disabling_it_at_run_time_ends_a_demotion()
+    {
+        _scene.Disks[2] = Slow;
+        _scene.Run(5);
+        _scene.Commit(new ConfigRecord { ResourceType = 4, ResourceName = "", Name = "ottla.health.enable", Value = "false" });
+        _scene.Run(30);
+        Assert.Equal("Broker 2 is no longer demoted, because ottla.health.enable is false.", _scene.Events[^1]);
+        Assert.Equal(ReplicaStanding.Trusted, _scene.StandingOf(2));
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("true", true)]
+    public void An_operators_timeouts_hold_unless_it_is_enabled_explicitly(string enable, bool acts)
+    {
+        _scene = new(3, ("broker.session.timeout.ms", "9000"), ("ottla.health.enable", enable));
+        _scene.Frozen.Add(2);
+        (_scene.Followers[2], _scene.Followers[3]) = (Slow, Fast);
+        _scene.Run(8);
+        Assert.Equal(acts, _scene.Events.Count > 0);
+
+        _scene = new(3, ("replica.lag.time.max.ms", "30000"), ("ottla.health.enable", enable));
+        (_scene.Followers[2], _scene.Followers[3]) = (Slow, Fast);
+        _scene.Run(8);
+        Assert.Equal(acts, _scene.Events.Count > 0);
+    }
+
+    [Fact]
+    public void A_leader_demotes_a_slow_follower_without_the_controller()
+    {
+        _scene.HasKafkaController = true;
+        (_scene.Followers[2], _scene.Followers[3]) = (Slow, Fast);
+        _scene.Run(30);
+        Assert.Equal(["Broker 2 was demoted as a follower of broker 1: its fetches take 310 ms; the others take 1 ms."], _scene.Events);
+        _scene.Followers[2] = Fast;
+        _scene.Run(10);
+        Assert.Equal(ReplicaStanding.OnProbation, _scene.StandingOf(2));
+        _scene.Run(3);
+        Assert.Equal(ReplicaStanding.Trusted, _scene.StandingOf(2));
+    }
+
+    [Theory]
+    [InlineData(250, 0)]
+    [InlineData(100, 0)]
+    [InlineData(1, 1 << 20)]
+    public void A_follower_is_not_at_fault_if_the_other_is_similar_or_its_batches_are_large(int otherMs, int bytes)
+    {
+        (_scene.Followers[2], _scene.Followers[3]) = (Slow with { Bytes = bytes }, new(otherMs, 0, 0));
+        _scene.Run(30);
+        Assert.Empty(_scene.Events);
+    }
+
+    [Theory]
+    [InlineData("far", 0)]
+    [InlineData("", 1)]
+    public void A_longer_round_trip_is_a_fault_only_within_a_rack(string rack, int demotions)
+    {
+        _scene.Commit(new RegisterBrokerRecord { BrokerId = 2, BrokerEpoch = 2, Fenced = false, Rack = rack });
+        (_scene.Followers[2], _scene.Followers[3]) = (Slow, Fast);
+        for (var tick = 0; tick < 100; tick++)
+        {
+            if (!_scene.Cuts.Add((1, 2))) _scene.Cuts.Clear();
+            _scene.Run(0.25);
+        }
+
+        Assert.Equal(demotions, _scene.Events.Count);
+    }
+
+    [Theory]
+    [InlineData(new[] { 1 }, 1)]
+    [InlineData(new[] { 1, 2 }, 0)]
+    public void The_quorum_leader_resigns_if_only_its_metadata_log_is_slow(int[] slow, int resignations)
+    {
+        foreach (var id in slow) _scene.MetadataLogs[id] = Slow;
+        _scene.Run(10);
+        _scene.FailOver();
+        _scene.Run(10);
+        Assert.Equal(resignations, _scene.Events.Count(text => text.StartsWith("Node 1 resigned", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_Kafka_controller_is_asked_to_fence_a_hung_broker_only_while_no_partition_needs_it()
+    {
+        var topic = new Uuid(1, 1);
+        _scene.HasKafkaController = true;
+        _scene.Commit(
+            new TopicRecord { Name = "t", TopicId = topic },
+            new PartitionRecord { TopicId = topic, PartitionId = 0, Replicas = [2, 1, 3], Isr = [2, 1, 3], Leader = 2 });
+        _scene.Run(4);
+        _scene.Disks[2] = Hung;
+        _scene.Run(3);
+        Assert.Equal([2], _scene.WantFence);
+        _scene.Commit(new PartitionChangeRecord { TopicId = topic, PartitionId = 0, Isr = [1], Leader = 1 });
+        _scene.Run(0.25);
+        Assert.Empty(_scene.WantFence);
+    }
+
+    [Fact]
+    public void A_demotion_that_a_Kafka_controller_has_inherited_has_no_effect()
+    {
+        _scene.Disks[2] = Slow;
+        _scene.Run(5);
+        _scene.HasKafkaController = true;
+        _scene.Run(2);
+        Assert.Equal(ReplicaStanding.Trusted, _scene.StandingOf(2));
+    }
+
+    [Fact]
+    public void A_single_node_has_no_timer()
+    {
+        var detector = new FailureDetector(new(1), Configuration.Sources.StaticConfig.Empty, 2_000);
+        detector.MetadataCommitted(new DetectorScene(1).Image, _ => null, 0);
+        Assert.Equal(long.MaxValue, detector.Deadline);
+    }
+}

@@ -1,0 +1,133 @@
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>Writes of broker 2 block until the test releases them, so whatever completes meanwhile did not wait for its disk.</summary>
+public sealed class SickBrokerTests : IDisposable
+{
+    private readonly BlockingDisk _disk = new();
+
+    public void Dispose() => _disk.Dispose();
+
+    [Theory]
+    [InlineData("/sick-0/", 10)]
+    [InlineData("/data/", 100_000)]
+    public async Task A_leader_with_a_hung_disk_responds_at_once_and_keeps_the_batch_intact(string folder, int valueBytes)
+    {
+        await using var cluster = await Start();
+        using var releasing = _disk;
+        using WireClient successor = await cluster.Connect(3), stuck = await cluster.Connect(2), queued = await cluster.Connect(2);
+        var topic = await Create(successor, "sick");
+        var value = new string('x', valueBytes);
+        await Patience.Until(() => stuck.Produce(topic, Batch.From(7, 0, "before")), response => response.ErrorCode == ErrorCode.None);
+
+        _disk.Block(FileOperation.Write, folder, ".log");
+        var hung = stuck.Produce(topic, Batch.From(7, 1, value));
+        await _disk.WhenBlocked(folder == "/data/" ? 2 : 1);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await queued.Produce(topic, Batch.From(7, 2, "next"))).ErrorCode);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await hung).ErrorCode);
+
+        // This request would get the memory of the hung one if that had been released.
+        using var fresh = await cluster.Connect(2);
+        await Patience.Until(() => fresh.Produce(topic, Batch.Of(new string('y', valueBytes))), r => r.CurrentLeader.LeaderId == 3);
+        await Patience.Until(() => successor.Produce(topic, Batch.From(7, 1, value)), response => response.ErrorCode == ErrorCode.None);
+        await successor.Produce(topic, Batch.From(7, 2, "next"));
+        Assert.Equal(["before", value, "next"], await successor.Values(topic));
+        Assert.Contains("Broker 2 was demoted: a write to /data has hung for", await Alerts(successor));
+        Assert.Equal(1, (await cluster.Metrics(1))["ottla_health_actions_total{action=\"SlowDisk\"}"]);
+
+        // The follower truncates the hung batch, so its bytes are read just before that.
+        var written = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.BeforeFileCall = (node, call) =>
+        {
+            if (node == 2 && call is { Operation: FileOperation.SetLength, Path: "/data/sick-0/00000000000000000000.log" })
+                written.TrySetResult(cluster.DiskOf(2).ReadAll(call.Path, 1 << 20));
+        };
+        _disk.Release();
+        Assert.Equal(["before", value], Batch.Values(new(await written.Task.WaitAsync(Patience.Long))));
+
+        await successor.SetConfig(4, "", "ottla.health.enable", "false");
+        await Patience.Until(() => Describe(successor, "sick"), partition => partition.IsrNodes.Count == 3);
+    }
+
+    [Fact]
+    public async Task Only_the_partitions_of_the_hung_directory_move()
+    {
+        await using var cluster = await Start(("log.dirs@2", "/data,/second"));
+        using var releasing = _disk;
+        using WireClient other = await cluster.Connect(3), stuck = await cluster.Connect(2), served = await cluster.Connect(2);
+        Topic[] topics = [await Create(other, "one"), await Create(other, "two")];
+        foreach (var topic in topics) await Patience.Until(() => stuck.Produce(topic, Batch.Of("a")), r => r.ErrorCode == ErrorCode.None);
+        var byDirectory = topics.ToDictionary(topic => cluster.DiskOf(2).DirectoryExists($"/second/{topic.Name}-0"));
+
+        _disk.Block(FileOperation.Write, "/second/", ".log");
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await stuck.Produce(byDirectory[true], Batch.Of("hung"))).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await served.Produce(byDirectory[false], Batch.Of("served"))).ErrorCode);
+
+        await served.SetConfig(2, byDirectory[false].Name, "max.message.bytes", "100");
+        await Patience.Until(() => served.Produce(byDirectory[false], Batch.OfBytes(200)), r => r.ErrorCode == ErrorCode.MessageTooLarge);
+    }
+
+    [Theory]
+    [InlineData("/__consumer_offsets-0/")]
+    [InlineData("/data/")]
+    public async Task A_coordinator_with_a_hung_disk_sends_its_clients_to_the_successor(string folder)
+    {
+        await using var cluster = await Start(("offsets.topic.num.partitions", "1"));
+        using var releasing = _disk;
+        using WireClient successor = await cluster.Connect(3), stuck = await cluster.Connect(2), fresh = await cluster.Connect(2);
+        await Create(successor, "__consumer_offsets");
+        await Create(successor, "t");
+        await Patience.Until(() => Commit(stuck), error => error == ErrorCode.None);
+
+        _disk.Block(FileOperation.Write, folder, ".log");
+        Assert.Equal(ErrorCode.NotCoordinator, await Commit(stuck));
+        Assert.Equal(ErrorCode.NotCoordinator, await Commit(fresh));
+        Assert.Equal(3, (await fresh.Ask<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "g" }, 3)).NodeId);
+        await Patience.Until(() => Commit(successor), error => error == ErrorCode.None);
+    }
+
+    private static async Task<ErrorCode> Commit(WireClient client)
+    {
+        var request = new OffsetCommitRequest { GroupId = "g", Topics = [new() { Name = "t", Partitions = [new()] }] };
+        return (await client.Ask<OffsetCommitResponse>(request, 8)).Topics[0].Partitions[0].ErrorCode;
+    }
+
+    private static async Task<string?> Alerts(WireClient client)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = 4, ResourceName = "3", ConfigurationKeys = ["ottla.health.alerts"] }],
+        };
+        var response = await Patience.Until(() => client.Ask<DescribeConfigsResponse>(request, 4), r => r.Results[0].Configs.Count > 0);
+        return response.Results[0].Configs[0].Value;
+    }
+
+    private static async Task<MetadataResponse.MetadataResponsePartition> Describe(WireClient client, string topic) =>
+        (await client.Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)).Topics[0].Partitions[0];
+
+    private static async Task<Topic> Create(WireClient client, string name)
+    {
+        var request = new CreateTopicsRequest
+        {
+            Topics = [new() { Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [2, 3, 1] }] }],
+            TimeoutMs = 20_000,
+        };
+        return new(name, (await client.Ask<CreateTopicsResponse>(request, 7)).Topics[0].TopicId);
+    }
+
+    /// <summary>With a session timeout of its own, a stall of a busy machine fences nobody.</summary>
+    private async Task<TestCluster> Start(params (string, string)[] configs)
+    {
+        var cluster = await TestCluster.Start(
+            ["broker,controller", "broker", "broker"],
+            [("ottla.health.enable", ""), ("broker.session.timeout.ms", "600000"), ("min.insync.replicas", "2"), .. configs]);
+        cluster.BeforeFileCall = (node, call) =>
+        {
+            if (node == 2) _disk.Before(call);
+        };
+        return cluster;
+    }
+}

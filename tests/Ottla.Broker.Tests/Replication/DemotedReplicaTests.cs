@@ -1,0 +1,79 @@
+using Ottla.Broker.Cluster.Health;
+using Ottla.Broker.Tests.Nodes;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Tests.Replication;
+
+public sealed class DemotedReplicaTests
+{
+    [Theory]
+    [InlineData(new[] { 1, 2, 3 }, 1, true)]
+    [InlineData(new[] { 1, 2, 3 }, 3, false)]
+    [InlineData(new[] { 1, 3 }, 1, false)]
+    public void A_sick_follower_leaves_the_ISR_only_if_the_minimum_and_two_members_remain(int[] isr, int minIsr, bool leaves)
+    {
+        var scene = new ReplicaScene(new MemoryFileSystem(), minIsr);
+        var partition = scene.Host("t", [1, 2, 3], isr);
+        scene.Demote(3, ReplicaStanding.Sick);
+        partition.Leader.CheckIsr();
+        Assert.Equal(leaves ? [[1, 2]] : [], scene.Proposals.Select(proposal => proposal.Isr));
+    }
+
+    [Fact]
+    public void A_demoted_follower_is_neither_awaited_nor_admitted_until_the_ISR_needs_it()
+    {
+        var scene = new ReplicaScene(new MemoryFileSystem(), 2);
+        var partition = scene.Host("t", [1, 2, 3], [1, 2]);
+        scene.Demote(3, ReplicaStanding.OnProbation);
+        ReplicaScene.Fetch(partition, 3, 0);
+        var append = ReplicaScene.Append(partition, "a");
+        ReplicaScene.Fetch(partition, 2, 1);
+        Assert.True(append.Committed.IsCompleted);
+        Assert.Empty(scene.Proposals);
+
+        scene.Apply(partition, [1, 2, 3], [1], leader: 1, epoch: 0, partitionEpoch: 1);
+        ReplicaScene.Fetch(partition, 3, 1);
+        Assert.Equal([1, 3], Assert.Single(scene.Proposals).Isr);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_hung_write_that_returns_after_the_resignation_is_not_acknowledged(bool hasMetadata)
+    {
+        using var disk = new BlockingDisk();
+        var scene = new ReplicaScene(disk.Files, 2);
+        var partition = scene.Host("t", [1, 2, 3]);
+        var earlier = ReplicaScene.Append(partition, "earlier");
+        disk.Block(FileOperation.Write, "/t-0/", ".log");
+        var hung = Task.Run(() => ReplicaScene.Append(partition, "hung"));
+        await disk.WhenBlocked(1);
+
+        await Task.Run(() =>
+        {
+            if (hasMetadata) scene.Apply(partition, [1, 2, 3], [2, 3], leader: 2, epoch: 1, partitionEpoch: 1);
+            else partition.Supersede(new LeaderEpoch(1));
+            Assert.Equal(ErrorCode.NotLeaderOrFollower, ReplicaScene.Append(partition, "later").Error);
+        }).WaitAsync(Patience.Long);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await earlier.Committed);
+
+        disk.Release();
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await hung).Error);
+        Assert.Equal(new LeaderEpoch(0), partition.Log!.LatestEpoch);
+
+        // A writer that has passed its last check of the leadership makes these two calls.
+        Assert.False(partition.Leader.AdvanceHighWatermark(partition.Hosted!, partition.Log));
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await partition.Leader.AddCommitWait(new Offset(2)).WaitAsync(Patience.Long));
+        Assert.Equal(Offset.Zero, partition.HighWatermark.Value);
+    }
+
+    [Fact]
+    public void Late_news_of_an_earlier_leader_does_not_end_a_later_leadership()
+    {
+        var scene = new ReplicaScene(new MemoryFileSystem());
+        var partition = scene.Host("t", [1, 2, 3], epoch: 2);
+        partition.Supersede(new LeaderEpoch(1));
+        Assert.Equal(ErrorCode.None, ReplicaScene.Append(partition, "a").Error);
+    }
+}
