@@ -1,4 +1,5 @@
 using System.Text;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Processes;
 
 namespace Ottla.Lab;
@@ -15,10 +16,11 @@ internal sealed class LabCluster : IDisposable
     private readonly TaskCompletionSource _quit = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="prepareNode">Creates the files of one more node, and returns the plan with it.</param>
-    public LabCluster(LabPlan plan, IProcesses processes, TimeProvider time, ILabProbe probe, Func<LabPlan, Task<LabPlan>> prepareNode)
+    public LabCluster(
+        LabPlan plan, IProcesses processes, IFileSystem files, TimeProvider time, ILabProbe probe, Func<LabPlan, Task<LabPlan>> prepareNode)
     {
         Plan = plan;
-        _createNode = node => new LabNode(node, processes, time);
+        _createNode = node => new LabNode(node, processes, files, time);
         _prepareNode = prepareNode;
         Nodes = [.. plan.Nodes.Select(_createNode)];
         _probe = probe;
@@ -46,6 +48,9 @@ internal sealed class LabCluster : IDisposable
                 case LabAction.Stop: return await node!.Stop().ConfigureAwait(false);
                 case LabAction.Start: return node!.Start();
                 case LabAction.Freeze: return node!.Freeze();
+                case LabAction.Slow: return node!.SetDisk(DiskSpeed.Slow);
+                case LabAction.Hang: return node!.SetDisk(DiskSpeed.Hung);
+                case LabAction.Heal: return node!.SetDisk(DiskSpeed.Normal);
                 case LabAction.Add: return await Add().ConfigureAwait(false);
                 case LabAction.Status: return await Status().ConfigureAwait(false);
                 case LabAction.Help: return LabCommand.Usage;
@@ -100,6 +105,8 @@ internal sealed class LabCluster : IDisposable
         {
             var what = node.State switch
             {
+                NodeState.Running when node.Disk == DiskSpeed.Slow => $"running with a slow disk, process {node.ProcessId}",
+                NodeState.Running when node.Disk == DiskSpeed.Hung => $"running with a hung disk, process {node.ProcessId}",
                 NodeState.Running => $"running, process {node.ProcessId}",
                 NodeState.Frozen => $"frozen, process {node.ProcessId}",
                 NodeState.Stopped => "stopped",
@@ -109,7 +116,9 @@ internal sealed class LabCluster : IDisposable
             text.Append($"node {node.Plan.Id}  {node.Plan.Address}  {what}\n");
         }
 
-        var answering = Nodes.Where(node => node.State == NodeState.Running).Select(node => node.Plan.Address).ToList();
+        // A node with a hung disk has old metadata, so the healthiest nodes are asked.
+        var answering = Nodes.Where(node => node.State == NodeState.Running).GroupBy(node => node.Disk, node => node.Plan.Address)
+            .MinBy(sameSpeed => sameSpeed.Key)?.ToList() ?? [];
         text.Append(answering.Count == 0 ? "No node is running, so partition state is unavailable." : await _probe.Describe(answering).ConfigureAwait(false));
         return text.ToString();
     }

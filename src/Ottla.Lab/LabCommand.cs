@@ -9,6 +9,9 @@ internal enum LabAction
     Stop,
     Start,
     Freeze,
+    Slow,
+    Hang,
+    Heal,
     Add,
     Status,
     Help,
@@ -24,6 +27,9 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
         kill N     kill node N immediately, like a crash
         stop N     stop node N gracefully
         freeze N   suspend node N: its connections stay open but it does not respond
+        slow N     make each write to node N's disk take 300 ms
+        hang N     make writes to node N's disk hang
+        heal N     make node N's disk work normally again
         start N    restart node N, or resume it if frozen
         add        add a broker; the controller then moves partitions to it
         status     show each node's state and whether the partitions are in sync
@@ -44,7 +50,7 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
             return null;
         }
 
-        var needsNode = action is LabAction.Kill or LabAction.Stop or LabAction.Start or LabAction.Freeze;
+        var needsNode = action is not (LabAction.Add or LabAction.Status or LabAction.Help or LabAction.Quit);
         if (words.Length != (needsNode ? 2 : 1))
         {
             problem = needsNode ? $"{words[0]} needs a node number. Use {words[0]} N, with N from 1 to {nodes}." : $"{words[0]} takes no arguments.";
@@ -64,6 +70,9 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
         "stop" => LabAction.Stop,
         "start" => LabAction.Start,
         "freeze" => LabAction.Freeze,
+        "slow" => LabAction.Slow,
+        "hang" => LabAction.Hang,
+        "heal" => LabAction.Heal,
         "add" => LabAction.Add,
         "status" => LabAction.Status,
         "help" => LabAction.Help,

@@ -1,3 +1,5 @@
+using System.Text;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Processes;
 
 namespace Ottla.Lab;
@@ -14,10 +16,19 @@ internal enum NodeState
     Ended,
 }
 
+internal enum DiskSpeed
+{
+    Normal,
+    Slow,
+    Hung,
+}
+
 /// <summary>One node of the lab and the process that it is at the moment.</summary>
 /// <remarks>Used by one command at a time (<see cref="LabCluster"/>). The process is this one's child and ends with the lab.</remarks>
-internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider time) : IDisposable
+internal sealed class LabNode(NodePlan plan, IProcesses processes, IFileSystem files, TimeProvider time) : IDisposable
 {
+    private const int SlowWriteMs = 300;
+
     /// <summary>A node with much to flush takes seconds; who takes longer is ended.</summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(30);
 
@@ -27,6 +38,8 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
     public NodePlan Plan => plan;
 
     public NodeState State => _process is { Ended.IsCompleted: true } && _state is NodeState.Running or NodeState.Frozen ? NodeState.Ended : _state;
+
+    public DiskSpeed Disk { get; private set; }
 
     /// <summary>Of the running process; null where there is none.</summary>
     public int? ProcessId => State is NodeState.Running or NodeState.Frozen ? _process?.Id : null;
@@ -45,6 +58,7 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
         }
 
         _process?.Dispose();
+        HealDisk();
         _process = processes.StartSelf(["start", plan.PropertiesFile], plan.OutputFile);
         _state = NodeState.Running;
         return $"Node {plan.Id} is starting as process {_process.Id}.";
@@ -65,6 +79,7 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
 
         // a process that stands still hears of nothing but its end
         if (_state == NodeState.Frozen) _process!.Signal(ProcessSignal.Thaw);
+        HealDisk();
         _process!.Signal(ProcessSignal.Terminate);
         try
         {
@@ -89,5 +104,26 @@ internal sealed class LabNode(NodePlan plan, IProcesses processes, TimeProvider 
         return $"Node {plan.Id} is frozen.";
     }
 
+    public string SetDisk(DiskSpeed speed)
+    {
+        if (ProcessId is null) return $"Node {plan.Id} is not running.";
+        if (speed == DiskSpeed.Normal)
+        {
+            HealDisk();
+            return $"The disk of node {plan.Id} works normally.";
+        }
+
+        files.Replace(plan.DiskDelayFile, Encoding.UTF8.GetBytes($"{(speed == DiskSpeed.Slow ? SlowWriteMs : int.MaxValue)}"));
+        Disk = speed;
+        var effect = speed == DiskSpeed.Slow ? $"now take {SlowWriteMs} ms" : "now hang";
+        return $"Writes to the disk of node {plan.Id} {effect}. Produce some records to see the cluster react.";
+    }
+
     public void Dispose() => _process?.Dispose();
+
+    private void HealDisk()
+    {
+        if (files.FileExists(plan.DiskDelayFile)) files.DeleteFile(plan.DiskDelayFile);
+        Disk = DiskSpeed.Normal;
+    }
 }

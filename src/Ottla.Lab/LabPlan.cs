@@ -17,6 +17,8 @@ internal sealed record NodePlan(int Id, int ClientPort, int ControllerPort, int 
 
     public string MetaFile => Path.Combine(DataDirectory, "meta.properties");
 
+    public string DiskDelayFile => Path.Combine(Directory, "disk-delay");
+
     /// <summary>What the node says, from each of its starts.</summary>
     public string OutputFile => Path.Combine(Directory, "output.log");
 }
@@ -84,6 +86,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             ottla.balancer.enable=true
             ottla.balancer.delay.ms={BalancerDelayMs}
             ottla.balancer.throttle.bytes.per.second={BalancerBytesPerSecond}
+            ottla.lab.disk.delay.file={node.DiskDelayFile}
             ottla.http.listener={Host}:{node.HttpPort}
             ottla.registry.listener={(node.RegistryPort is { } port ? $"{Host}:{port}" : "")}
             {Security?.SettingsOf(node.Id)}

@@ -23,7 +23,8 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
 
     /// <summary>A node that does not start has said a few lines; one that has said more than this has them in its file.</summary>
     private const int OutputBytesMax = 1 << 20;
-    private const string Usage = "usage: ottla lab [NODES] [--keep DIR] [--secure]     or, while one runs: ottla lab kill|stop|start|freeze N, ottla lab add|status";
+    private const string Usage = "usage: ottla lab [NODES] [--keep DIR] [--secure]     "
+        + "or, while one runs: ottla lab kill|stop|start|freeze|slow|hang|heal N, ottla lab add|status";
 
     private const string Help = $"""
         usage: ottla lab [NODES] [--keep DIR] [--secure]
@@ -135,7 +136,8 @@ public sealed class LabVerb(IProcesses processes, string temporaryDirectory, str
         }
 
         var probe = new ClusterProbe(context, plan.Security?.AdminFile);
-        using var cluster = new LabCluster(plan, processes, context.Time, probe, current => LabFiles.AddNode(current, context));
+        using var cluster = new LabCluster(
+            plan, processes, context.Files, context.Time, probe, current => LabFiles.AddNode(current, context));
         using var door = new LabDoor(context.Transport, cluster, context.Time);
         files.Replace(PortFile, Encoding.UTF8.GetBytes(door.Port.ToString(CultureInfo.InvariantCulture)));
         try

@@ -16,14 +16,16 @@ public sealed class LabView
     /// <summary>The properties file of the first node if the lab is secured; otherwise null.</summary>
     public string? SecuredNodeFile => _cluster.Plan.Security is null ? null : _cluster.Plan.Nodes[0].PropertiesFile;
 
-    /// <summary>Each node and what it does: `running`, `frozen`, `stopped`, `killed` or `ended`.</summary>
-    public IReadOnlyList<(int Id, string State)> Nodes => [.. _cluster.Nodes.Select(node => (node.Plan.Id, NameOf(node.State)))];
+    /// <summary>Each node and what it does: `running`, `slow disk`, `hung disk`, `frozen`, `stopped`, `killed` or `ended`.</summary>
+    public IReadOnlyList<(int Id, string State)> Nodes => [.. _cluster.Nodes.Select(node => (node.Plan.Id, NameOf(node)))];
 
-    /// <summary>Does one of `kill`, `stop`, `freeze` and `start` to a node, or `add`, which takes none; the answer is for people.</summary>
+    /// <summary>Runs a command such as `kill` on a node, or `add`, which takes none; the answer is for people.</summary>
     public Task<string> Run(string action, int node) => _cluster.Run(action == "add" ? action : string.Create(CultureInfo.InvariantCulture, $"{action} {node}"));
 
-    private static string NameOf(NodeState state) => state switch
+    private static string NameOf(LabNode node) => node.State switch
     {
+        NodeState.Running when node.Disk == DiskSpeed.Slow => "slow disk",
+        NodeState.Running when node.Disk == DiskSpeed.Hung => "hung disk",
         NodeState.Running => "running",
         NodeState.Frozen => "frozen",
         NodeState.Stopped => "stopped",

@@ -80,6 +80,28 @@ public sealed class EmbeddedBroker
     /// <summary>Ends <see cref="FillDisk"/>.</summary>
     public void FreeDisk() => Node.BeforeFileCall = null;
 
+    /// <summary>Makes each write of the broker take this long, until <see cref="HealDisk"/> or until the broker stops.</summary>
+    /// <remarks>In a cluster, a broker whose writes take more than 100 ms hands its partitions over after about three seconds.</remarks>
+    /// <param name="perWrite">In real time.</param>
+    /// <exception cref="InvalidOperationException">The broker is not running.</exception>
+    public void SlowDisk(TimeSpan perWrite)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(perWrite, TimeSpan.Zero);
+        _cluster.Health.ThrowIfEnded();
+        if (!IsRunning) throw new InvalidOperationException($"Broker {Id} is not running, so its disk cannot be slowed down.");
+
+        // The writes block threads of the pool that the other brokers need.
+        PoolScheduler.AllowBlocking();
+        Node.Delay.PerWrite = perWrite;
+    }
+
+    /// <summary>Makes each write of the broker hang, until <see cref="HealDisk"/> or until the broker stops.</summary>
+    /// <exception cref="InvalidOperationException">The broker is not running.</exception>
+    public void HangDisk() => SlowDisk(TimeSpan.MaxValue);
+
+    /// <summary>Ends <see cref="SlowDisk"/> and <see cref="HangDisk"/>. The waiting writes complete.</summary>
+    public void HealDisk() => Node.Delay.PerWrite = TimeSpan.Zero;
+
     private async Task Start(ClusterHealth.Attempt attempt)
     {
         if (IsRunning) return;

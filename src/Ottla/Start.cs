@@ -58,7 +58,9 @@ internal static partial class Start
         using var transport = new OsTransport();
         var otlp = new OtlpSettings(Variables.OfProcess());
         var pushes = otlp.IsEnabled;
-        var host = new BrokerHost(files, transport, TimeProvider.System, Machine.NewRandom(), logs, fault => Die(fault, logs, standardError))
+        using var labDisk = LabDisk.Of(settings);
+        var disk = labDisk?.Files ?? files;
+        var host = new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, fault => Die(fault, logs, standardError))
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             DiskReserveBytes = DiskReserveBytes,

@@ -1,4 +1,5 @@
 using Ottla.Client.Admin;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Processes;
 
 namespace Ottla.Lab.Tests;
@@ -8,8 +9,11 @@ public sealed class LabClusterTests : IDisposable
     private readonly ScriptedProcesses _processes = new();
     private readonly LabCluster _lab;
 
+    private readonly MemoryFileSystem _files = new();
+
     public LabClusterTests() => _lab = new LabCluster(
-        LabPlan.Of("/lab", [new(9092, 9093, 8080), new(9102, 9103, 8081), new(9112, 9113, 8082)]), _processes, TimeProvider.System, new SilentProbe(),
+        LabPlan.Of("/lab", [new(9092, 9093, 8080), new(9102, 9103, 8081), new(9112, 9113, 8082)]), _processes, _files,
+        TimeProvider.System, new SilentProbe(),
         plan => Task.FromResult(plan.WithBroker(new(9122, 9123, 8083))));
 
     public void Dispose() => _lab.Dispose();
@@ -43,6 +47,25 @@ public sealed class LabClusterTests : IDisposable
         var resumed = LabPlan.Read("/lab", grown.ToText())!;
         Assert.Equal([true, false], resumed.Nodes.Select(node => node.IsController));
         Assert.Contains("controller.quorum.voters=1@127.0.0.1:9093\n", resumed.PropertiesOf(resumed.Nodes[1]));
+    }
+
+    [Fact]
+    public async Task A_disk_stays_slow_until_it_is_healed_or_its_node_restarts()
+    {
+        var plan = _lab.Nodes[0].Plan;
+        _files.CreateDirectory(plan.Directory);
+        await _lab.Run("start 1");
+        await _lab.Run("slow 1");
+        Assert.Equal("300"u8, _files.ReadAll(plan.DiskDelayFile, 100));
+        Assert.Contains("running with a slow disk", await _lab.Run("status"));
+        await _lab.Run("heal 1");
+        Assert.False(_files.FileExists(plan.DiskDelayFile));
+
+        await _lab.Run("hang 1");
+        await _lab.Run("kill 1");
+        Assert.Equal("Node 1 is not running.", await _lab.Run("slow 1"));
+        await _lab.Run("start 1");
+        Assert.False(_files.FileExists(plan.DiskDelayFile));
     }
 
     [Fact]

@@ -14,7 +14,8 @@ public sealed class LabVerbTests
     public async Task Another_terminal_finds_the_lab_by_its_file_and_gets_an_answer()
     {
         using var transport = new OsTransport();
-        using var lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080)]), new ScriptedProcesses(), TimeProvider.System, new NoProbe(), Task.FromResult);
+        using var lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080)]), new ScriptedProcesses(), new MemoryFileSystem(),
+            TimeProvider.System, new NoProbe(), Task.FromResult);
         using var door = new LabDoor(transport, lab, TimeProvider.System);
         _files.CreateDirectory("/tmp");
         _files.Replace("/tmp/ottla-lab-me", Encoding.UTF8.GetBytes($"{door.Port}"));
@@ -37,7 +38,8 @@ public sealed class LabVerbTests
     public async Task A_caller_who_says_too_much_is_let_go_and_the_next_one_is_served()
     {
         using var transport = new OsTransport();
-        using var lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080)]), new ScriptedProcesses(), TimeProvider.System, new NoProbe(), Task.FromResult);
+        using var lab = new LabCluster(LabPlan.Of("/lab", [new(9092, 9093, 8080)]), new ScriptedProcesses(), new MemoryFileSystem(),
+            TimeProvider.System, new NoProbe(), Task.FromResult);
         using var door = new LabDoor(transport, lab, TimeProvider.System);
         Assert.Null(await LabDoor.Ask(transport, door.Port, new string('x', 10 * LabDoor.LineBytesMax), CancellationToken.None));
         Assert.Equal("status takes no arguments.\n", await LabDoor.Ask(transport, door.Port, "status 1", CancellationToken.None));

@@ -3,16 +3,17 @@ using Ottla.Configuration.Settings;
 
 namespace Ottla.Console.Clusters;
 
-/// <summary>Alerts that brokers report as read-only configs: limits on what clients create, and replicas that cleaners wait for.</summary>
+/// <summary>Alerts that brokers report as read-only configs: demotions, limits, and replicas that cleaners wait for.</summary>
 /// <param name="CleanerWaits">The brokers and partitions that compaction waits for; null if there are none.</param>
-internal sealed record BrokerWarnings(IEnumerable<Problem> Limits, string? CleanerWaits)
+internal sealed record BrokerWarnings(IEnumerable<Problem> Demotions, IEnumerable<Problem> Limits, string? CleanerWaits)
 {
     private const string Advice = "Fix the application and delete what it left behind, or raise the limit or the broker's memory.";
+    private const string DemotionAdvice = "Check its disk and network. It returns by itself once it has been healthy for a while.";
 
     /// <summary>A broker that does not respond soon, or denies the request, adds no alert.</summary>
     public static async Task<BrokerWarnings> Of(ConsoleCluster cluster, IEnumerable<int> brokers, CancellationToken cancellation)
     {
-        string[] names = [LimitSettings.ReachedName, LimitSettings.NearName, CleanerStatus.WaitingName];
+        string[] names = [LimitSettings.ReachedName, LimitSettings.NearName, CleanerStatus.WaitingName, HealthSettings.AlertsName];
         var requests = brokers.Select(id => cluster.Admin.DescribeConfigs([new(ConfigResourceType.Broker, $"{id}")], names, cancellation));
         var responses = await Task.WhenAll(requests.Select(request => cluster.Soon(request))).ConfigureAwait(false);
         var described = responses.SelectMany(response => response ?? []).ToList();
@@ -20,11 +21,16 @@ internal sealed record BrokerWarnings(IEnumerable<Problem> Limits, string? Clean
         var limits =
             from broker in described
             from entry in broker.Entries
-            where entry.Name != CleanerStatus.WaitingName
+            where entry.Name is LimitSettings.ReachedName or LimitSettings.NearName
             let state = entry.Name == LimitSettings.ReachedName ? "has reached a limit and refuses new state" : "is near a limit"
             from line in entry.Value?.Split('\n') ?? []
             select new Problem($"Broker {broker.Resource.Name} {state}.", $"{line} {Advice}");
-        return new(limits, waits?.Value?.ReplaceLineEndings(", and for "));
+        var demotions =
+            from entry in described.SelectMany(broker => broker.Entries)
+            where entry.Name == HealthSettings.AlertsName
+            from line in entry.Value?.Split('\n') ?? []
+            select new Problem(line, DemotionAdvice);
+        return new(demotions.Distinct(), limits, waits?.Value?.ReplaceLineEndings(", and for "));
     }
 
     /// <summary>The wait is an effect of the replicas that the first alert reports, so it gets no alert of its own.</summary>

@@ -66,7 +66,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, Traffic traffic, Quoru
         if (outage is null)
             problems = [.. problems.Concat(await _redundancy.Find(metadata, cancellation).ConfigureAwait(false)).Take(ProblemsMax)];
         var warnings = await readingWarnings.ConfigureAwait(false);
-        problems = [.. warnings.AddCleanerWaits(problems), .. warnings.Limits.Take(ProblemsMax)];
+        problems = [.. warnings.Demotions.Take(ProblemsMax), .. warnings.AddCleanerWaits(problems), .. warnings.Limits.Take(ProblemsMax)];
         return new OverviewAnswer(
             metadata.ClusterId, controller, cluster.IsReadOnly, request.HttpContext.User.Identity?.Name, brokers, quorum, why,
             topics.Count, visible, partitions.Count - visible, offline, unhealthy.Count - offline, needed is null ? null : unhealthy.Count(entry => entry.IsUnderMinIsr),

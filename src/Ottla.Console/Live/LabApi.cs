@@ -20,7 +20,8 @@ internal sealed class LabApi(LabControls? lab)
         if (lab is null) throw new RefusedException("Nodes can be controlled only in a cluster started by ottla lab.");
         if (!CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(request.Token), Encoding.UTF8.GetBytes(lab.Token)))
             throw new RefusedException("Open the address that ottla lab printed: it contains the required token.");
-        return request.Action is "kill" or "stop" or "freeze" or "start" or "add"
-            ? lab.Run(request.Action, request.Node) : throw new RefusedException("The action must be kill, stop, freeze, start or add.");
+        return request.Action is "kill" or "stop" or "freeze" or "slow" or "hang" or "heal" or "start" or "add"
+            ? lab.Run(request.Action, request.Node)
+            : throw new RefusedException("The action must be kill, stop, freeze, slow, hang, heal, start or add.");
     }
 }

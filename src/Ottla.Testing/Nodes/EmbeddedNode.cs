@@ -31,6 +31,9 @@ internal sealed class EmbeddedNode(int id, IFileSystem disk, ClusterNetwork netw
     /// <summary>Sees each call to the disk before it is made, and may throw what a disk would.</summary>
     public Action<FileCall>? BeforeFileCall { get; set; }
 
+    /// <summary>Applies to every write. A stop or a kill ends it.</summary>
+    public DiskDelay Delay { get; } = new();
+
     public bool IsMeasured { get; init; }
 
     /// <exception cref="BrokerStartException">The node cannot start. It is left killed, as after any other exception.</exception>
@@ -62,6 +65,7 @@ internal sealed class EmbeddedNode(int id, IFileSystem disk, ClusterNetwork netw
         {
             if (server is null || gate is null) return;
             gate.Resume();
+            Delay.PerWrite = TimeSpan.Zero;
             var stopping = Task.Run(() => server.DisposeAsync().AsTask(), CancellationToken.None);
             await (await Task.WhenAny(stopping, gate.Killed).WaitAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
         }
@@ -74,7 +78,9 @@ internal sealed class EmbeddedNode(int id, IFileSystem disk, ClusterNetwork netw
     public Task Kill()
     {
         _server = null;
-        return _gate?.Kill() ?? Task.CompletedTask;
+        var killed = _gate?.Kill() ?? Task.CompletedTask;
+        Delay.PerWrite = TimeSpan.Zero;
+        return killed;
     }
 
     private BrokerHost NewHost(NodeGate gate)
@@ -91,6 +97,7 @@ internal sealed class EmbeddedNode(int id, IFileSystem disk, ClusterNetwork netw
 
         void CheckFileCall(FileCall call)
         {
+            if (call.Operation is FileOperation.Write or FileOperation.Replace) Delay.Block();
             if (gate.IsKilled) throw DiskFault.Broken(call.Path);
             BeforeFileCall?.Invoke(call);
         }

@@ -4,9 +4,16 @@ using Ottla.Runtime.Platform;
 namespace Ottla.Testing;
 
 /// <summary>Runs a node's loops on the thread pool while its gate allows it.</summary>
-internal sealed class GatedLoops(NodeGate gate) : ILoopScheduler
+internal sealed class GatedLoops(NodeGate gate, WorkerThreads? ownThreads = null) : ILoopScheduler
 {
-    public void Schedule(EventLoop loop) => ThreadPool.UnsafeQueueUserWorkItem(Run, loop, preferLocal: false);
+    public void Schedule(EventLoop loop)
+    {
+        if (ownThreads is null) ThreadPool.UnsafeQueueUserWorkItem(Run, loop, preferLocal: false);
+        else ownThreads.Post(() => Run(loop));
+    }
+
+    /// <summary>A hung disk must not occupy the pool, which all nodes share.</summary>
+    public ILoopScheduler ForBlocking(string name, int threads) => new GatedLoops(gate, new(name, threads));
 
     public void Share(int count, int atOnce, Action<int> work) => PoolScheduler.Shared.Share(count, atOnce, work);
 

@@ -1,5 +1,6 @@
 using Ottla.Chaos.Network;
 using Ottla.Lab;
+using Ottla.Runtime.Platform;
 using Ottla.Runtime.Processes;
 
 namespace Ottla.Chaos.Nodes;
@@ -7,7 +8,7 @@ namespace Ottla.Chaos.Nodes;
 /// <summary>One node: its process, and the gates before its listeners.</summary>
 internal sealed class ChaosNode(NodePlan plan, IProcesses processes, Gate clients, Gate controllers) : IDisposable
 {
-    private readonly LabNode _node = new(plan, processes, TimeProvider.System);
+    private readonly LabNode _node = new(plan, processes, new OsFileSystem(), TimeProvider.System);
     private bool _isOver;
 
     public int Id => plan.Id;
@@ -73,6 +74,9 @@ internal sealed class ChaosNode(NodePlan plan, IProcesses processes, Gate client
     }
 
     public string Freeze() => _node.Freeze();
+
+    /// <summary>A node that runs Apache Kafka ignores it.</summary>
+    public string SetDisk(DiskSpeed speed) => _node.SetDisk(speed);
 
     public void Dispose() => _node.Dispose();
 

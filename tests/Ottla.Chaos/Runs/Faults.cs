@@ -1,4 +1,5 @@
 using Ottla.Chaos.Nodes;
+using Ottla.Lab;
 
 namespace Ottla.Chaos.Runs;
 
@@ -6,7 +7,7 @@ namespace Ottla.Chaos.Runs;
 internal sealed class Faults(RealWorld world, ChaosCluster cluster)
 {
     private const int Rows = 2;
-    private const int Kinds = 14;
+    private const int Kinds = 17;
     private const int PauseMsMax = 3_000;
     private const int ShortestMs = 100;
 
@@ -69,6 +70,9 @@ internal sealed class Faults(RealWorld world, ChaosCluster cluster)
         9 => RollAll(node),
         10 => Reset(),
         11 or 12 when node.Disk is { } disk => Fill(node, disk, ms),
+        14 => Degrade(node, DiskSpeed.Slow, ms),
+        15 => Degrade(node, DiskSpeed.Hung, ms),
+        16 => CutInbound(node, ms),
         _ => Flicker(node),
     };
 
@@ -85,6 +89,17 @@ internal sealed class Faults(RealWorld world, ChaosCluster cluster)
         await world.Pass(ms).ConfigureAwait(false);
         world.Tell(node.Start());
     }
+
+    private async Task Degrade(ChaosNode node, DiskSpeed speed, int ms)
+    {
+        world.Tell(node.SetDisk(speed));
+        await world.Pass(ms).ConfigureAwait(false);
+        world.Tell(node.SetDisk(DiskSpeed.Normal));
+    }
+
+    /// <summary>A one-way partition: what the node sends arrives, but nothing from the other nodes reaches it.</summary>
+    private Task CutInbound(ChaosNode node, int ms) =>
+        Task.WhenAll(cluster.Nodes.Where(other => other != node).Select(other => Cut(other, node, ms)));
 
     private async Task Fill(ChaosNode node, SmallDisk disk, int ms)
     {

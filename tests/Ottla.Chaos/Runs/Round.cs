@@ -13,8 +13,9 @@ internal sealed class Round
 {
     private const int Partitions = 3;
 
-    /// <summary>After the last fault everything is led and in sync within this, on a machine that is busy with other things.</summary>
-    private const int HealMsMax = 120_000;
+    /// <summary>After the last fault everything is led and in sync within this, which includes the longest probation of a demoted
+    /// broker.</summary>
+    private const int HealMsMax = 720_000;
 
     /// <summary>A producer gives a record up after 120 s.</summary>
     private const int DrainMsMax = 180_000;

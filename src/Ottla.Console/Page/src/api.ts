@@ -52,7 +52,7 @@ export interface LivePartition { topic: string; index: number; leader: number; r
 export interface LiveGroup { id: string; state: string; lag?: number }
 export interface Live { at: number; controller: number; brokers: number[]; partitions: LivePartition[]; groups: LiveGroup[]; left: number; problem?: string; areGroupsMissing?: boolean }
 
-export interface LabNode { id: number; state: 'running' | 'frozen' | 'stopped' | 'killed' | 'ended' }
+export interface LabNode { id: number; state: 'running' | 'slow disk' | 'hung disk' | 'frozen' | 'stopped' | 'killed' | 'ended' }
 
 /** Said to the window when the console wants a login, with its reason. */
 export const loggedOut = 'ottla:logged-out';

@@ -15,6 +15,21 @@ function labToken() {
   return sessionStorage.getItem('lab') ?? '';
 }
 
+const labStates: Record<LabNode['state'], { tone: 'good' | 'warn' | 'bad'; actions: string[] }> = {
+  running: { tone: 'good', actions: ['kill', 'stop', 'freeze', 'slow', 'hang'] },
+  'slow disk': { tone: 'warn', actions: ['kill', 'heal'] },
+  'hung disk': { tone: 'warn', actions: ['kill', 'heal'] },
+  frozen: { tone: 'warn', actions: ['start'] },
+  stopped: { tone: 'bad', actions: ['start'] },
+  killed: { tone: 'bad', actions: ['start'] },
+  ended: { tone: 'bad', actions: ['start'] },
+};
+
+function labelOf(action: string) {
+  const verb = action[0]!.toUpperCase() + action.slice(1);
+  return ['slow', 'hang', 'heal'].includes(action) ? `${verb} disk` : verb;
+}
+
 /** The nodes of a lab, with what can be done to them. Other clusters have none. */
 function Lab() {
   const nodes = useData<LabNode[]>(url('lab'), 1000);
@@ -27,9 +42,9 @@ function Lab() {
   if (!nodes.data?.length) return null;
   return <ul class="lab" aria-label="Lab nodes">{nodes.data.map(node => (
     <li key={node.id}>
-      <strong>Node {node.id}</strong><Badge tone={node.state === 'running' ? 'good' : node.state === 'frozen' ? 'warn' : 'bad'}>{node.state}</Badge>
-      <div class="buttons">{(node.state === 'running' ? ['kill', 'stop', 'freeze'] : ['start']).map(action => (
-        <button key={action} aria-label={`${action} node ${node.id}`} onClick={() => act(action, node.id)}>{action[0]!.toUpperCase() + action.slice(1)}</button>
+      <strong>Node {node.id}</strong><Badge tone={labStates[node.state].tone}>{node.state}</Badge>
+      <div class="buttons">{labStates[node.state].actions.map(action => (
+        <button key={action} aria-label={`${action} node ${node.id}`} onClick={() => act(action, node.id)}>{labelOf(action)}</button>
       ))}</div>
     </li>
   ))}<li>
