@@ -49,6 +49,7 @@ export default defineConfig({
           { text: 'Schema registry', link: '/docs/schema-registry' },
           { text: 'Tiered storage', link: '/docs/tiered-storage' },
           { text: 'Adding and removing brokers', link: '/docs/balancing' },
+          { text: 'Slow and frozen brokers', link: '/docs/sick-brokers' },
           { text: 'Extra tools', link: '/docs/tools' },
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'Kafka in a .NET test', link: '/docs/testing' },
