@@ -244,6 +244,9 @@ internal sealed class Run : IDisposable
         await _nemesis.RestartAll().ConfigureAwait(false);
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync after a restart of all ({_lastLook.Ailment})").ConfigureAwait(false)) return;
         if (!await IsShareGroupFinished().ConfigureAwait(false)) return;
+
+        // The preferred elections of such a run follow the restart, and must be committed before the disks are compared.
+        if (_options.HasSickBrokers) await _universe.Pass(NotedMs).ConfigureAwait(false);
         if (await AreAsOne().ConfigureAwait(false) && (await _lastLook.OfGroup().ConfigureAwait(false) ?? _cluster.Memory.LookAtRest()) is { } wrong) _universe.Find(wrong);
         if (registry is not null) await registry.CheckAll().ConfigureAwait(false);
         if (_archive is not null) await JudgeArchive(_archive).ConfigureAwait(false);
