@@ -84,6 +84,7 @@ internal static partial class Start
             }
 
             BrokerServer? running = null;
+            using var idleMemory = new IdleMemory();
             using var settling = new Settling();
             await using var web = NodeWeb.Open(settings, host, () => running, settling.Begun, out var console);
             await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded: arguments is { IsEmbedded: true, Container: null }, stop.Token);

@@ -7,12 +7,12 @@ namespace Ottla.Broker.Net;
 /// <remarks>
 /// Any thread. A debug build overwrites what is given back, so that a test that reads a frame after its end reads nonsense at once and not now and
 /// then; a release build does not touch it.
-/// Beyond <see cref="PooledBytesMax"/> they are <see cref="LargeBuffers"/>: the shared pool would keep one of a rare size for good.
+/// Beyond <see cref="PooledBytesMax"/> they are <see cref="LargeBuffers"/>: the shared pool would keep one of each size for each thread.
 /// </remarks>
 internal static class FrameMemory
 {
-    /// <summary>A producer's usual 1 MiB and its header.</summary>
-    public const int PooledBytesMax = 2 << 20;
+    /// <summary>A producer's default batch of 16 KiB and its header.</summary>
+    public const int PooledBytesMax = 32 << 10;
 
     public static byte[] Rent(int bytes)
     {

@@ -39,6 +39,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     private int _lent;
     private int _expected;
     private int _received;
+    private int _largestFrame;
     private long _reserved;
     private bool _isAlone;
 
@@ -166,13 +167,14 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             Volatile.Write(ref _received, filled);
             while (filled < length)
             {
-                if (filled == _large!.Length) await GrowLarge((int)Math.Min(length, _large.Length * (long)Growth), _large).ConfigureAwait(false);
+                if (filled == _large!.Length) await GrowLarge(NextSize(length, filled), _large).ConfigureAwait(false);
                 var count = await stream.Receive(_large.AsMemory(filled, Math.Min(length, _large.Length) - filled)).ConfigureAwait(false);
                 if (count == 0) return null;
                 filled += count;
                 Volatile.Write(ref _received, filled);
             }
 
+            _largestFrame = Math.Max(_largestFrame, length);
             return _large.AsMemory(0, length);
         }
         finally
@@ -180,6 +182,11 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             memory.End(this);
         }
     }
+
+    /// <summary>A client that has sent a frame of a similar size gets the whole buffer in one step, which saves copying half of it.</summary>
+    private int NextSize(int length, int filled) => length <= Math.Min(2L * _largestFrame, memory.ShareBytesMax)
+        ? length
+        : (int)Math.Min(length, filled * (long)Growth);
 
     /// <summary>The whole length is counted at once, but the buffer grows only with the bytes that arrive.</summary>
     private async ValueTask<ReadOnlyMemory<byte>?> NextOfLogin(int length)

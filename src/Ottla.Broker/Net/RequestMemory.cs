@@ -36,6 +36,9 @@ internal sealed partial class RequestMemory : IDisposable
 {
     private const int PatienceSeconds = 5;
 
+    /// <summary>A producer's usual 1 MiB and its header.</summary>
+    private const int UsualBytesMax = 2 << 20;
+
     /// <summary>Dropped buffers of this size together are worth a collection: a fetch of a million partitions leaves ten times of it.</summary>
     private const long CollectAfterBytes = 16 << 20;
 
@@ -108,7 +111,7 @@ internal sealed partial class RequestMemory : IDisposable
         lock (_gate)
         {
             var wouldWait = _used >= _bytesMax || _waitingToGrow.Count > 0 || _reserved + bytes > Budget.QueuedRequestBytes;
-            if (!wouldWait || bytes > FrameMemory.PooledBytesMax || _overflow.TryTake(user, bytes) is not { } lease) return null;
+            if (!wouldWait || bytes > UsualBytesMax || _overflow.TryTake(user, bytes) is not { } lease) return null;
             _uploads.Add(upload, -1);
             return lease;
         }
@@ -192,7 +195,7 @@ internal sealed partial class RequestMemory : IDisposable
 
         FrameMemory.Poison(buffer);
         if (!_large.TryKeep(buffer)) NoteDropped(buffer.Length);
-        else if (Interlocked.Exchange(ref _isKeeping, 1) == 0) CollectLater();
+        else if (Volatile.Read(ref _isKeeping) == 0 && Interlocked.Exchange(ref _isKeeping, 1) == 0) CollectLater();
     }
 
     /// <summary>A buffer was taken.</summary>
@@ -214,7 +217,7 @@ internal sealed partial class RequestMemory : IDisposable
     /// <summary>A large buffer was left to the garbage collector, which would not look for it while the node is at rest.</summary>
     public void NoteDropped(long bytes)
     {
-        if (bytes <= FrameMemory.PooledBytesMax) return;
+        if (bytes <= UsualBytesMax) return;
         var dropped = Interlocked.Add(ref _dropped, bytes);
         if (dropped >= CollectAfterBytes && dropped - bytes < CollectAfterBytes) CollectLater();
     }

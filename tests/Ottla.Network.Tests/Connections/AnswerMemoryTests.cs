@@ -72,17 +72,21 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public void A_connection_keeps_a_large_buffer_until_a_small_answer_comes()
+    public void A_connection_keeps_a_large_buffer_until_only_small_answers_come()
     {
         const int Large = 1 << 20;
         var memory = new AnswerMemory(isPooled: true);
         var frame = new AnswerFrame(Large, memory);
         while (!frame.IsWhole) frame.Filled(frame.Room.Length);
         frame.Dispose();
-        using (var next = new AnswerFrame(Large, memory)) Assert.Equal(Large, next.Room.Length);
-        using (var small = new AnswerFrame(10, memory)) small.Filled(10);
+        var kept = memory.Take(Large);
+        memory.GiveBack(kept);
+        memory.Came(10);
+        Assert.Same(kept, memory.Take(Large - 100));
+        memory.GiveBack(kept);
+        for (var count = 1; count < AnswerMemory.SmallAnswersMax; count++) memory.Came(10);
         using var after = new AnswerFrame(Large, memory);
-        Assert.Equal(Large / 2, after.Room.Length);
+        Assert.Equal(AnswerMemory.FirstBytes, after.Room.Length);
     }
 
     [Fact]
