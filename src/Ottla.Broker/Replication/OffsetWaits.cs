@@ -1,11 +1,12 @@
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Replication;
 
 /// <summary>Those who wait until a partition's high watermark (or low watermark) has passed an offset, in the order of their
 /// records.</summary>
 /// <remarks>
-/// Thread-safe; a partition at which nobody waits holds no queue. Those who are let go go on on the thread pool, never on the thread that
+/// Thread-safe; a partition at which nobody waits holds no queue. Those who are let go go on on the thread pool or at the end of a turn, never inside the call that
 /// moved the watermark.
 /// Bound: who waits is a request, and a connection has one at work; a client whose requests wait on many connections at a partition that
 /// stands still is told REQUEST_TIMED_OUT at once beyond <see cref="WaitingMax"/>, which is what it would hear later.
@@ -28,14 +29,16 @@ internal sealed class OffsetWaits
 
     /// <summary>Waits until everything below the offset has passed. The caller looks at the watermark afterwards and calls
     /// <see cref="Pass"/>: it may have moved before the wait was there to be seen.</summary>
-    public Task<ErrorCode> Add(Offset upTo)
+    /// <param name="resumesInTurn">The waiter has little left to do, which is not worth waking another thread.</param>
+    public Task<ErrorCode> Add(Offset upTo, bool resumesInTurn = false)
     {
         lock (_gate)
         {
             var waiting = _waiting ??= new();
             if (waiting.Count >= WaitingMax) return _tooMany;
-            var done = new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously);
-            waiting.Enqueue(new(upTo, done));
+            var options = resumesInTurn ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously;
+            var done = new TaskCompletionSource<ErrorCode>(options);
+            waiting.Enqueue(new(upTo, done, resumesInTurn));
             return done.Task;
         }
     }
@@ -49,7 +52,7 @@ internal sealed class OffsetWaits
             while (_waiting is { } waiting && waiting.TryPeek(out var first) && first.UpTo <= watermark)
             {
                 waiting.Dequeue();
-                first.Done.TrySetResult(outcome);
+                first.Complete(outcome);
                 if (waiting.Count == 0) _waiting = null;
             }
         }
@@ -61,10 +64,18 @@ internal sealed class OffsetWaits
         if (IsEmpty) return;
         lock (_gate)
         {
-            foreach (var wait in _waiting ?? []) wait.Done.TrySetResult(error);
+            foreach (var wait in _waiting ?? []) wait.Complete(error);
             _waiting = null;
         }
     }
 
-    private readonly record struct Wait(Offset UpTo, TaskCompletionSource<ErrorCode> Done);
+    private readonly record struct Wait(Offset UpTo, TaskCompletionSource<ErrorCode> Done, bool ResumesInTurn)
+    {
+        public void Complete(ErrorCode outcome)
+        {
+            var done = Done;
+            if (ResumesInTurn) Turn.ResumeSoon(() => done.SetResult(outcome));
+            else done.SetResult(outcome);
+        }
+    }
 }

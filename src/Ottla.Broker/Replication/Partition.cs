@@ -287,8 +287,10 @@ internal sealed class Partition : IRangeOwner
             flushes = log.IsFlushDue;
             if (flushes) Leader.OweFlush();
             isHigher = Leader.AdvanceHighWatermark(hosted, log);
+            var resumesInTurn = origin == AppendOrigin.Client && TurnForFetches(hosted, bytes) is not null;
             // under the lock: waits stand in the order of their records
-            if (wantsAllReplicas && EndOf(batches) is var end && end > hosted.HighWatermark) committed = Leader.AddCommitWait(end);
+            if (wantsAllReplicas && EndOf(batches) is var end && end > hosted.HighWatermark)
+                committed = Leader.AddCommitWait(end, resumesInTurn);
         }
 
         if (flushes) committed = Leader.FlushBefore(hosted, committed);

@@ -314,13 +314,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     }
 
     /// <summary>Completes when the high watermark reaches an offset above it. The caller must hold the writer lock.</summary>
-    public Task<ErrorCode> AddCommitWait(Offset end) => AddWait(_commits, end);
+    public Task<ErrorCode> AddCommitWait(Offset end, bool resumesInTurn = false) => AddWait(_commits, end, resumesInTurn);
 
     /// <summary>Checks the leadership in the same step. A wait that outlived it could be completed by another leader's records.</summary>
-    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end)
+    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end, bool resumesInTurn = false)
     {
         if (_inSync is not { } replicas) return OffsetWaits.NotLeader;
-        lock (replicas) return _inSync == replicas ? waits!.Add(end) : OffsetWaits.NotLeader;
+        lock (replicas) return _inSync == replicas ? waits!.Add(end, resumesInTurn) : OffsetWaits.NotLeader;
     }
 
     /// <summary>Holds the high watermark at the log's recovery point until <see cref="FlushBefore"/> has flushed it.</summary>

@@ -79,6 +79,9 @@ public sealed class Connection : IDisposable
     /// <summary>What the peer serves.</summary>
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;
 
+    private Resumption ResumptionOfCallers =>
+        _options.ContinuesInline ? Resumption.Inline : _options.ResumesInTurn ? Resumption.InTurn : Resumption.OnThreadPool;
+
     /// <summary>A SASL listener answers ApiVersions, and closes the connection at any other request.</summary>
     private string SaslHint => !_hasServed && _platform.Security?.Sasl is null && Versions != PeerVersions.Unknown
         ? " at the first request: the listener may require SASL (security.protocol)"
@@ -178,7 +181,7 @@ public sealed class Connection : IDisposable
             return new(unfit);
         }
 
-        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline.EndTimestamp, _options.ContinuesInline);
+        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline.EndTimestamp, ResumptionOfCallers);
         if (Enqueue(frame, pending) is { } broken)
         {
             _room.Release();
@@ -227,7 +230,7 @@ public sealed class Connection : IDisposable
         if (version < 0) throw new LoginFailedException(NoCommonVersion(api));
         using var frame = RequestFrame.Write(api, version, _options.ClientId, request);
         var deadline = Deadline.In(_platform.Time, _options.RequestTimeoutMs).EndTimestamp;
-        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline, isInline: true) { HoldsRoom = false };
+        var pending = new Pending<TRequest, TResponse>(api, version, Address, deadline, Resumption.Inline) { HoldsRoom = false };
         lock (_gate)
         {
             if (_broken is not null) throw new LoginFailedException(_broken);

@@ -1,8 +1,21 @@
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Loops;
 
 namespace Ottla.Network.Connections;
+
+/// <summary>Where the sender of a request continues.</summary>
+internal enum Resumption
+{
+    OnThreadPool,
+
+    /// <inheritdoc cref="LinkOptions.ContinuesInline"/>
+    Inline,
+
+    /// <inheritdoc cref="LinkOptions.ResumesInTurn"/>
+    InTurn,
+}
 
 /// <summary>A request that waits for its answer.</summary>
 internal abstract class Pending(ApiKey key, long deadline)
@@ -26,15 +39,17 @@ internal abstract class Pending(ApiKey key, long deadline)
 }
 
 /// <summary>A request that waits for an answer of one type.</summary>
-internal sealed class Pending<TRequest, TResponse>(Api<TRequest, TResponse> api, short version, NodeAddress peer, long deadline, bool isInline)
+internal sealed class Pending<TRequest, TResponse>(
+    Api<TRequest, TResponse> api, short version, NodeAddress peer, long deadline, Resumption resumption)
     : Pending(api.Key, deadline)
     where TRequest : IRequest<TRequest>
     where TResponse : IResponse<TResponse>
 {
     private readonly TaskCompletionSource<Answer<TResponse>> _answer =
-        new(isInline ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
+        new(resumption == Resumption.OnThreadPool ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
 
     private volatile bool _isForgotten;
+    private bool _isDelivered;
 
     public Task<Answer<TResponse>> Answer => _answer.Task;
 
@@ -46,8 +61,7 @@ internal sealed class Pending<TRequest, TResponse>(Api<TRequest, TResponse> api,
             ResponseHeader.Read(ref reader, HeaderVersions.OfResponse(api.Key, version) > 0);
             var message = api.Read(ref reader, version);
             if (message is IThrottledResponse { ThrottleTimeMs: > 0 and var throttleMs }) from.HoldBack(throttleMs);
-            _answer.TrySetResult(new(message, version, frame));
-            if (_isForgotten) frame.Dispose();
+            Deliver(new(message, version, frame), isSmall: frame.Memory.Length <= AnswerMemory.FirstBytes);
         }
         catch (MalformedMessageException malformed)
         {
@@ -57,12 +71,32 @@ internal sealed class Pending<TRequest, TResponse>(Api<TRequest, TResponse> api,
         }
     }
 
-    public override void Fail(LinkError why) => _answer.TrySetResult(new(why));
+    public override void Fail(LinkError why) => Deliver(new(why), isSmall: false);
 
     /// <summary>Nobody waits any more. The answer still comes, and is dropped.</summary>
     public void Forget()
     {
         _isForgotten = true;
         if (_answer.Task.IsCompletedSuccessfully) _answer.Task.Result.Dispose();
+    }
+
+    /// <summary>Only the first outcome counts.</summary>
+    private void Deliver(Answer<TResponse> outcome, bool isSmall)
+    {
+        if (Interlocked.Exchange(ref _isDelivered, true)) outcome.Dispose();
+        else if (resumption == Resumption.InTurn) SetResultLater(outcome, isSmall);
+        else SetResult(outcome);
+    }
+
+    private void SetResultLater(Answer<TResponse> outcome, bool isSmall)
+    {
+        if (isSmall) Turn.ResumeSoon(() => SetResult(outcome));
+        else ThreadPool.UnsafeQueueUserWorkItem(SetResult, outcome, preferLocal: false);
+    }
+
+    private void SetResult(Answer<TResponse> outcome)
+    {
+        _answer.SetResult(outcome);
+        if (_isForgotten) outcome.Dispose();
     }
 }

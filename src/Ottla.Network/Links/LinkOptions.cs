@@ -53,4 +53,7 @@ public sealed record LinkOptions
     /// Whoever waits for an answer goes on inline on the thread that polls the socket. Half of the CPU, and nothing may block there.
     /// </summary>
     public bool ContinuesInline { get; init; }
+
+    /// <summary>After a small response, the caller continues at the end of the polling thread's turn. It may block now and then.</summary>
+    public bool ResumesInTurn { get; init; }
 }

@@ -28,11 +28,23 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private long _slowCount;
     private long _longestTicks = -1;
     private long _bytes;
+    private long _unsaturatedUntil;
 
     public long SlowCount => Volatile.Read(ref _slowCount);
 
     /// <summary>So many operations are stalled that further ones should not occupy a thread.</summary>
-    public bool IsSaturated => Slots - _started.AsSpan().Count(0L) >= stalledMax && CountOlderThan(Stall) >= stalledMax;
+    /// <remarks>Every append asks, and the slots are in other cores' caches, so a negative result is kept for a millisecond.</remarks>
+    public bool IsSaturated
+    {
+        get
+        {
+            var now = time.GetTimestamp();
+            if (now < Volatile.Read(ref _unsaturatedUntil)) return false;
+            if (CountOlderThan(Stall) >= stalledMax) return true;
+            Volatile.Write(ref _unsaturatedUntil, now + (time.TimestampFrequency / 1000));
+            return false;
+        }
+    }
 
     /// <summary>So many operations hang that further ones cannot expect a thread.</summary>
     public bool IsHung => CountOlderThan(Hang) >= stalledMax;

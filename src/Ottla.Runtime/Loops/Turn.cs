@@ -51,6 +51,13 @@ public sealed class Turn
         Add(_waiters, continuation);
     }
 
+    /// <summary>Runs a continuation at the end of the calling thread's turn, or on the thread pool if it is not in one.</summary>
+    public static void ResumeSoon(Action continuation)
+    {
+        if (_current is { } turn) turn.Resume(continuation);
+        else ThreadPool.UnsafeQueueUserWorkItem(static run => run(), continuation, preferLocal: false);
+    }
+
     public void End() => End(beforeEach: null);
 
     internal void End(Action? beforeEach)

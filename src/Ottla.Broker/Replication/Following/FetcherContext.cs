@@ -49,6 +49,7 @@ internal sealed class FetcherContext
         LinkOptions = new LinkOptions
         {
             ClientId = $"broker-{settings.NodeId}-fetcher",
+            ResumesInTurn = true,
             ReconnectBackoffMaxMs = settings.Replication.FetchBackoffMs,
             Tcp = new() { ReceiveBufferBytes = settings.Replication.SocketReceiveBufferBytes },
         },
