@@ -183,7 +183,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         }
     }
 
-    /// <summary>A client that has sent a frame of a similar size gets the whole buffer in one step, which saves copying half of it.</summary>
+    /// <summary>A client that has sent a frame of a similar size gets the whole buffer in one step, which saves copying half of
+    /// it.</summary>
     private int NextSize(int length, int filled) => length <= Math.Min(2L * _largestFrame, memory.ShareBytesMax)
         ? length
         : (int)Math.Min(length, filled * (long)Growth);

@@ -6,8 +6,8 @@ namespace Ottla.Broker.Replication;
 /// <summary>Those who wait until a partition's high watermark (or low watermark) has passed an offset, in the order of their
 /// records.</summary>
 /// <remarks>
-/// Thread-safe; a partition at which nobody waits holds no queue. Those who are let go go on on the thread pool or at the end of a turn, never inside the call that
-/// moved the watermark.
+/// Thread-safe; a partition at which nobody waits holds no queue. Those who are let go go on on the thread pool or at the end of a turn,
+/// never inside the call that moved the watermark.
 /// Bound: who waits is a request, and a connection has one at work; a client whose requests wait on many connections at a partition that
 /// stands still is told REQUEST_TIMED_OUT at once beyond <see cref="WaitingMax"/>, which is what it would hear later.
 /// </remarks>

@@ -41,6 +41,7 @@ internal sealed class Partition : IRangeOwner
         (Topic, Name, _context) = (topic, name, context);
         Leader = new(this, context);
         Stalls = new(this, context);
+        Cache = new(this, context);
         Removals = new(this, context.Self);
     }
 
@@ -60,6 +61,8 @@ internal sealed class Partition : IRangeOwner
     public PartitionFollower Follower => new(this, _context);
 
     public WriteStalls Stalls { get; }
+
+    public PartitionCache Cache { get; }
 
     public RemovalGuard Removals { get; }
 

@@ -1,5 +1,6 @@
 using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Metrics.Recording;
+using Ottla.Configuration.Settings;
 using Ottla.Log.Directories;
 using Ottla.Log.Durability;
 using Ottla.Protocol.Primitives;
@@ -35,6 +36,11 @@ internal sealed class ReplicaContext
 
     /// <summary>Called when this broker has stopped leading a partition without waiting for its disk.</summary>
     public Action<Partition> Abandoned { get; init; } = static _ => { };
+
+    public CachePolicy CachePolicy { get; init; }
+
+    /// <summary>`replica.selector.class` sends consumers to followers.</summary>
+    public bool FollowersServeConsumers { get; init; }
 
     public required IIsrChanges Changes { get; init; }
 

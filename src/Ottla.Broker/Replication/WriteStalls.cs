@@ -82,14 +82,15 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
 
         public void Dispose()
         {
-            _stalls.NoteWritten(_operation.Started, _bytes);
+            _stalls.NoteWritten(_hosted, _operation.Started, _bytes);
             _hosted.Writer.Exit();
             _operation.Dispose();
         }
     }
 
-    private void NoteWritten(long started, long bytes)
+    private void NoteWritten(HostedLog hosted, long started, long bytes)
     {
+        partition.Cache.NoteWritten(hosted.Place, bytes);
         var now = context.Time.GetTimestamp();
         if (DiskActivity.IsStall(context.Time.GetElapsedTime(started, now), bytes))
             Volatile.Write(ref _slowUntil, now + Math.Min((now - started) * SlowFactor, SlowSecondsMax * context.Time.TimestampFrequency));

@@ -68,6 +68,8 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "How long a producer must be idle before a node near its limit may evict its state. Keep it well above delivery.timeout.ms."),
         new("ottla.lab.disk.delay.file", null, "Set by ottla lab. While this file holds a number, each write of the node takes that many "
             + "milliseconds. Do not set it in production."),
+        new(CachePolicies.ConfigName, "leaders", "Which new records stay in Linux's page cache: those of leaders, those that are unread "
+            + "by followers and active consumers, or whatever the kernel keeps. The values are leaders, unread and kernel."),
         new("ottla.log.dir", null, "Directory for the node's server.log, which is written in addition to standard output."),
         new(MetricsSettings.PartitionsMaxName, Text(new MetricsSettings().PartitionsMax), "Maximum number of partitions with per-partition metrics; 0 disables them."),
         new(MetricsSettings.GroupOffsetsMaxName, Text(new MetricsSettings().GroupOffsetsMax), "Maximum number of committed offsets (group and partition) with lag metrics; 0 "

@@ -41,6 +41,9 @@ internal sealed class NodeLoader(EffectiveConfig config, Findings findings)
         var metrics = MetricsSettings.Load(config.Static, findings);
         if (!HealthSettings.IsValid(config.Static[HealthSettings.EnableName]))
             findings.Refuse(HealthSettings.EnableName, HealthSettings.AllowedValues);
+        if (CachePolicies.Of(config.Static) is null) findings.Refuse(CachePolicies.ConfigName, CachePolicies.AllowedValues);
+        if (config.Static[CachePolicies.ConfigName] is not null && !OperatingSystem.IsLinux())
+            findings.Warn($"{CachePolicies.ConfigName} has no effect: it needs Linux.");
         var balancer = BalancerSettings.Load(config.Static, findings);
         var console = ConsoleSettings.Load(config.Static, findings);
         if (findings.Errors.Count > 0 || listeners is null) return null;

@@ -9,6 +9,10 @@ public sealed class DiskThreads(Action<Exception> fault, ILoopScheduler loops)
     /// <summary>Concurrent fsyncs share a journal commit of the file system, and cloud volumes need parallel requests.</summary>
     private const int ThreadsPerDirectory = 16;
 
+    /// <summary>All logs of a directory share it, so that waiting for writeback occupies one thread.</summary>
+    internal EventLoop WriteBehindLoop(LogDirectory directory) =>
+        LazyInitializer.EnsureInitialized(ref directory.WriteBehindLoop, () => NewLoop(directory, "write-behind"));
+
     /// <summary>Returns a new loop that runs on the directory's threads.</summary>
     public EventLoop NewLoop(LogDirectory directory, string name)
     {

@@ -22,6 +22,9 @@ public sealed class LogDirectory
     /// <summary>Set by <see cref="DiskThreads"/> at their first use.</summary>
     internal ILoopScheduler? Threads;
 
+    /// <inheritdoc cref="Threads"/>
+    internal EventLoop? WriteBehindLoop;
+
     private const int StalledReadsMax = 16;
     private const int StalledWritesMax = 8;
 

@@ -6,8 +6,8 @@ namespace Ottla.Network.Connections;
 /// <remarks>
 /// <see cref="Take"/> and <see cref="Grow"/> are the receiving loop's, <see cref="GiveBack"/> anybody's.
 /// Large buffers that come back stay with the connection for the next large answers: the shared pool keeps its own by thread, and answers
-/// are taken on one and given back on others. A series of small answers ends that, so that a fetcher that found work once does not hold its memory
-/// while it finds none.
+/// are taken on one and given back on others. A series of small answers ends that, so that a fetcher that found work once does not hold its
+/// memory while it finds none.
 /// A length that is only announced is believed as far as an answer has come that was as long: a consumer that reads megabyte after megabyte
 /// would copy most of them twice otherwise. A series of small answers ends that too.
 /// </remarks>
@@ -22,7 +22,8 @@ internal sealed class AnswerMemory(bool isPooled)
     /// <summary>More than one are kept up to this: a consumer that takes 50 MiB at once is to hold one such answer for later, not four.</summary>
     public const int SpareBytesMax = 16 << 20;
 
-    /// <summary>A busy follower gets a small response after most large ones, with the high watermark. An idle one gets this many in 8 s.</summary>
+    /// <summary>A busy follower gets a small response after most large ones, with the high watermark. An idle one gets this many in 8
+    /// s.</summary>
     public const int SmallAnswersMax = 16;
 
     /// <summary>Sizes are rounded up to this, so that a buffer fits the next response of about the same size.</summary>

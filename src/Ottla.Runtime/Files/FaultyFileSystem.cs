@@ -1,7 +1,11 @@
 namespace Ottla.Runtime.Files;
 
 /// <summary>One call to a file system, as <see cref="FaultyFileSystem"/> shows it before it is made.</summary>
-public readonly record struct FileCall(FileOperation Operation, string Path);
+public readonly record struct FileCall(FileOperation Operation, string Path)
+{
+    /// <summary>The end of the range of a writeback or an eviction.</summary>
+    public long End { get; init; }
+}
 
 public enum FileOperation
 {
@@ -21,6 +25,8 @@ public enum FileOperation
     Write,
     SetLength,
     Flush,
+    Writeback,
+    Evict,
 }
 
 /// <summary>A file system whose calls fail when it is told to: for tests and for brokers that are to be hurt.</summary>
@@ -174,6 +180,18 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
         {
             BeforeFlush(before, new(FileOperation.Flush, path));
             inner.Flush();
+        }
+
+        public bool TryStartWriteback(long position, long length)
+        {
+            BeforeFlush(before, new(FileOperation.Writeback, path) { End = position + length });
+            return inner.TryStartWriteback(position, length);
+        }
+
+        public void Evict(long position, long length)
+        {
+            BeforeFlush(before, new(FileOperation.Evict, path) { End = position + length });
+            inner.Evict(position, length);
         }
 
         public void Dispose()

@@ -21,6 +21,16 @@ public interface IStorageFile : IDisposable
     /// <summary>Makes data and length durable (fdatasync).</summary>
     /// <exception cref="FlushFailedException">What was written since the last flush may be lost.</exception>
     void Flush();
+
+    /// <summary>Starts writing a range to the disk. That makes nothing durable. Returns false if the file system cannot do it.</summary>
+    /// <exception cref="FlushFailedException">What was written since the last flush may be lost.</exception>
+    bool TryStartWriteback(long position, long length) => false;
+
+    /// <summary>Waits for the writeback of a range, and removes it from the page cache. That makes nothing durable.</summary>
+    /// <exception cref="FlushFailedException">What was written since the last flush may be lost. Later flushes fail too.</exception>
+    void Evict(long position, long length)
+    {
+    }
 }
 
 /// <summary>What is made of the few calls that a disk has.</summary>

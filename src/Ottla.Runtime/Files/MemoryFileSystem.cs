@@ -355,6 +355,9 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
 
         public void SetLength(long length) => OpenedToWrite().SetLength(path, length);
 
+        /// <summary>Any unflushed page may or may not survive a crash here, which covers every outcome of a writeback.</summary>
+        public bool TryStartWriteback(long position, long length) => true;
+
         public void Flush() => Opened().Flush();
 
         public void Dispose()

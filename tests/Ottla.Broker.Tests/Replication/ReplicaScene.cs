@@ -34,13 +34,16 @@ internal sealed class ReplicaScene : IIsrChanges
     private ReplicaStandings _standings = ReplicaStandings.None;
 
     /// <remarks>Where `flushes` is given, each record is flushed, when that says so.</remarks>
-    public ReplicaScene(IFileSystem files, int minInsyncReplicas = 1, int self = 1, ManualTime? time = null, TimeProvider? system = null, ILoopScheduler? flushes = null)
+    public ReplicaScene(IFileSystem files, int minInsyncReplicas = 1, int self = 1,
+        ManualTime? time = null, TimeProvider? system = null, ILoopScheduler? flushes = null,
+        CachePolicy cache = default, ILoopScheduler? loops = null)
     {
         Time = time ?? Time;
         var clock = system ?? Time;
         files.CreateDirectory("/data");
         var context = new LogContext(files, clock, new FileCache(files, 8), NullLogger.Instance, new FileDeletions(files, clock));
-        _directories = new LogDirectories(context, new() { Loops = flushes ?? PoolScheduler.Shared }, [("/data", Directory)], "/data", new Random(1), _ => { });
+        _directories = new LogDirectories(context, new() { Loops = flushes ?? loops ?? PoolScheduler.Shared },
+            [("/data", Directory)], "/data", new Random(1), _ => { });
         var settings = BrokerSettings.Load(StaticConfig.Of([("process.roles", "broker,controller"), ("node.id", "1"), ("controller.quorum.voters", "1@127.0.0.1:9"),
             ("listeners", "PLAINTEXT://:1,CONTROLLER://:2"), ("controller.listener.names", "CONTROLLER"), ("log.dirs", "/data"),
             ("log.flush.interval.messages", flushes is null ? $"{long.MaxValue}" : "1"), ("min.insync.replicas", minInsyncReplicas.ToString())])).Settings!;
@@ -48,6 +51,7 @@ internal sealed class ReplicaScene : IIsrChanges
         _context = new ReplicaContext
         {
             Self = new BrokerId(self), Time = clock, LagTimeMaxMs = LagMs, Changes = this, Flushes = _directories.Flushes, Threads = _directories.Threads,
+            CachePolicy = cache,
             Standings = () => _standings,
             RegisteredEpoch = broker => Registered.TryGetValue(broker, out var epoch) ? new BrokerEpoch(epoch) : BrokerEpoch.None,
         };

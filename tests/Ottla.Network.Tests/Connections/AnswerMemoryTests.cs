@@ -49,9 +49,9 @@ public sealed class AnswerMemoryTests
         using var second = new AnswerFrame(2 * Large, memory);
         Assert.Equal(Large, second.Room.Length);
         using var small = new AnswerFrame(4, memory);
-        small.Filled(4);
+        for (var count = 0; count < AnswerMemory.SmallAnswersMax; count++) memory.Came(10);
         using var third = new AnswerFrame(Large, memory);
-        Assert.Equal(Large / 2, third.Room.Length);
+        Assert.Equal(AnswerMemory.FirstBytes, third.Room.Length);
     }
 
     [Fact]

@@ -11,8 +11,8 @@ namespace Ottla.Broker.Replication.Following;
 /// <summary>Fetches some partitions from one leader: a request, what its answer orders, the next request.</summary>
 /// <remarks>
 /// The shell of a <see cref="FollowerBrain"/>, whose lock is the brain itself: the loop that applies metadata says what is followed, the
-/// fetcher's own asynchronous run does the rest, on the thread pool, or on the polling thread after a small response. It holds one link and one answer
-/// at a time.
+/// fetcher's own asynchronous run does the rest, on the thread pool, or on the polling thread after a small response. It holds one link and
+/// one answer at a time.
 /// A fetch waits at the leader for records, up to half a second. Where something is to be followed meanwhile, which a request on the same
 /// connection could only ask for behind that wait, the connection is given up for another (<see cref="Hurry"/>): nothing is committed by a
 /// new leader before its followers come.

@@ -59,6 +59,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         var readable = Readable(log, settings);
         if (records.NextRead(request.MaxRecords, readable, settings) is not var (from, through)) return true;
         _listing.Through = new(through);
+        partition.Cache.NoteRead(new(from));
         var slice =
             log.ReadBatches(new(from), maxBytes, new(readable), atLeastOneBatch, _listing, settings.IsReadCommitted, out var aborted);
         if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LogStartOffset.Value) return false;

@@ -47,6 +47,8 @@ internal sealed class ReplicationFeature : BrokerFeature
             IsDirectoryOffline = IsDirectoryOffline,
             Standings = () => node.Member.Health.Standings,
             Abandoned = OnAbandoned,
+            CachePolicy = CachePolicies.Of(settings.Config.Static)!.Value,
+            FollowersServeConsumers = settings.Replication.IsRackAware,
             Changes = _isrChanges,
             Flushes = storage.Logs.Flushes,
             Threads = storage.Logs.Threads,

@@ -1,0 +1,105 @@
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Log.Directories;
+
+/// <summary>Writes a busy log to its disk in small steps, and evicts what nobody is going to read from the page cache.</summary>
+/// <remarks>
+/// Otherwise the kernel collects gigabytes and writes them at once, and the fsync of a rolled segment takes seconds. The steps of all logs
+/// of a directory run on one loop, so no writer waits for them. They make nothing durable, and never advance the recovery point.
+/// An I/O error takes the directory offline, as a failed flush does.
+/// </remarks>
+/// <param name="firstNeeded">The first offset that should stay cached, or none to keep everything. It is called on the loop.</param>
+internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> firstNeeded)
+{
+    /// <summary>A multiple of the largest folio, so that the page at the log's end is not written twice.</summary>
+    public const int StepBytes = 8 << 20;
+
+    private Cursor _written = Cursor.AtStartOf(place.Log.State.Active);
+    private Cursor _evicted = Cursor.AtStartOf(place.Log.State.Active);
+    private bool _isPosted;
+    private bool _isSupported = true;
+
+    public LogPlace Place => place;
+
+    /// <summary>About <see cref="StepBytes"/> have been appended since the last call. Any thread.</summary>
+    public void Wake()
+    {
+        if (_isSupported && !Interlocked.Exchange(ref _isPosted, true)) loop.Post(Step);
+    }
+
+    private static void ForEachRange(Segment[] segments, Cursor from, Cursor to, Action<IStorageFile, int, int> act)
+    {
+        foreach (var segment in segments.AsSpan(Math.Max(0, LogState.FloorIndex(segments, from.BaseOffset))))
+        {
+            if (segment.BaseOffset > to.BaseOffset) return;
+            var start = segment.BaseOffset == from.BaseOffset ? from.Position : 0;
+            var end = segment.BaseOffset == to.BaseOffset ? to.Position : segment.Bytes;
+            if (end <= start) continue;
+            using var lease = segment.Acquire();
+            act(lease.File, start, end - start);
+        }
+    }
+
+    private void Step()
+    {
+        Volatile.Write(ref _isPosted, false);
+        if (place.Log.IsClosed || !place.Directory.IsOnline) return;
+        try
+        {
+            Advance(place.Log.State.Segments);
+        }
+        catch (FlushFailedException fault)
+        {
+            place.Directory.Report(fault, $"writing back {place.Log.Partition}");
+        }
+        catch (IOException)
+        {
+            // A file could not be opened or read, usually because it was deleted meanwhile. The kernel writes the rest by itself.
+        }
+    }
+
+    /// <summary>After a truncation, the cursors move back to the new end.</summary>
+    private void Advance(Segment[] segments)
+    {
+        var end = Cursor.At(segments[^1], segments[^1].Bytes);
+        ForEachRange(segments, _written, end, (file, position, length) => _isSupported &= file.TryStartWriteback(position, length));
+
+        // Only the ranges of earlier steps are evicted, because their writes have had time to complete.
+        var evictable = Cursor.Min(_written, end);
+        _written = end;
+        _evicted = Cursor.Min(_evicted, evictable);
+        if (!_isSupported || Locate(segments, firstNeeded()) is not { } needed)
+        {
+            // What was kept for readers stays cached when this broker becomes a follower, because the leadership often returns.
+            _evicted = evictable;
+            return;
+        }
+
+        evictable = Cursor.Min(evictable, needed);
+        ForEachRange(segments, _evicted, evictable, static (file, position, length) => file.Evict(position, length));
+        _evicted = evictable;
+    }
+
+    /// <summary>Null if everything is needed.</summary>
+    private static Cursor? Locate(Segment[] segments, Offset offset)
+    {
+        if (offset == Offset.None) return null;
+        if (offset.Value <= segments[0].BaseOffset) return Cursor.AtStartOf(segments[0]);
+        var segment = segments[LogState.FloorIndex(segments, offset.Value)];
+        return Cursor.At(segment, segment.Indexes().Offsets.PositionBefore(offset.Value));
+    }
+
+    /// <summary>A position in the log, at a multiple of <see cref="StepBytes"/> in its segment.</summary>
+    private readonly record struct Cursor(long BaseOffset, int Position)
+    {
+        public static Cursor AtStartOf(Segment segment) => new(segment.BaseOffset, 0);
+
+        public static Cursor At(Segment segment, int position) => new(segment.BaseOffset, position / StepBytes * StepBytes);
+
+        public static Cursor Min(Cursor first, Cursor second) =>
+            (first.BaseOffset, first.Position).CompareTo((second.BaseOffset, second.Position)) <= 0 ? first : second;
+    }
+}

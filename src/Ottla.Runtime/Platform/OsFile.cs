@@ -1,0 +1,78 @@
+using Microsoft.Win32.SafeHandles;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Runtime.Platform;
+
+/// <summary>A file of the operating system.</summary>
+internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? delay) : IStorageFile
+{
+    /// <summary>The kernel reports a failed write once. If a writeback gets that report, an fsync at the same time or later
+    /// succeeds.</summary>
+    private readonly Lock _writeback = new();
+
+    private IOException? _writebackFault;
+
+    internal SafeFileHandle Handle => handle;
+
+    public long Length => RandomAccess.GetLength(handle);
+
+    public int Read(long position, Span<byte> buffer) => RandomAccess.Read(handle, buffer, position);
+
+    public void Write(long position, ReadOnlySpan<byte> bytes)
+    {
+        delay?.Block();
+        RandomAccess.Write(handle, bytes, position);
+    }
+
+    public void Write(long position, IReadOnlyList<ReadOnlyMemory<byte>> pieces)
+    {
+        delay?.Block();
+        RandomAccess.Write(handle, pieces, position);
+    }
+
+    public void SetLength(long length) => RandomAccess.SetLength(handle, length);
+
+    public void Flush()
+    {
+        try
+        {
+            FileFlush.ToDisk(handle);
+        }
+        catch (IOException fault)
+        {
+            throw new FlushFailedException(path, fault);
+        }
+
+        lock (_writeback)
+        {
+            if (_writebackFault is { } earlier) throw new FlushFailedException(path, earlier);
+        }
+    }
+
+    public bool TryStartWriteback(long position, long length) => TryWriteBack(position, length, waits: false);
+
+    public void Evict(long position, long length)
+    {
+        // A page whose write has failed counts as clean, so it must not be dropped before the outcome is known.
+        if (TryWriteBack(position, length, waits: true)) PageCacheCalls.Drop(handle, position, length);
+    }
+
+    /// <summary>Of a file that nobody counts on yet: a fault is what it is.</summary>
+    public static void FlushAnew(IStorageFile file) => FileFlush.ToDisk(((OsFile)file).Handle);
+
+    public void Dispose() => handle.Dispose();
+
+    private bool TryWriteBack(long position, long length, bool waits)
+    {
+        using var locked = _writeback.EnterScope();
+        try
+        {
+            return PageCacheCalls.TryWriteBack(handle, position, length, waits);
+        }
+        catch (IOException fault)
+        {
+            _writebackFault = fault;
+            throw new FlushFailedException(path, fault);
+        }
+    }
+}

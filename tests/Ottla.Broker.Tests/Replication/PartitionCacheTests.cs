@@ -1,0 +1,100 @@
+using Ottla.Broker.Replication;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Broker.Tests.Replication;
+
+/// <summary>Each record has 1 MiB, so offsets and positions in MiB are the same numbers.</summary>
+public sealed class PartitionCacheTests : ILoopScheduler
+{
+    private static readonly string Value = new('x', 1 << 20);
+
+    private readonly MemoryFileSystem _disk = new(canCrash: true);
+    private readonly Dictionary<FileOperation, long> _reachedMiB = [];
+    private readonly Queue<EventLoop> _due = new();
+    private FileOperation? _failing;
+
+    [Theory]
+    [InlineData("Kernel", 0, 0)]
+    [InlineData("Leaders", 24, 0)]
+    [InlineData("Unread", 24, 16)]
+    public void A_leader_evicts_only_on_request_and_writeback_is_not_a_flush(string policy, int writtenMiB, int evictedMiB)
+    {
+        var partition = Scene(Enum.Parse<CachePolicy>(policy)).Host("t", [1]);
+        Append(partition, 25);
+        Assert.Equal((writtenMiB, evictedMiB), (Reached(FileOperation.Writeback), Reached(FileOperation.Evict)));
+        Assert.Equal(Offset.Zero, partition.Log!.RecoveryPoint);
+    }
+
+    [Fact]
+    public void Records_stay_cached_for_followers_and_for_consumers_that_are_active()
+    {
+        var scene = Scene(CachePolicy.Unread);
+        var partition = scene.Host("t", [1, 2]);
+        Append(partition, 16);
+        Assert.Equal(0, Reached(FileOperation.Evict));
+
+        partition.Cache.NoteRead(new Offset(10));
+        ReplicaScene.Fetch(partition, 2, 16);
+        Append(partition, 8);
+        ReplicaScene.Fetch(partition, 2, 24);
+        Append(partition, 8);
+        Assert.Equal(8, Reached(FileOperation.Evict));
+
+        scene.Time.Advance(TimeSpan.FromMilliseconds(2 * ReadPositions.PeriodMs));
+        Append(partition, 8);
+        Assert.Equal(24, Reached(FileOperation.Evict));
+    }
+
+    [Theory]
+    [InlineData(FileOperation.Writeback)]
+    [InlineData(FileOperation.Evict)]
+    public void An_error_of_the_writeback_takes_the_directory_offline(FileOperation operation)
+    {
+        var partition = Scene(CachePolicy.Unread).Host("t", [1]);
+        _failing = operation;
+        Append(partition, 16);
+        Assert.IsType<FlushFailedException>(partition.Directory!.Cause);
+    }
+
+    [Fact]
+    public void A_power_loss_after_a_writeback_keeps_what_was_flushed()
+    {
+        var partition = Scene(CachePolicy.Unread).Host("t", [1]);
+        Append(partition, 9);
+        _disk.TryFlushVolume("/");
+        Append(partition, 8);
+        _disk.Crash(new Random(1));
+        _disk.ReleaseLocks();
+        Assert.InRange(Scene(CachePolicy.Unread).Host("t", [1]).Log!.LogEndOffset.Value, 9, 17);
+    }
+
+    void ILoopScheduler.Schedule(EventLoop loop) => _due.Enqueue(loop);
+
+    void ILoopScheduler.Share(int count, int atOnce, Action<int> work) => PoolScheduler.Shared.Share(count, 1, work);
+
+    private long Reached(FileOperation operation) => _reachedMiB.GetValueOrDefault(operation);
+
+    private ReplicaScene Scene(CachePolicy policy) => new(new FaultyFileSystem(_disk, Before), cache: policy, loops: this);
+
+    private void Before(FileCall call)
+    {
+        if (call.Operation == _failing) throw DiskFault.Broken(call.Path);
+        _reachedMiB[call.Operation] = call.End >> 20;
+    }
+
+    private void Append(Partition partition, int records)
+    {
+        for (var record = 0; record < records; record++)
+        {
+            ReplicaScene.Append(partition, Value);
+            while (_due.TryDequeue(out var loop))
+            {
+                if (loop.RunOne()) _due.Enqueue(loop);
+            }
+        }
+    }
+}
