@@ -67,9 +67,27 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
         }
     }, cancellation);
 
+    /// <summary>It does not follow symbolic links to directories, which could lead outside the store or in a circle.</summary>
+    public Task<List<StoredObject>> ListAll(string prefix, CancellationToken cancellation) => Run(_reads, prefix, path =>
+    {
+        var objects = new List<StoredObject>();
+        if (files.DirectoryExists(path)) AddAll(files.RealPath(Path.TrimEndingDirectorySeparator(path)), prefix, objects);
+        return objects;
+    }, cancellation);
+
     public void Dispose()
     {
         // Its threads end when they are idle.
+    }
+
+    private void AddAll(string directory, string prefix, List<StoredObject> objects)
+    {
+        foreach (var entry in files.List(directory))
+        {
+            var path = Path.Combine(directory, entry.Name);
+            if (!entry.IsDirectory) objects.Add(new(prefix + entry.Name, entry.Length));
+            else if (files.RealPath(path) == path) AddAll(path, $"{prefix}{entry.Name}/", objects);
+        }
     }
 
     private void Write(string path, ObjectContent content, CancellationToken cancellation)
@@ -86,6 +104,8 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
                 position += count;
             }
 
+            // An interrupted write of the same key may have been longer.
+            if (file.Length > content.Length) file.SetLength(content.Length);
             file.Flush();
         }
         finally

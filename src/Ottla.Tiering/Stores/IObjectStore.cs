@@ -26,4 +26,7 @@ public interface IObjectStore : IDisposable
     /// <summary>The objects directly under a prefix that ends with a slash. Only the recovery of lost metadata needs this.</summary>
     Task<List<StoredObject>> List(string prefix, CancellationToken cancellation) =>
         throw new RemoteStorageException("this store cannot list its objects");
+
+    /// <summary>The objects at any depth under a prefix that ends with a slash. A store with real directories must override it.</summary>
+    Task<List<StoredObject>> ListAll(string prefix, CancellationToken cancellation) => List(prefix, cancellation);
 }

@@ -37,6 +37,9 @@ internal sealed class TimedStore(IObjectStore store, TimeProvider time) : IObjec
     public Task<List<StoredObject>> List(string prefix, CancellationToken cancellation) =>
         Within(prefix, ListSeconds, deadline => store.List(prefix, deadline.Token), cancellation);
 
+    public Task<List<StoredObject>> ListAll(string prefix, CancellationToken cancellation) =>
+        Within(prefix, ListSeconds, deadline => store.ListAll(prefix, deadline.Token), cancellation);
+
     public void Dispose() => store.Dispose();
 
     private static async Task<int> Done(Task request)
