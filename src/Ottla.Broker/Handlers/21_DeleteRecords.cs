@@ -49,6 +49,7 @@ internal sealed class DeleteRecords(PartitionFinder finder, Func<Task<ErrorCode>
         var answer = new DeleteRecordsResponse.DeleteRecordsPartitionResult { PartitionIndex = asked.PartitionIndex, LowWatermark = -1 };
         if (finder.Find(topic, asked.PartitionIndex) is not { } partition) answer.ErrorCode = finder.WhyNot(topic, asked.PartitionIndex);
         else if (TopicNames.IsInternal(topic)) answer.ErrorCode = ErrorCode.InvalidTopicException;
+        else if (partition.Topic.Policy.HasDeletionProtection) answer.ErrorCode = ErrorCode.PolicyViolation;
         else if (partition.Topic.Policy.IsCompactedOnly) answer.ErrorCode = ErrorCode.PolicyViolation;
         else
         {

@@ -41,6 +41,7 @@ internal sealed class TopicPolicy
         ThrottledLeaders = ThrottledReplicas.Of(settings.LeaderThrottledReplicas);
         ThrottledFollowers = ThrottledReplicas.Of(settings.FollowerThrottledReplicas);
         (ValidatesKeySchemas, ValidatesValueSchemas) = (settings.ValidatesKeySchemas, settings.ValidatesValueSchemas);
+        HasDeletionProtection = settings.HasDeletionProtection;
         (KeySubjects, ValueSubjects) = (settings.KeySubjects, settings.ValueSubjects);
         IsCompactedOnly = settings.IsCompacted && !settings.IsDeleted;
         Import = settings.Import;
@@ -103,6 +104,8 @@ internal sealed class TopicPolicy
 
     /// <summary>This internal topic's `cleanup.policy` is ignored here, but a replica on Apache Kafka would apply it.</summary>
     public bool HasUnsafeCleanupPolicy { get; init; }
+
+    public bool HasDeletionProtection { get; }
 
     public bool ValidatesKeySchemas { get; }
 

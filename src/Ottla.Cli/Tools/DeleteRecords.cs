@@ -34,7 +34,12 @@ internal sealed class DeleteRecords : OptionTool
             var results = await Delete(admin, before, context);
             context.Out.WriteLine("Records delete operation completed:");
             foreach (var (partition, (error, low)) in results)
-                context.Out.WriteLine($"partition: {partition}\t{(error == ErrorCode.None ? $"low_watermark: {low.Value}" : $"error: {Failures.Of(error, null)}")}");
+            {
+                var message = await admin.ExplainProtection(partition.Topic, error, context.Cancelled);
+                var outcome = error == ErrorCode.None ? $"low_watermark: {low.Value}" : $"error: {Failures.Of(error, message)}";
+                context.Out.WriteLine($"partition: {partition}\t{outcome}");
+            }
+
             return 0;
         }
         catch (BrokerException refused)

@@ -279,6 +279,16 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         }
     }
 
+    /// <summary>A message for an error of <see cref="DeleteRecords"/>, whose response has none. Null unless the topic is protected.</summary>
+    internal async Task<string?> ExplainProtection(string topic, ErrorCode error, CancellationToken cancellation)
+    {
+        const string name = "ottla.deletion.protection";
+        if (error != ErrorCode.PolicyViolation) return null;
+        var described = await DescribeConfigs([new(ConfigResourceType.Topic, topic)], [name], cancellation).ConfigureAwait(false);
+        var isProtected = described.Any(one => one.Entries.Any(entry => entry is { Name: name, Value: "true" }));
+        return isProtected ? $"The topic {topic} has {name}=true. Remove that config to delete its records." : null;
+    }
+
     private async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> FindOffsets(
         IReadOnlyDictionary<TopicPartition, long> timestamps, IsolationLevel isolation, bool waitsForLeaders, CancellationToken cancellation)
     {

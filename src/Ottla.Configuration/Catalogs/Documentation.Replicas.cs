@@ -68,6 +68,7 @@ internal static partial class Documentation
         ottla.import.sealed Set by the tools while an import is being finished.
         ottla.mirror.state What a mirror has recorded about the topic. It is described only on request.
         errors.deadletterqueue.group.enable Whether groups may use this topic as a dead letter queue.
+        ottla.deletion.protection Whether requests to delete the topic or its records fail. Retention and compaction still apply.
         confluent.key.schema.validation Whether the broker rejects keys without the ID of a schema in the subject TOPIC-key.
         confluent.value.schema.validation Whether the broker rejects values without the ID of a schema in the subject TOPIC-value.
         confluent.key.subject.name.strategy How the validation of keys names the subject: by the topic, the record type, or both.

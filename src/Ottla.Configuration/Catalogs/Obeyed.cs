@@ -140,6 +140,7 @@ public static class Obeyed
         remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.copy.lag.ms remote.copy.lag.bytes
         ottla.import ottla.import.sealed ottla.mirror.state
         local.retention.ms local.retention.bytes
+        ottla.deletion.protection
         confluent.key.schema.validation confluent.value.schema.validation
         confluent.key.subject.name.strategy confluent.value.subject.name.strategy
         """;

@@ -51,6 +51,9 @@ public static class TopicConfigs
         retention.bytes       long     -1          *              mid
         retention.ms          long     604800000   -1..           mid
 
+        # Ottla only, so it is described only if it is set
+        ottla.deletion.protection bool     false       *              mid   internal
+
         # segments and indexes
         index.interval.bytes   int      4096        0..            mid
         internal.segment.bytes int      -           *              mid   internal

@@ -5,6 +5,8 @@ namespace Ottla.Configuration.Settings;
 /// <summary>What holds for one topic: its own configs above the broker's. Immutable.</summary>
 public sealed class TopicSettings
 {
+    internal const string DeletionProtectionName = "ottla.deletion.protection";
+
     private TopicSettings(TopicReader reader)
     {
         var policy = reader.List("cleanup.policy");
@@ -44,6 +46,7 @@ public sealed class TopicSettings
         Import = new(reader.Text(ImportState.OwnerName), reader.Text(ImportState.SealedName) is not null);
         LeaderThrottledReplicas = reader.List("leader.replication.throttled.replicas");
         FollowerThrottledReplicas = reader.List("follower.replication.throttled.replicas");
+        HasDeletionProtection = reader.Bool(DeletionProtectionName);
         ValidatesKeySchemas = reader.Bool("confluent.key.schema.validation");
         ValidatesValueSchemas = reader.Bool("confluent.value.schema.validation");
         KeySubjects = SubjectNameStrategies.Parse(reader.Text("confluent.key.subject.name.strategy"));
@@ -137,6 +140,8 @@ public sealed class TopicSettings
     public long MaxCompactionLagMs { get; }
 
     internal ImportState Import { get; }
+
+    public bool HasDeletionProtection { get; }
 
     public bool ValidatesKeySchemas { get; }
 

@@ -88,7 +88,11 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logs)
         var all = described.SelectMany(found => found.Partitions).ToDictionary(partition => new TopicPartition(topic.Name, partition.Index), _ => Offset.None);
         if (all.Count == 0) throw new RefusedException($"Topic {topic.Name} does not exist.");
         foreach (var (partition, result) in await cluster.Admin.DeleteRecords(all, cancellation).ConfigureAwait(false))
-            BrokerException.ThrowIf(result.Error, result.Error == ErrorCode.None ? null : $"Purging {partition}: {result.Error.ProtocolName()}");
+        {
+            var message = await cluster.Admin.ExplainProtection(topic.Name, result.Error, cancellation).ConfigureAwait(false);
+            BrokerException.ThrowIf(result.Error, message ?? $"Purging {partition}: {result.Error.ProtocolName()}");
+        }
+
         return $"Deleted all messages of {topic.Name}.";
     }
 

@@ -1,5 +1,6 @@
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Messages;
@@ -156,6 +157,7 @@ public sealed class TopicControl
         {
             var found = topic.Name is null ? _state.Image.Topics.Find(topic.Id) : _state.Image.Topics.Find(topic.Name);
             var verdict = WhyNotDeletable(topic, repeated.Contains(topic), found);
+            if (verdict.IsOk) verdict = CheckProtection(found!.Name);
             if (verdict.IsOk && !deleted.Add(found!.Id))
                 verdict = new(ErrorCode.InvalidRequest, "The provided topic name maps to an ID that was already supplied.");
             if (verdict.IsOk) verdict = charge.Take(found!.PartitionCount);
@@ -172,6 +174,14 @@ public sealed class TopicControl
 
         response.ThrottleTimeMs = charge.ThrottleTimeMs;
         return MetadataDecision.InParts(records, response);
+    }
+
+    private Verdict CheckProtection(string topic)
+    {
+        const string name = TopicSettings.DeletionProtectionName;
+        var value = _state.Image.Configs.Of(ConfigResource.Topic(topic)).GetValueOrDefault(name);
+        if (!bool.TryParse(value, out var isProtected) || !isProtected) return Verdict.Ok;
+        return new(ErrorCode.PolicyViolation, $"The topic {topic} has {name}=true. Remove that config to delete it.");
     }
 
     private static Verdict WhyNotDeletable(Asked asked, bool repeated, TopicImage? topic)

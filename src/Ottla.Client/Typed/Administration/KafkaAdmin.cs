@@ -96,7 +96,9 @@ internal sealed class KafkaAdmin(AdminClient admin) : IKafkaAdmin
     {
         var offsets = KafkaPartition.ToProtocol(new Dictionary<KafkaPartition, long> { [partition] = beforeOffset });
         var results = await admin.DeleteRecords(offsets, cancellationToken).ConfigureAwait(false);
-        Check($"delete records of {partition}", results.Single().Value.Error);
+        var error = results.Single().Value.Error;
+        var message = await admin.ExplainProtection(partition.Topic, error, cancellationToken).ConfigureAwait(false);
+        Check($"delete records of {partition}", error, message);
     }
 
     public Task<IReadOnlyList<GroupListing>> ListGroupsAsync(CancellationToken cancellationToken = default) =>
