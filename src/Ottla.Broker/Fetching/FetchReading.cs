@@ -245,6 +245,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     {
         var refusal = source.MayReadFollowers ? partition.CheckReplica(entry.CurrentLeaderEpoch) : partition.CheckLeader(entry.CurrentLeaderEpoch);
         if (refusal != ErrorCode.None) return Failed(refusal);
+        if (!source.IsFollower && partition.Topic.Policy.Import.IsRestoring) return Failed(ErrorCode.ReplicaNotAvailable);
         if (partition.Log is not { } log) return Failed(ErrorCode.KafkaStorageError);
         var answer = new FetchResponse.PartitionData
         {

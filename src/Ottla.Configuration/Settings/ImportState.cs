@@ -16,6 +16,11 @@ internal readonly record struct ImportState(string? Owner, bool IsSealed)
 
     public const string MirrorOwnerPrefix = "mirror:";
 
+    public const string RestoreOwnerPrefix = "restore:";
+
+    /// <summary>Consumers wait for such a topic, so that they do not take a part of it for the whole.</summary>
+    public bool IsRestoring => Owner?.StartsWith(RestoreOwnerPrefix, StringComparison.Ordinal) == true;
+
     public bool IsImporting => Owner is not null;
 
     public bool IsOpen => IsImporting && !IsSealed;

@@ -23,7 +23,7 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
 
     /// <summary>The partition if this broker leads it, or else why not.</summary>
     public (ErrorCode Error, Partition? Partition) FindLed(TopicIdPartition at) => finder.Find("", at.Topic, byId: true, at.Partition) is { } found
-        ? (found.CheckLeader(LeaderEpoch.None), found)
+        ? (found.Topic.Policy.Import.IsRestoring ? ErrorCode.NotLeaderOrFollower : found.CheckLeader(LeaderEpoch.None), found)
         : (finder.WhyNot("", at.Topic, byId: true, at.Partition), null);
 
     /// <summary>Returns the share partition for a session, which must detach from it later. It may still be loading.</summary>
