@@ -6,6 +6,9 @@ namespace Ottla.Configuration.Effective;
 /// <content>DescribeConfigs: values with their sources and synonyms, in the order in which Kafka tells them.</content>
 public sealed partial class EffectiveConfig
 {
+    /// <summary>Described on request, so that tools find the built-in schema registry.</summary>
+    private const string RegistryListener = "ottla.registry.listener";
+
     /// <summary>Everything about this broker. Null names are all of them.</summary>
     public IReadOnlyList<ConfigEntry> DescribeBroker(IReadOnlyCollection<string>? names = null)
     {
@@ -23,6 +26,7 @@ public sealed partial class EffectiveConfig
         // not in Kafka's lists, but consoles of other nodes ask for it
         var isAsked = names?.Contains(OwnConfig.HttpListenerName) == true;
         if (isAsked && _static[OwnConfig.HttpListenerName] is not null) found.Add(OwnConfig.HttpListenerName);
+        if (names?.Contains(RegistryListener) == true && _static[RegistryListener] is not null) found.Add(RegistryListener);
         if (names?.Contains(InternalTopicTarget.ConfigName) == true) found.Add(InternalTopicTarget.ConfigName);
 
         found.UnionWith(_cluster.Keys);
@@ -110,7 +114,7 @@ public sealed partial class EffectiveConfig
             return new ConfigEntry(name, text, source, false, false, ConfigType.String, [new(name, text, source)]);
         }
 
-        if (name == OwnConfig.HttpListenerName && withStatic)
+        if (name is OwnConfig.HttpListenerName or RegistryListener && withStatic)
             return new ConfigEntry(name, _static[name], ConfigSource.StaticBroker, true, false, ConfigType.String, [new(name, _static[name], ConfigSource.StaticBroker)]);
         var baseName = ListenerConfigs.BaseNameOf(name);
         BrokerConfigs.Catalog.TryGet(baseName, out var definition);
