@@ -42,7 +42,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
     /// <summary>The offset in the file's name; for a snapshot its end and epoch.</summary>
     private static string Heading(string name)
     {
-        var stem = Path.GetFileNameWithoutExtension(name);
+        var stem = name.Split('.')[0];
         var dash = stem.IndexOf('-', StringComparison.Ordinal);
         if (dash > 0 && long.TryParse(stem.AsSpan(0, dash), out var end) && int.TryParse(stem.AsSpan(dash + 1), out var epoch))
             return $"Snapshot end offset: {end}, epoch: {epoch}";
