@@ -45,7 +45,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         {
             if (snapshot.UsableBytes(broker.Id) is { } usable && after.Bytes - before.Bytes > usable)
                 throw Refusal(
-                    $"Broker {broker.Id} would receive {PlanReport.Size(after.Bytes - before.Bytes)} and has {PlanReport.Size(usable)} free.");
+                    $"Broker {broker.Id} would receive {Amounts.Size(after.Bytes - before.Bytes)} and has {Amounts.Size(usable)} free.");
         }
 
         return plan;
@@ -134,8 +134,8 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         var why = all[0].Reason == BlockReason.ReplicationFactor
             ? $"{all[0].Partition} has more replicas than brokers would remain. Add a broker, or lower its replication factor."
             : $"{all[0].Partition} would be in fewer racks than now. Add a broker to the drained rack, or use --disable-rack-aware.";
-        if (onDrained.Count > 0) throw Refusal($"Cannot drain {PlanReport.Count(all.Count, "partition")}. {why}");
-        context.Warn($"Cordoned brokers keep {PlanReport.Count(all.Count, "partition")}. {why}");
+        if (onDrained.Count > 0) throw Refusal($"Cannot drain {Amounts.Count(all.Count, "partition")}. {why}");
+        context.Warn($"Cordoned brokers keep {Amounts.Count(all.Count, "partition")}. {why}");
     }
 
     private static ToolException Refusal(string reason) => new($"{reason} No moves were started.");

@@ -1,24 +1,14 @@
 using System.Globalization;
 using Ottla.Balancing.Model;
 using Ottla.Cli.Formatters;
+using static Ottla.Cli.Formatters.Amounts;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 
 /// <summary>Prints a plan: a table and a summary for people, or one JSON object per row with exact byte counts.</summary>
 internal sealed class PlanReport(CliContext context)
 {
-    private static readonly string[] _units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-
     private bool IsJson => context.Format == OutputFormat.Json;
-
-    public static string Count(int count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
-
-    public static string Size(long bytes)
-    {
-        var (value, unit) = ((double)bytes, 0);
-        for (; value >= 1024 && unit < _units.Length - 1; unit++) value /= 1024;
-        return string.Create(CultureInfo.InvariantCulture, $"{value:0.#} {_units[unit]}");
-    }
 
     public void Write(BalancePlan plan, bool listsMoves)
     {

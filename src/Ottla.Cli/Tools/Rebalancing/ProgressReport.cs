@@ -1,4 +1,5 @@
 using Ottla.Balancing.Admin;
+using Ottla.Cli.Formatters;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 
@@ -11,8 +12,8 @@ internal sealed class ProgressReport(CliContext context) : IDisposable
 
     public void Show(MoveProgress progress)
     {
-        var line = $"Moved {progress.Completed:N0} of {PlanReport.Count(progress.Total, "partition")}, "
-            + $"{PlanReport.Size(progress.CopiedBytes)} of {PlanReport.Size(progress.TotalBytes)}.";
+        var line = $"Moved {progress.Completed:N0} of {Amounts.Count(progress.Total, "partition")}, "
+            + $"{Amounts.Size(progress.CopiedBytes)} of {Amounts.Size(progress.TotalBytes)}.";
         var isComplete = progress.Completed == progress.Total;
         if (context.IsErrorTerminal) context.Error.Write(Progress.Clear + (isComplete ? "" : line));
         if (!isComplete && (context.IsErrorTerminal || context.Time.GetElapsedTime(_writtenAt) < _linePause)) return;

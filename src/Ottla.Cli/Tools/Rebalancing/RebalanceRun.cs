@@ -1,10 +1,10 @@
+using InternalTopicTarget = Ottla.Configuration.Effective.InternalTopicTarget;
 using Ottla.Balancing.Admin;
 using Ottla.Balancing.Model;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using InternalTopicTarget = Ottla.Configuration.Effective.InternalTopicTarget;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 
@@ -28,7 +28,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         if (context.Format == OutputFormat.Json) return;
         if (snapshot.Active.Count > 0)
         {
-            context.Out.WriteLine($"{PlanReport.Count(snapshot.Active.Count, "move")} in progress. The plan counts them as complete.");
+            context.Out.WriteLine($"{Amounts.Count(snapshot.Active.Count, "move")} in progress. The plan counts them as complete.");
             context.Out.WriteLine("If a rebalance was interrupted, its throttles remain: resume it with --execute, or end it with --cancel.");
         }
 
@@ -48,11 +48,11 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         await BalancerStatus.SetDrained(admin, balancer.Drained.Intersect(sources), isDrained: false, context.Cancelled);
         var unread = snapshot.Hidden.Names.Concat(executor.DeniedTopics).ToList();
         var throttles = executor.HasLeftRates || unread.Count > 0 ? "" : " and removed the throttles";
-        context.Out.WriteLine($"Cancelled {PlanReport.Count(cancelled, "move")}{throttles}. Completed moves were kept.");
+        context.Out.WriteLine($"Cancelled {Amounts.Count(cancelled, "move")}{throttles}. Completed moves were kept.");
         if (unread.Count > 0)
             context.Warn($"Topics whose configs this user may not describe keep their moves and throttles: {NameList.Of(unread)}.");
         else if (snapshot.Active.Count > cancelled)
-            context.Warn($"Kept {PlanReport.Count(snapshot.Active.Count - cancelled, "move")} that another tool started.");
+            context.Warn($"Kept {Amounts.Count(snapshot.Active.Count - cancelled, "move")} that another tool started.");
     }
 
     public async Task Execute()
@@ -94,14 +94,14 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         if (_planner.StuckMoves(snapshot) is [_, ..] stuck)
         {
             await executor.Revert(stuck, context.Cancelled);
-            context.Out.WriteLine($"Cancelled {PlanReport.Count(stuck.Count, "move")} that waited for a drained broker.");
+            context.Out.WriteLine($"Cancelled {Amounts.Count(stuck.Count, "move")} that waited for a drained broker.");
             snapshot = await Read();
             plan = _planner.Plan(snapshot, drainedEarlier);
         }
 
         if (snapshot.Active.Count > 0)
         {
-            context.Out.WriteLine($"Waiting for {PlanReport.Count(snapshot.Active.Count, "move")} in progress.");
+            context.Out.WriteLine($"Waiting for {Amounts.Count(snapshot.Active.Count, "move")} in progress.");
             context.Flush();
             await executor.Resume(snapshot.Active, context.Cancelled);
             await executor.RemoveThrottles(context.Cancelled);
@@ -136,7 +136,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         var topics = snapshot.Metadata.Topics;
         var selected = snapshot.Metadata with { Topics = topics.RemoveRange(topics.Keys.Where(topic => !settings.Topics.Contains(topic))) };
         var elected = await executor.ElectPreferred(selected, context.Cancelled);
-        if (elected > 0) context.Out.WriteLine($"Elected the preferred leader of {PlanReport.Count(elected, "partition")}.");
+        if (elected > 0) context.Out.WriteLine($"Elected the preferred leader of {Amounts.Count(elected, "partition")}.");
         new OutcomeReport(snapshot, settings, context).Write(areThrottlesRemoved: !executor.HasLeftRates);
     }
 
