@@ -18,6 +18,7 @@ internal sealed class SchemaImport
     private readonly SchemaExport _source;
     private readonly Dictionary<SubjectVersion, ExportedSchema> _existing;
     private readonly List<ExportedSchema> _ordered;
+    private readonly List<string> _collisions;
 
     private SchemaImport(RegistryClient registry, SchemaExport source, List<ExportedSchema> existing)
     {
@@ -25,11 +26,11 @@ internal sealed class SchemaImport
         _source = source;
         _existing = existing.DistinctBy(version => version.Key).ToDictionary(version => version.Key);
         _ordered = ReferencesFirst(source.Versions);
-        Collisions = [.. FindCollisions().Distinct()];
+        _collisions = [.. FindCollisions().Distinct()];
     }
 
-    /// <summary>A sentence for each ID or version that means something else at the destination.</summary>
-    public IReadOnlyList<string> Collisions { get; }
+    /// <summary>A sentence for each ID or version that means something else at the destination, and each read-only subject.</summary>
+    public IReadOnlyList<string> Collisions => _collisions;
 
     public int MissingCount => Missing.Count();
 
@@ -37,8 +38,18 @@ internal sealed class SchemaImport
 
     /// <summary>Only reads the destination.</summary>
     /// <exception cref="RegistryException">A request failed.</exception>
-    public static async Task<SchemaImport> Plan(RegistryClient destination, SchemaExport source, CancellationToken cancellation) =>
-        new(destination, source, await SchemaExport.ReadVersions(destination, cancellation).ConfigureAwait(false));
+    public static async Task<SchemaImport> Plan(RegistryClient destination, SchemaExport source, CancellationToken cancellation)
+    {
+        var plan = new SchemaImport(destination, source, await SchemaExport.ReadVersions(destination, cancellation).ConfigureAwait(false));
+        foreach (var subject in plan.Missing.Select(version => version.Subject).Distinct())
+        {
+            var path = SchemaExport.SettingPath("mode", subject) + "?defaultToGlobal=true";
+            var mode = await destination.Get(path, json => json.GetProperty("mode").ToString(), cancellation).ConfigureAwait(false);
+            if (mode is "READONLY" or "READONLY_OVERRIDE") plan._collisions.Add($"Subject {subject} is in mode {mode} at the destination.");
+        }
+
+        return plan;
+    }
 
     /// <summary>In import mode, the registry gives no ID to a new schema.</summary>
     public static Task SetImportMode(RegistryClient destination, bool isOn, CancellationToken cancellation) =>
