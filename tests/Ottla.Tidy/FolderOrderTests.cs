@@ -14,6 +14,8 @@ public sealed class FolderOrderTests
             "Principal.cs AuditEvent.cs SequentialStream.cs", "Settings/", "Authorization/", "Principals/", "KeyStores/", "Tls/", "Http/",
             "Jaas/", "OAuth/", "Sasl/", "ClientSecurity.cs",
         ],
+        ["Ottla.Backup"] =
+            ["BackupException.cs RegistryLocator.cs TopicPattern.cs TransferObserver.cs", "Format/", "Storage/", "Saving/", "Restoring/"],
         ["Ottla.Balancing"] = ["Model/", "Planning/", "Execution/"],
         ["Ottla.Balancing.Admin"] =
         [

@@ -279,7 +279,9 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         }
     }
 
-    /// <summary>A message for an error of <see cref="DeleteRecords"/>, whose response has none. Null unless the topic is protected.</summary>
+    /// <summary>
+    /// A message for an error of <see cref="DeleteRecords"/>, whose response has none. Null unless the topic is protected.
+    /// </summary>
     internal async Task<string?> ExplainProtection(string topic, ErrorCode error, CancellationToken cancellation)
     {
         const string name = "ottla.deletion.protection";

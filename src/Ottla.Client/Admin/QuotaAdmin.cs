@@ -40,6 +40,14 @@ public sealed class QuotaAdmin
                 Match = f.Any ? null : f.Entity.Name,
             })],
         };
+        return await Describe(request, cancellation).ConfigureAwait(false);
+    }
+
+    internal Task<IReadOnlyList<QuotaDescription>> DescribeAll(CancellationToken cancellation) =>
+        Describe(new DescribeClientQuotasRequest { Strict = false }, cancellation);
+
+    private async Task<IReadOnlyList<QuotaDescription>> Describe(DescribeClientQuotasRequest request, CancellationToken cancellation)
+    {
         var answer = await _calls.Ask("describeClientQuotas", Apis.DescribeClientQuotas, request, a => a.ErrorCode, cancellation).ConfigureAwait(false);
         BrokerException.ThrowIf(answer.ErrorCode, answer.ErrorMessage);
         return [.. (answer.Entries ?? []).Select(e => new QuotaDescription(

@@ -1,0 +1,14 @@
+namespace Ottla.Backup;
+
+/// <summary>A backup or restore cannot continue. The message is for the operator.</summary>
+internal sealed class BackupException(string message) : Exception(message)
+{
+    private const int ProblemsShown = 20;
+
+    public static void ThrowIfAny(IReadOnlyCollection<string> problems, string? outcome = null)
+    {
+        if (problems.Count == 0) return;
+        var rest = problems.Count > ProblemsShown ? $"There are {problems.Count - ProblemsShown} more problems.\n" : "";
+        throw new BackupException($"{string.Join('\n', problems.Take(ProblemsShown))}\n{rest}{outcome}".TrimEnd());
+    }
+}

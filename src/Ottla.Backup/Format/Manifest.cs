@@ -1,0 +1,83 @@
+using Ottla.Client.Admin;
+using Ottla.Transfer;
+
+namespace Ottla.Backup.Format;
+
+/// <summary>One backup. The public properties of the records in this file are the stored format; see docs/internals/backup.md.</summary>
+/// <param name="TopicPattern">The `--topics` of the run; null for all topics.</param>
+/// <param name="Schemas">Null if no registry was read.</param>
+internal sealed record Manifest(
+    string Id, string ClusterId, string? TopicPattern, IReadOnlyList<SavedTopic> Topics, IReadOnlyList<SavedGroup> Groups,
+    IReadOnlyList<Acl> Acls, IReadOnlyList<QuotaDescription> Quotas, SchemaExport? Schemas, IReadOnlyList<Note> Notes)
+{
+    internal Series Series => new(ClusterId, TopicPattern);
+
+    internal IEnumerable<StoredFile> Files => Topics.SelectMany(topic => topic.Files);
+
+    internal long Bytes => Topics.Sum(topic => topic.Bytes);
+
+    /// <summary>The groups, with their offsets for those topics that have the same ID in a later backup.</summary>
+    public IEnumerable<SavedGroup> GroupsFor(IEnumerable<SavedTopic> later)
+    {
+        var names = Topics.IntersectBy(later.Select(topic => topic.Id), topic => topic.Id).Select(topic => topic.Name).ToHashSet();
+        return Groups.Select(group => group.Only(names));
+    }
+}
+
+/// <summary>Backups of the same cluster and selection of topics, which replace each other.</summary>
+internal readonly record struct Series(string ClusterId, string? TopicPattern);
+
+/// <param name="OmittedConfigs">Overrides that a restore reports but does not set.</param>
+/// <param name="Partitions">By index.</param>
+internal sealed record SavedTopic(
+    string Name, string Id, short ReplicationFactor, IReadOnlyDictionary<string, string> Configs,
+    IReadOnlyDictionary<string, string> OmittedConfigs, IReadOnlyList<SavedPartition> Partitions)
+{
+    internal bool IsCompacted => HasPolicy("compact");
+
+    /// <summary>How long tombstones and transaction markers are certain to stay in the log.</summary>
+    internal long TombstoneLifeMs =>
+        IsCompacted && long.TryParse(Configs.GetValueOrDefault("delete.retention.ms"), out var ms) ? ms : long.MaxValue;
+
+    internal IEnumerable<StoredFile> Files => Enumerable.Range(0, Partitions.Count).SelectMany(FilesOf);
+
+    internal long Bytes => Files.Sum(file => (long)file.File.Bytes);
+
+    public bool HasPolicy(string policy) => Configs.GetValueOrDefault("cleanup.policy", "").Contains(policy, StringComparison.Ordinal);
+
+    public IEnumerable<StoredFile> FilesOf(int partition) =>
+        Partitions[partition].Files.Select(file => new StoredFile(Id, new(Name, partition), file));
+}
+
+/// <param name="Start">The log start offset. The first file can begin before it.</param>
+/// <param name="CaughtUpMs">No tombstone or marker for a saved record is missing unless it was compacted after this time.</param>
+/// <param name="FullCopyBytes">The size when it was last copied from its start.</param>
+/// <param name="LastMarker">The offset of the last transaction marker, or -1.</param>
+internal sealed record SavedPartition(
+    long Start, long End, long CaughtUpMs, long FullCopyBytes, long LastMarker, BatchIdentity? LastBatch, IReadOnlyList<DataFile> Files);
+
+/// <summary>If the source still has this batch, it has not been truncated below it.</summary>
+internal sealed record BatchIdentity(long LastOffset, int LeaderEpoch, uint Crc);
+
+/// <summary>Whole batches of one partition, as the source returned them.</summary>
+/// <param name="Tag">A random number that makes the file's name unique, so that no file is ever replaced.</param>
+internal readonly record struct DataFile(long Start, long End, long Tag, int Bytes, uint Crc32c, long MaxTimestamp);
+
+internal sealed record SavedGroup(string Id, bool IsShareGroup, IReadOnlyList<SavedOffset> Offsets)
+{
+    public SavedGroup Only(HashSet<string> topics) => this with { Offsets = [.. Offsets.Where(offset => topics.Contains(offset.Topic))] };
+}
+
+internal sealed record SavedOffset(string Topic, int Partition, long Offset, string Metadata);
+
+/// <summary>Something that the operator should know about a backup or a restore.</summary>
+/// <param name="Kind">For scripts.</param>
+internal sealed record Note(string Kind, string Message)
+{
+    public const string Gap = "gap";
+    public const string Truncated = "truncated";
+    public const string CopiedAgain = "copied-again";
+    public const string NotSaved = "not-saved";
+    public const string NotRestored = "not-restored";
+    public const string Changed = "changed";
+}

@@ -1,0 +1,75 @@
+using System.Text.Json;
+using Ottla.Metadata.Control;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+
+namespace Ottla.Backup.Format;
+
+/// <summary>
+/// Validates a manifest, which anyone with access to the store may have written. The rest of the project relies on these rules.
+/// </summary>
+internal static class ManifestRules
+{
+    /// <summary>Returns a clause, or null if the manifest is valid. The clause quotes no unvalidated text.</summary>
+    public static string? WhyInvalid(Manifest manifest)
+    {
+        if (!BackupId.IsValid(manifest.Id)) return "its ID is invalid";
+        if (HasNull(manifest.Topics) || HasNull(manifest.Groups) || HasNull(manifest.Quotas) || HasNull(manifest.Notes))
+            return "a list has an empty entry";
+        if (HasRepeats(manifest.Topics, topic => topic.Name) || HasRepeats(manifest.Topics, topic => topic.Id))
+            return "a topic is listed twice";
+        if (HasRepeats(manifest.Groups, group => group.Id) || !manifest.Groups.All(IsValid)) return "a group is invalid";
+        if (manifest.Acls.Any(acl => acl.Resource.Name is null || acl.Entry.Principal is null || acl.Entry.Host is null))
+            return "an ACL is incomplete";
+        if (manifest.Quotas.Any(quota => quota.Entity.Any(entity => entity.Type is null))) return "a quota is incomplete";
+        if (manifest.Schemas is { } schemas && !IsValid(schemas)) return "a schema is invalid";
+        return manifest.Topics.Select(WhyInvalid).FirstOrDefault(why => why is not null);
+    }
+
+    private static string? WhyInvalid(SavedTopic topic)
+    {
+        if (TopicName.WhyInvalid(topic.Name) is not null || TopicName.IsOfCoordinator(topic.Name)) return "a topic name is invalid";
+        if (!Uuid.TryParse(topic.Id, out var id) || id.ToString() != topic.Id) return $"the ID of topic {topic.Name} is invalid";
+        if (HasNull(topic.Configs.Values) || HasNull(topic.OmittedConfigs.Values)) return $"a config of topic {topic.Name} has no value";
+        var isValid = topic.ReplicationFactor > 0 && topic.Partitions.Count > 0 && topic.Partitions.All(IsValid);
+        return isValid ? null : $"the partitions of topic {topic.Name} are invalid";
+    }
+
+    private static bool IsValid(SavedPartition? partition)
+    {
+        if (partition is null || partition.Start < 0 || partition.End < partition.Start) return false;
+        var end = 0L;
+        foreach (var file in partition.Files)
+        {
+            if (file.Start < end || file.End <= file.Start || file.Bytes is <= 0 or > StoredFile.BytesMax) return false;
+            end = file.End;
+        }
+
+        var lastOffset = partition.LastBatch?.LastOffset ?? -1;
+        return end <= partition.End && lastOffset == end - 1;
+    }
+
+    private static bool IsValid(SavedGroup group) => group.Offsets.All(offset => offset is { Offset: >= 0 })
+        && !HasRepeats(group.Offsets, offset => (offset.Topic, offset.Partition));
+
+    private static bool IsValid(SchemaExport schemas) =>
+        schemas.Versions.All(IsValid) && schemas.Configs.Values.All(config => config.ValueKind == JsonValueKind.Object);
+
+    private static bool IsValid(ExportedSchema? version)
+    {
+        if (version is not { Subject.Length: > 0, Content.ValueKind: JsonValueKind.Object }) return false;
+        try
+        {
+            _ = version.References();
+            return true;
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
+
+    private static bool HasNull(IEnumerable<object?> items) => items.Any(item => item is null);
+
+    private static bool HasRepeats<T, TKey>(IReadOnlyList<T> items, Func<T, TKey> key) => items.DistinctBy(key).Count() < items.Count;
+}

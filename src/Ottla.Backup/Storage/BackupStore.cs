@@ -1,0 +1,107 @@
+using Ottla.Backup.Format;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Backup.Storage;
+
+/// <summary>An object that is named after a backup: a manifest, a checkpoint or a part of a lease.</summary>
+internal sealed record RunObject(string Id, string Key, long Bytes);
+
+/// <summary>The objects of a backup directory or bucket prefix, by keys relative to it. Any thread.</summary>
+/// <remarks>
+/// Every key has a random part and only one writer, so concurrent runs need no lock or conditional write. Requests are retried, and then
+/// fail with a <see cref="BackupException"/> that names the object.
+/// </remarks>
+/// <param name="prefix">Empty, or ends with a slash.</param>
+internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvider time) : IDisposable
+{
+    public const string Manifests = "backups/";
+    public const string Checkpoints = "checkpoints/";
+
+    private const string Extension = ".json";
+    private const int AttemptsMax = 4;
+
+    private readonly TimedStore _objects = new(objects, time);
+
+    public TimeProvider Time => time;
+
+    public static string KeyOf(string folder, string id) => folder + id + Extension;
+
+    public void Dispose() => _objects.Dispose();
+
+    public Task Put(string key, ReadOnlyMemory<byte> bytes, CancellationToken cancellation) =>
+        Retry($"write {key}", () => _objects.Put(prefix + key, new(bytes), cancellation), cancellation);
+
+    public Task Delete(string key, CancellationToken cancellation) =>
+        Retry($"delete {key}", () => _objects.Delete(prefix + key, cancellation), cancellation);
+
+    /// <summary>The sizes of all objects below a folder, by key.</summary>
+    public async Task<Dictionary<string, long>> Sizes(string folder, CancellationToken cancellation)
+    {
+        List<StoredObject> listed = [];
+        await Retry($"list {folder}", async () => listed = await _objects.ListAll(prefix + folder, cancellation), cancellation);
+        return listed.DistinctBy(one => one.Key).ToDictionary(one => one.Key[prefix.Length..], one => one.Bytes);
+    }
+
+    /// <summary>The newest comes first. Other files in the folder are ignored.</summary>
+    public async Task<List<RunObject>> List(string folder, CancellationToken cancellation) =>
+    [
+        .. (await Sizes(folder, cancellation))
+            .Select(one => new RunObject(Path.GetFileNameWithoutExtension(one.Key), one.Key, one.Value))
+            .Where(one => BackupId.IsValid(one.Id) && one.Key == KeyOf(folder, one.Id))
+            .OrderByDescending(one => one.Id, StringComparer.Ordinal),
+    ];
+
+    /// <summary>The manifest with this ID, or all of them if the ID is null. There is at least one.</summary>
+    public async Task<List<RunObject>> Select(string? id, CancellationToken cancellation)
+    {
+        var all = await List(Manifests, cancellation);
+        if (all.Count == 0) throw new BackupException("The store has no complete backup.");
+        var selected = all.FindAll(one => id is null || one.Id == id);
+        return selected.Count > 0 ? selected : throw new BackupException($"The store has no backup {id}. The newest is {all[0].Id}.");
+    }
+
+    public async Task<Manifest> ReadManifest(RunObject stored, CancellationToken cancellation)
+    {
+        if (stored.Bytes is 0 or > ManifestFile.BytesMax)
+            throw new BackupException($"{stored.Key} is damaged: it has {stored.Bytes} bytes.");
+        var manifest = ManifestFile.Read(stored.Key, (await Read(stored.Key, new byte[stored.Bytes], cancellation)).Span);
+        return manifest.Id == stored.Id ? manifest : throw new BackupException($"{stored.Key} is the manifest of backup {manifest.Id}.");
+    }
+
+    /// <summary>Returns the file's verified bytes.</summary>
+    public async Task<Memory<byte>> ReadData(StoredFile file, Memory<byte> buffer, CancellationToken cancellation)
+    {
+        var bytes = await Read(file.Key, buffer[..file.File.Bytes], cancellation);
+        return file.WhyDamaged(bytes.Span) is { } why ? throw new BackupException(why) : bytes;
+    }
+
+    /// <summary>Unless this returns a part of <paramref name="buffer"/>, an abandoned request may still write to that buffer.</summary>
+    public async Task<Memory<byte>> Read(string key, Memory<byte> buffer, CancellationToken cancellation)
+    {
+        var attempts = 0;
+        await Retry($"read {key}", async () =>
+        {
+            if (attempts++ > 0) buffer = new byte[buffer.Length];
+            buffer = buffer[..await _objects.Read(prefix + key, 0, buffer, cancellation)];
+        }, cancellation);
+        return buffer;
+    }
+
+    private async Task Retry(string action, Func<Task> request, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await request();
+                return;
+            }
+            catch (RemoteStorageException failure)
+            {
+                if (attempt == AttemptsMax) throw new BackupException($"Cannot {action}: {failure.Message}.");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(100 * attempt * attempt), time, cancellation);
+        }
+    }
+}

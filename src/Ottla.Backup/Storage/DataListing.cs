@@ -1,0 +1,19 @@
+using Ottla.Backup.Format;
+
+namespace Ottla.Backup.Storage;
+
+/// <summary>The data files that a store had at one moment.</summary>
+internal sealed record DataListing(Dictionary<string, long> Sizes)
+{
+    public static async Task<DataListing> Read(BackupStore store, CancellationToken cancellation) =>
+        new(await store.Sizes(StoredFile.Folder, cancellation));
+
+    /// <summary>Null if the file exists with the right size.</summary>
+    public string? ProblemOf(StoredFile file)
+    {
+        if (!Sizes.TryGetValue(file.Key, out var bytes)) return $"{file} is missing.";
+        return bytes == file.File.Bytes ? null : $"{file} has {bytes} bytes instead of {file.File.Bytes}.";
+    }
+
+    public List<string> ProblemsOf(IEnumerable<StoredFile> files) => [.. files.Select(ProblemOf).OfType<string>()];
+}

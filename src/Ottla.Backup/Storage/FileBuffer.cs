@@ -1,0 +1,39 @@
+using Ottla.Backup.Format;
+
+namespace Ottla.Backup.Storage;
+
+/// <summary>Reusable memory for data files. One read at a time; its result is valid until the next.</summary>
+internal sealed class FileBuffer(BackupStore store)
+{
+    /// <summary>The most that one request to a broker carries, unless a single batch is larger.</summary>
+    public const int StepBytes = 8 << 20;
+
+    private const int ReadsAtOnce = 16;
+
+    private byte[] _spare = [];
+
+    /// <summary>Returns the verified bytes of each file.</summary>
+    public async Task<List<Memory<byte>>> Read(IReadOnlyList<StoredFile> files, CancellationToken cancellation)
+    {
+        var bytes = files.Sum(file => file.File.Bytes);
+        var memory = _spare.Length >= bytes ? _spare : GC.AllocateUninitializedArray<byte>(Math.Max(bytes, StepBytes));
+        _spare = [];
+        var contents = new List<Memory<byte>>();
+        var position = 0;
+        foreach (var some in files.Chunk(ReadsAtOnce))
+        {
+            var reads = new List<Task<Memory<byte>>>();
+            foreach (var file in some)
+            {
+                reads.Add(store.ReadData(file, memory.AsMemory(position), cancellation));
+                position += file.File.Bytes;
+            }
+
+            contents.AddRange(await Task.WhenAll(reads));
+        }
+
+        // After a failed or repeated read, the store may still write to the memory.
+        if (contents.TrueForAll(content => content.Span.Overlaps(memory))) _spare = memory;
+        return contents;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Text.RegularExpressions;
+using Ottla.Backup.Format;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Backup.Storage;
+
+internal sealed record PruneResult(int Kept, IReadOnlyList<string> Deleted, int Files, long Bytes);
+
+/// <summary>Deletes old backups, and then the data files that nothing refers to.</summary>
+/// <remarks>
+/// It takes no lock. A backup that starts after the second check for leases can reuse only the files of manifests and checkpoints that are
+/// marked here, and its new files are not in the earlier listing. An interruption leaves only unreferenced files.
+/// </remarks>
+internal sealed partial class Pruning(BackupStore store, CancellationToken cancellation)
+{
+    private const int DeletionsAtOnce = 16;
+    private const string NothingDeleted = "Nothing was deleted.";
+
+    private readonly HashSet<string> _needed = [];
+    private readonly HashSet<RunObject> _marked = [];
+
+    /// <param name="keep">How many backups to keep of each series.</param>
+    public async Task<PruneResult> Run(int keep)
+    {
+        Invariant.That(keep > 0);
+        await RequireNoRun(NothingDeleted);
+        var manifests = await store.Select(null, cancellation);
+        var listing = await DataListing.Read(store, cancellation);
+        var kept = new List<(Series Series, string Id)>();
+        foreach (var stored in manifests)
+        {
+            var manifest = await ReadOrRefuse(stored, NothingDeleted);
+            if (kept.Count(one => one.Series == manifest.Series) == keep) continue;
+            BackupException.ThrowIfAny(listing.ProblemsOf(manifest.Files),
+                $"Backup {stored.Id} is incomplete, so it cannot replace older ones. Delete {stored.Key} to give it up. {NothingDeleted}");
+            kept.Add((manifest.Series, stored.Id));
+            Mark(stored, manifest);
+        }
+
+        var checkpoints = await store.List(BackupStore.Checkpoints, cancellation);
+        foreach (var stored in checkpoints)
+        {
+            var checkpoint = await ReadOrRefuse(stored, NothingDeleted);
+            var isSuperseded = kept.Exists(one => one.Series == checkpoint.Series && string.CompareOrdinal(one.Id, stored.Id) >= 0);
+            if (!isSuperseded) Mark(stored, checkpoint);
+        }
+
+        List<string> deleted = [.. manifests.Except(_marked).Select(stored => stored.Id)];
+        await Delete(manifests.Concat(checkpoints).Except(_marked).Select(stored => stored.Key));
+        await MarkNewRuns();
+        var unused = listing.Sizes.Where(file => !_needed.Contains(file.Key) && DataKey().IsMatch(file.Key)).ToList();
+        await Delete(unused.Select(file => file.Key));
+        return new(kept.Count, deleted, unused.Count, unused.Sum(file => file.Value));
+    }
+
+    /// <summary>Files with other names are not Ottla's, and stay.</summary>
+    [GeneratedRegex(@"^data/[A-Za-z0-9_-]{22}/[0-9]{20}\.[0-9]+\.[0-9a-f]{12}\.log(\.partial)?$")]
+    private static partial Regex DataKey();
+
+    private async Task MarkNewRuns()
+    {
+        const string outcome = "The old backups were deleted, but not their data files.";
+        await RequireNoRun(outcome);
+        foreach (var folder in (string[])[BackupStore.Checkpoints, BackupStore.Manifests])
+        {
+            foreach (var stored in await store.List(folder, cancellation))
+            {
+                if (folder == BackupStore.Checkpoints || !_marked.Contains(stored)) Mark(stored, await ReadOrRefuse(stored, outcome));
+            }
+        }
+    }
+
+    private void Mark(RunObject stored, Manifest manifest)
+    {
+        _marked.Add(stored);
+        _needed.UnionWith(manifest.Files.Select(file => file.Key));
+    }
+
+    private async Task<Manifest> ReadOrRefuse(RunObject stored, string outcome)
+    {
+        try
+        {
+            return await store.ReadManifest(stored, cancellation);
+        }
+        catch (BackupException unreadable)
+        {
+            throw new BackupException($"{unreadable.Message} Pruning needs to know which data files it uses. {outcome}");
+        }
+    }
+
+    private async Task RequireNoRun(string outcome)
+    {
+        if (await RunLease.RevokeExpired(store, cancellation) is not { } running) return;
+        throw new BackupException($"Backup {running} is running, or was killed less than {RunLease.Timeout.TotalMinutes} minutes ago. "
+            + $"{outcome} Prune again later.");
+    }
+
+    private async Task Delete(IEnumerable<string> keys)
+    {
+        foreach (var some in keys.Chunk(DeletionsAtOnce)) await Task.WhenAll(some.Select(key => store.Delete(key, cancellation)));
+    }
+}

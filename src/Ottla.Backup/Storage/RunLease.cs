@@ -1,0 +1,84 @@
+using System.Text;
+
+namespace Ottla.Backup.Storage;
+
+/// <summary>Tells pruning that a backup is running.</summary>
+/// <remarks>
+/// The lease is written once, and a separate heartbeat repeatedly. Pruning revokes a silent run by deleting its lease, and the run checks
+/// its lease around publishing. So a wrong clock or a suspended process can fail a run, but no run that lacks files reports success.
+/// </remarks>
+internal sealed class RunLease : IAsyncDisposable
+{
+    public const string Leases = "leases/";
+    public const string Heartbeats = "heartbeats/";
+
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
+
+    private readonly CancellationTokenSource _ended = new();
+    private readonly BackupStore _store;
+    private readonly string _id;
+    private readonly Task _renewing;
+
+    private RunLease(BackupStore store, string id)
+    {
+        _store = store;
+        _id = id;
+        _renewing = Renew();
+    }
+
+    public static async Task<RunLease> Take(BackupStore store, string id, CancellationToken cancellation)
+    {
+        await WriteTime(store, Leases, id, cancellation);
+        return new(store, id);
+    }
+
+    /// <summary>Revokes the leases that have expired.</summary>
+    /// <returns>The ID of a backup that is still running, or null.</returns>
+    public static async Task<string?> RevokeExpired(BackupStore store, CancellationToken cancellation)
+    {
+        var heartbeats = await store.List(Heartbeats, cancellation);
+        foreach (var lease in await store.List(Leases, cancellation))
+        {
+            var latest = heartbeats.Find(heartbeat => heartbeat.Id == lease.Id) ?? lease;
+            var text = await store.Read(latest.Key, new byte[32], cancellation);
+            var expiredBeforeMs = (store.Time.GetUtcNow() - Timeout).ToUnixTimeMilliseconds();
+            if (long.TryParse(text.Span, out var seenMs) && seenMs >= expiredBeforeMs) return lease.Id;
+            await Release(store, lease.Id, cancellation);
+        }
+
+        return null;
+    }
+
+    public async Task<bool> IsHeld(CancellationToken cancellation) =>
+        (await _store.List(Leases, cancellation)).Exists(lease => lease.Id == _id);
+
+    /// <summary>A lease that cannot be removed expires.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.CancelAsync();
+        await _renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _ended.Dispose();
+        await Release(_store, _id, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static async Task Release(BackupStore store, string id, CancellationToken cancellation)
+    {
+        await store.Delete(BackupStore.KeyOf(Heartbeats, id), cancellation);
+        await store.Delete(BackupStore.KeyOf(Leases, id), cancellation);
+    }
+
+    private static Task WriteTime(BackupStore store, string folder, string id, CancellationToken cancellation) =>
+        store.Put(BackupStore.KeyOf(folder, id), Encoding.ASCII.GetBytes($"{store.Time.GetUtcNow().ToUnixTimeMilliseconds()}"),
+            cancellation);
+
+    private async Task Renew()
+    {
+        while (true)
+        {
+            await Task.Delay(_interval, _store.Time, _ended.Token);
+            await WriteTime(_store, Heartbeats, _id, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}
