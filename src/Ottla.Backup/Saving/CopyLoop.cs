@@ -1,0 +1,146 @@
+using Ottla.Client;
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Backup.Saving;
+
+/// <summary>Drives the copies of all partitions, leader by leader. One caller.</summary>
+/// <remarks>It fails when no partition has advanced for the client's timeout. Copies of deleted topics are left unfinished.</remarks>
+internal sealed class CopyLoop(Cluster cluster, SourceFetcher fetcher, SourceOffsets offsets, UploadQueue uploads, TimeProvider time)
+{
+    private const int PartitionsPerFetch = 100;
+
+    /// <summary>The remainder of a response that another partition has filled is not worth a file.</summary>
+    private const int RemainderBytesMin = 1 << 20;
+
+    /// <summary>So many empty responses in a row are taken to mean that a compacted log has no further batch.</summary>
+    private const int EmptyResponsesMax = 10;
+
+    private readonly LinkedList<PartitionCopy> _pending = [];
+    private long _advancedAt;
+    private int _idleSteps;
+    private int _emptyResponses;
+    private string? _error;
+
+    public long Bytes { get; private set; }
+
+    public long OffsetsLeft { get; private set; }
+
+    public bool IsDone => _pending.Count == 0;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public void Begin(IEnumerable<PartitionCopy> copies)
+    {
+        // The schemas come last, so that they include those of all copied records.
+        var ordered = copies.Where(copy => !copy.IsDone).OrderBy(copy => copy.Topic.Name == RegistryLocator.Topic).ThenBy(LeaderOf);
+        foreach (var copy in ordered) _pending.AddLast(copy);
+        OffsetsLeft = _pending.Sum(copy => copy.OffsetsLeft);
+    }
+
+    /// <summary>Sends one fetch request.</summary>
+    public async Task Step(CancellationToken cancellation)
+    {
+        if (_idleSteps++ == 0) _advancedAt = time.GetTimestamp();
+        var copies = TakeNext();
+        if (copies.Count == 0) return;
+        OffsetsLeft -= copies.Sum(copy => copy.OffsetsLeft);
+        _error = null;
+        try
+        {
+            await Fetch(copies, cancellation);
+        }
+        catch (BrokerException failure) when (failure.IsRetriable)
+        {
+            _error = $"{copies[0].Partition}: {failure.Message.TrimEnd('.')}";
+        }
+
+        OffsetsLeft += copies.Sum(copy => copy.OffsetsLeft);
+        foreach (var copy in Enumerable.Reverse(copies).Where(copy => !copy.IsDone)) _pending.AddFirst(copy);
+        if (_idleSteps > 0) await Recover(copies, cancellation);
+    }
+
+    private int LeaderOf(PartitionCopy copy) => cluster.Metadata.Partition(copy.Partition)?.Leader ?? -1;
+
+    private List<PartitionCopy> TakeNext()
+    {
+        var copies = new List<PartitionCopy>();
+        while (_pending.First?.Value is { } next && copies.Count < PartitionsPerFetch)
+        {
+            if (copies.Count > 0 && (LeaderOf(next) != LeaderOf(copies[0]) || next.Topic.Name == RegistryLocator.Topic)) break;
+            _pending.RemoveFirst();
+            if (!SourceTopics.IsGone(next.Topic, cluster.Metadata)) copies.Add(next);
+        }
+
+        return copies;
+    }
+
+    private async Task Fetch(List<PartitionCopy> copies, CancellationToken cancellation)
+    {
+        var (metadata, sentAtMs) = (cluster.Metadata, NowMs);
+        var response = await fetcher.Fetch(metadata, copies, cancellation);
+        BrokerException.ThrowIf(response.Message.ErrorCode);
+        var partitions = SourceFetcher.ByPartition(response.Message, copies);
+        var isEmpty = partitions.Count > 0 && partitions.Values.All(one => one is { ErrorCode: ErrorCode.None, Records.Length: 0 });
+        _emptyResponses = isEmpty && response.Message.ThrottleTimeMs == 0 ? _emptyResponses + 1 : 0;
+        var files = new List<NewFile>();
+        var outOfRange = new List<PartitionCopy>();
+        foreach (var copy in copies)
+        {
+            if (!partitions.TryGetValue(copy.Partition, out var data)) continue;
+            if (data.ErrorCode == ErrorCode.OffsetOutOfRange) outOfRange.Add(copy);
+            if (data.ErrorCode != ErrorCode.None) RecordError(copy, data.ErrorCode);
+            else Accept(copy, data, metadata.Partition(copy.Partition)!.LeaderEpoch, sentAtMs, files);
+        }
+
+        if (_idleSteps == 0) _emptyResponses = 0;
+        Bytes += files.Sum(file => (long)file.Bytes.Length);
+        await uploads.Add(files, response);
+        if (outOfRange.Count == 0) return;
+        var ranges = await offsets.Ranges(outOfRange.Select(copy => copy.Partition));
+        foreach (var copy in outOfRange.Where(copy => ranges.ContainsKey(copy.Partition))) copy.Move(ranges[copy.Partition]);
+    }
+
+    private void Accept(PartitionCopy copy, FetchResponse.PartitionData data, LeaderEpoch epoch, long sentAtMs, List<NewFile> files)
+    {
+        var from = copy.FetchOffset(epoch);
+        var reached = from;
+        var batches = new BatchReader(data.Records.Memory.Span);
+        while (batches.Next()) reached = batches.Header.NextOffset.Value;
+        if (reached > from)
+        {
+            if (files.Count > 0 && data.Records.Length < RemainderBytesMin && reached < data.HighWatermark) return;
+            if (copy.Accept(data.Records.Memory, epoch, data.HighWatermark, sentAtMs) is { } file) files.Add(file);
+        }
+        else if (_emptyResponses >= EmptyResponsesMax && copy.Topic.IsCompacted && data.HighWatermark >= from + copy.OffsetsLeft)
+        {
+            copy.AcceptEmptyTail(epoch);
+        }
+        else
+        {
+            return;
+        }
+
+        copy.TryFinish(NowMs);
+        _idleSteps = 0;
+    }
+
+    private void RecordError(PartitionCopy copy, ErrorCode error)
+    {
+        _error = $"{copy.Partition}: {error.ProtocolName()}";
+        if (!error.IsRetriable() && error != ErrorCode.OffsetOutOfRange) throw new BackupException($"Cannot read {_error}.");
+    }
+
+    private async Task Recover(List<PartitionCopy> copies, CancellationToken cancellation)
+    {
+        var timeoutMs = cluster.Options.ApiTimeoutMs;
+        if (time.GetElapsedTime(_advancedAt).TotalMilliseconds > timeoutMs)
+            throw new BackupException(
+                $"Cannot read {_error ?? $"{copies[0].Partition}: its leader returns no records"} (for {timeoutMs} ms).");
+        await Task.Delay(cluster.RetryBackoff(_error is null ? 1 : _idleSteps), time, cancellation);
+        List<string> topics = [.. copies.Select(copy => copy.Topic.Name).Distinct()];
+        await cluster.Retry("backup", timeoutMs, token => cluster.Refresh(topics, autoCreate: false, token), cancellation);
+    }
+}

@@ -1,0 +1,55 @@
+using Ottla.Backup.Format;
+using Ottla.Backup.Storage;
+
+namespace Ottla.Backup.Saving;
+
+/// <summary>What a backup can reuse from finished, killed and running backups of the same cluster.</summary>
+/// <param name="Topics">The newest state of each topic, by ID.</param>
+/// <param name="Previous">The newest complete backup of the same series.</param>
+internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manifest? Previous, DataListing Listing)
+{
+    /// <summary>The caller must hold its lease, so that no file is pruned afterwards.</summary>
+    public static async Task<EarlierRuns> Read(BackupStore store, Series series, List<Note> notes, CancellationToken cancellation)
+    {
+        var manifests = await store.List(BackupStore.Manifests, cancellation);
+        var checkpoints = await store.List(BackupStore.Checkpoints, cancellation);
+        var topics = new Dictionary<string, SavedTopic>();
+        Manifest? previous = null;
+        foreach (var stored in manifests.Concat(checkpoints).OrderByDescending(one => one.Id, StringComparer.Ordinal))
+        {
+            var isComplete = manifests.Contains(stored);
+            try
+            {
+                var manifest = await store.ReadManifest(stored, cancellation);
+                if (manifest.ClusterId != series.ClusterId) continue;
+                foreach (var topic in manifest.Topics) topics.TryAdd(topic.Id, topic);
+                if (manifest.Series != series) continue;
+                if (isComplete)
+                {
+                    previous = manifest;
+                    break;
+                }
+
+                // A killed run has not reported what it found, and its checkpoint hides the evidence.
+                notes.AddRange(manifest.Notes.Where(note => note.Kind is Note.Gap or Note.Truncated));
+            }
+            catch (BackupException unreadable)
+            {
+                // A running backup replaces and deletes its checkpoint at any time.
+                if (isComplete) notes.Add(new(Note.CopiedAgain, $"{unreadable.Message} Its data files were not reused."));
+            }
+        }
+
+        return new(topics, previous, await DataListing.Read(store, cancellation));
+    }
+
+    public void Continue(PartitionCopy copy, long nowMs, List<Note> notes)
+    {
+        var index = copy.Partition.Partition;
+        if (!Topics.TryGetValue(copy.Topic.Id, out var earlier) || index >= earlier.Partitions.Count) return;
+        if (Listing.ProblemsOf(earlier.FilesOf(index)) is [var problem, ..])
+            notes.Add(new(Note.CopiedAgain, $"{problem} The partition was copied again."));
+        else
+            copy.ContinueFrom(earlier, nowMs);
+    }
+}

@@ -1,0 +1,242 @@
+using Ottla.Backup.Format;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Backup.Saving;
+
+/// <summary>A partition's log start offset and high watermark, and a time before they were read.</summary>
+internal readonly record struct SourceRange(long Start, long End, long ReadAtMs);
+
+/// <summary>Batches that must be stored before the copy's state is.</summary>
+internal readonly record struct NewFile(StoredFile Name, ReadOnlyMemory<byte> Bytes);
+
+/// <summary>
+/// Decides what to fetch from one partition, and which files make up its backup. A state machine without I/O; one thread.
+/// </summary>
+/// <remarks>
+/// Whenever saved batches may not fit the rest of the source's log, the copy starts again. Under each new leader, it fetches its last batch
+/// once more and compares it. Unlike a comparison of epochs, that also finds a log that lost its tail without an election.
+/// </remarks>
+internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange range, Random random, List<Note> notes)
+{
+    private const int RestartsMax = 5;
+
+    /// <summary>A compacted partition is copied again when its files have doubled, and have grown by at least this much.</summary>
+    private const long GrowthBytesMin = 64 << 20;
+
+    private readonly List<DataFile> _files = [];
+    private SourceRange _range = range;
+    private long _position = range.Start;
+    private long _lastMarker = -1;
+    private BatchIdentity? _lastBatch;
+    private LeaderEpoch? _checkedEpoch;
+    private long _tombstoneLifeMs = topic.TombstoneLifeMs;
+    private long? _caughtUpMs;
+    private long? _fullCopyBytes;
+    private int _restarts;
+
+    /// <summary>A record that compaction removed may have its successor beyond the end, so the end must move up.</summary>
+    private bool _needsNewEnd = topic.IsCompacted;
+
+    /// <summary>The records of this pass, and of the previous one if that took too long.</summary>
+    private Pass _pass;
+    private Pass? _slowPass;
+    private long _recordsOfSlowPass;
+
+    public SavedTopic Topic => topic;
+
+    public TopicPartition Partition { get; } = new(topic.Name, index);
+
+    public bool IsDone { get; private set; } = range.Start >= range.End;
+
+    public long OffsetsLeft => Math.Max(_range.End - _position, 0);
+
+    private long Bytes => _files.Sum(file => (long)file.Bytes);
+
+    /// <summary>Reuses the files of an earlier run, if they are still valid.</summary>
+    public void ContinueFrom(SavedTopic earlierTopic, long nowMs)
+    {
+        Invariant.That(_files.Count == 0);
+        var earlier = earlierTopic.Partitions[index];
+        _files.AddRange(earlier.Files);
+        _position = earlier.End;
+        _lastBatch = earlier.LastBatch;
+        _lastMarker = earlier.LastMarker;
+        _caughtUpMs = earlier.CaughtUpMs;
+        _fullCopyBytes = earlier.FullCopyBytes;
+        _tombstoneLifeMs = Math.Min(_tombstoneLifeMs, earlierTopic.TombstoneLifeMs);
+        Move(_range);
+
+        // The log start offset can move back in an unclean election.
+        if (earlier.Start > _range.Start) Restart();
+        if (OffsetsLeft == 0) _caughtUpMs = null;
+        if (MayMissTombstones(nowMs)) RestartForTombstones();
+        else if (topic.IsCompacted && Bytes > (2 * _fullCopyBytes) + GrowthBytesMin) Restart();
+    }
+
+    /// <summary>Applies the source's current offsets, after a fetch was out of range.</summary>
+    public void Move(SourceRange current)
+    {
+        _range = current;
+        if (_position > current.End) RestartAfterTruncation($"it ends at offset {current.End}, but {_position} was reached before");
+        if (_position < current.Start)
+            Report(Note.Gap, $"offsets {_position} to {current.Start - 1} were deleted at the source before they were copied");
+        _files.RemoveAll(file => file.End <= current.Start);
+        if (_files.Count == 0) Clear();
+        IsDone = current.Start >= current.End;
+    }
+
+    public long FetchOffset(LeaderEpoch leader) => _lastBatch is not null && _checkedEpoch != leader ? _lastBatch.LastOffset : _position;
+
+    /// <summary>Takes the response to a fetch at <see cref="FetchOffset"/>. It has at least one whole batch.</summary>
+    /// <param name="sentAtMs">When the fetch was sent.</param>
+    public NewFile? Accept(ReadOnlyMemory<byte> batches, LeaderEpoch leader, long highWatermark, long sentAtMs)
+    {
+        Invariant.That(!IsDone);
+        if (_checkedEpoch != leader && !HasLastBatch(batches.Span)) return null;
+        _checkedEpoch = leader;
+        var reader = new BatchReader(batches.Span, checkCrc: true);
+        var (from, to) = (0, 0);
+        var file = new DataFile { Tag = random.NextInt64(1L << 48), MaxTimestamp = BatchHeader.NoTimestamp };
+        var isFirstFile = _files.Count == 0;
+        while (OffsetsLeft > 0 && reader.Next())
+        {
+            var header = reader.Header;
+            if (header.NextOffset.Value <= _position) continue;
+            if (to == 0) (from, file) = (reader.CurrentPosition, file with { Start = header.BaseOffset.Value });
+            to = reader.Position;
+            file = file with { MaxTimestamp = Math.Max(file.MaxTimestamp, header.MaxTimestamp) };
+            Advance(header, highWatermark);
+        }
+
+        if (reader.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc)
+            throw new BackupException($"{Partition}: the source returned a damaged batch at or after offset {_position}.");
+        if (to == 0) return null;
+
+        // A single response is consistent in itself, however long it took.
+        if (isFirstFile && OffsetsLeft > 0) _caughtUpMs = sentAtMs;
+        var bytes = batches[from..to];
+        _files.Add(file with { End = _position, Bytes = bytes.Length, Crc32c = Crc32C.Compute(bytes.Span) });
+        return new(new(topic.Id, Partition, _files[^1]), bytes);
+    }
+
+    /// <summary>Compaction has removed every batch from the fetch offset up to the end, as it can in Kafka before 4.0.</summary>
+    public void AcceptEmptyTail(LeaderEpoch leader)
+    {
+        Invariant.That(topic.IsCompacted);
+        if (FetchOffset(leader) < _position) Restart();
+        else _position = _range.End;
+    }
+
+    /// <summary>Ends the copy if it has reached the end and is consistent.</summary>
+    public void TryFinish(long nowMs)
+    {
+        if (OffsetsLeft > 0) return;
+
+        // If a second pass finds every record of the first, none of them has lost its tombstone.
+        var isConfirmed = _slowPass?.Records == _recordsOfSlowPass;
+        if (MayMissTombstones(nowMs) && !isConfirmed)
+        {
+            var slowPass = _fullCopyBytes is null ? _pass : (Pass?)null;
+            RestartForTombstones();
+            _slowPass = slowPass;
+            return;
+        }
+
+        _caughtUpMs = _range.ReadAtMs;
+        IsDone = true;
+    }
+
+    public SavedPartition Snapshot()
+    {
+        Invariant.That(_position >= _range.Start && (_lastBatch is null) == (_files.Count == 0));
+        return new(_range.Start, _position, _caughtUpMs ?? _range.ReadAtMs, _fullCopyBytes ?? Bytes, _lastMarker, _lastBatch, [.. _files]);
+    }
+
+    private void Advance(in BatchHeader header, long highWatermark)
+    {
+        var next = header.NextOffset.Value;
+        _needsNewEnd |= topic.IsCompacted && header.RecordCount < next - _position;
+        _position = next;
+        _lastBatch = IdentityOf(header);
+        if (header.IsControl) _lastMarker = header.BaseOffset.Value;
+        _pass = new(next, _pass.Records + header.RecordCount);
+        if (next <= _slowPass?.End) _recordsOfSlowPass = _pass.Records;
+        if (OffsetsLeft > 0 || !_needsNewEnd) return;
+        _needsNewEnd = false;
+        if (_slowPass?.Records != _recordsOfSlowPass) _range = _range with { End = Math.Max(_range.End, highWatermark) };
+    }
+
+    private static BatchIdentity IdentityOf(in BatchHeader header) =>
+        new(header.LastOffset.Value, header.PartitionLeaderEpoch.Value, header.Crc);
+
+    private bool HasLastBatch(ReadOnlySpan<byte> batches)
+    {
+        if (_lastBatch is not { } expected) return true;
+        var reader = new BatchReader(batches);
+        var header = default(BatchHeader);
+        while (reader.Next())
+        {
+            header = reader.Header;
+            if (header.LastOffset.Value >= expected.LastOffset) break;
+        }
+
+        if (IdentityOf(header) == expected) return true;
+        var hasOtherEpoch = header.BaseOffset.Value <= expected.LastOffset && header.PartitionLeaderEpoch.Value != expected.LeaderEpoch;
+        var mayBeCompacted = _tombstoneLifeMs != long.MaxValue || topic.IsCompacted;
+        if (mayBeCompacted && !hasOtherEpoch)
+        {
+            Report(Note.CopiedAgain, "copied again, because the last saved batch has been compacted or replaced");
+            Restart();
+        }
+        else
+        {
+            RestartAfterTruncation($"offset {expected.LastOffset} now has another record");
+        }
+
+        return false;
+    }
+
+    private bool MayMissTombstones(long nowMs) => _caughtUpMs is { } since && Math.Abs(nowMs - since) >= _tombstoneLifeMs;
+
+    private void RestartForTombstones()
+    {
+        if (_restarts == 0) Report(Note.CopiedAgain, "copied again, because a tombstone may have expired (delete.retention.ms)");
+        Restart();
+    }
+
+    private void RestartAfterTruncation(string evidence)
+    {
+        Report(Note.Truncated, $"the source was truncated ({evidence}). It was copied again; earlier backups keep the old records");
+        Restart();
+    }
+
+    private void Restart()
+    {
+        if (++_restarts > RestartsMax)
+        {
+            throw new BackupException($"{Partition} changed during each of {RestartsMax} attempts to copy it. If it is compacted, "
+                + "its delete.retention.ms must be longer than a copy takes.");
+        }
+
+        Clear();
+    }
+
+    private void Clear()
+    {
+        _files.Clear();
+        _position = _range.Start;
+        _lastBatch = null;
+        _lastMarker = -1;
+        _caughtUpMs = null;
+        _fullCopyBytes = null;
+        _tombstoneLifeMs = topic.TombstoneLifeMs;
+        _pass = default;
+        _slowPass = null;
+        _recordsOfSlowPass = 0;
+    }
+
+    private void Report(string kind, string what) => notes.Add(new(kind, $"{Partition}: {what}."));
+
+    private readonly record struct Pass(long End, long Records);
+}

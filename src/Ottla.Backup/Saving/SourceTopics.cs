@@ -1,0 +1,62 @@
+using System.Security.Cryptography;
+using System.Text;
+using Ottla.Backup.Format;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Control;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+
+namespace Ottla.Backup.Saving;
+
+/// <summary>Selects and identifies the topics of a backup.</summary>
+internal static class SourceTopics
+{
+    /// <summary>
+    /// Describes the selected topics, without their partitions. The state in the brokers' own topics is saved through APIs.
+    /// </summary>
+    public static async Task<List<SavedTopic>> Describe(
+        AdminClient admin, ClusterMetadata metadata, Func<string, bool> includes, List<Note> notes, CancellationToken cancellation)
+    {
+        var names = metadata.Topics.Values.Where(topic => !IsOfBroker(topic)).Select(topic => topic.Name).Where(includes);
+        var topics = new List<SavedTopic>();
+        foreach (var (name, configs) in await TopicConfigCopy.Read(admin, names, cancellation))
+        {
+            var topic = metadata.Topics[name];
+            var error = topic.Error == ErrorCode.None ? configs.Error : topic.Error;
+            if (error == ErrorCode.UnknownTopicOrPartition) notes.Add(Deleted(name));
+            else if (error != ErrorCode.None)
+                throw new BackupException($"Cannot read the configs of topic {name}: {error.ProtocolName()}.");
+            else if (ImportState.Of(configs.Omitted).IsRestoring) notes.Add(new(Note.NotSaved, $"Topic {name} is being restored."));
+            else topics.Add(new(name, IdOf(topic, metadata), ReplicationFactorOf(topic), configs.Values, Reportable(configs.Omitted), []));
+        }
+
+        return [.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+    }
+
+    public static bool IsGone(SavedTopic topic, ClusterMetadata metadata) =>
+        metadata.Topics.GetValueOrDefault(topic.Name) is null or { Error: ErrorCode.UnknownTopicOrPartition }
+            || IsReplaced(topic, metadata);
+
+    public static bool IsReplaced(SavedTopic topic, ClusterMetadata metadata) =>
+        metadata.Topic(topic.Name) is { } current && IdOf(current, metadata) != topic.Id;
+
+    public static Note Deleted(string topic) => new(Note.NotSaved, $"Topic {topic} was deleted during the backup.");
+
+    private static bool IsOfBroker(TopicMetadata topic) =>
+        topic.Name != RegistryLocator.Topic && (topic.IsInternal || TopicName.IsCreatedByBroker(topic.Name));
+
+    /// <summary>The smallest, because a partition has more replicas while it is being moved.</summary>
+    private static short ReplicationFactorOf(TopicMetadata topic) => (short)topic.Partitions.Min(partition => partition.Replicas.Count);
+
+    private static Dictionary<string, string> Reportable(IReadOnlyDictionary<string, string> omitted) =>
+        omitted.Where(config => !ImportState.IsReserved(config.Key)).ToDictionary();
+
+    /// <summary>Without topic IDs at the source, a topic that was created again looks like a truncated one.</summary>
+    private static string IdOf(TopicMetadata topic, ClusterMetadata metadata)
+    {
+        if (!topic.Id.IsZero) return topic.Id.ToString();
+        return Uuid.Read(SHA256.HashData(Encoding.UTF8.GetBytes($"{metadata.ClusterId}/{topic.Name}"))).ToString();
+    }
+}
