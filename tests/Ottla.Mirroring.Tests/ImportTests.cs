@@ -12,7 +12,7 @@ namespace Ottla.Mirroring.Tests;
 
 public sealed class ImportTests
 {
-    private const string Owner = "restore:1";
+    private const string Owner = "test:1";
 
     private static readonly TopicPartition _partition = new("t", 0);
 
@@ -76,7 +76,7 @@ public sealed class ImportTests
         await Refused(ErrorCode.InvalidRecord, import.Append([Chunk(At(6), At(5))], default));
         await Refused(ErrorCode.InvalidRequest, import.Append([Chunk(At(long.MaxValue - 1))], default));
         await Refused(ErrorCode.OffsetOutOfRange, import.Append([Chunk(At(9)) with { From = new(9) }], default));
-        await Refused(ErrorCode.PolicyViolation, new ImportClient(cluster.Admin, "restore:2").Append([Chunk(At(4))], default));
+        await Refused(ErrorCode.PolicyViolation, new ImportClient(cluster.Admin, "test:2").Append([Chunk(At(4))], default));
         Assert.Equal(new(4), (await import.Positions([_partition], default))[_partition].End);
         await import.Finish(["t"], default);
         Assert.Equal("0=0 1=1 2=2 3=3", await cluster.Read("t"));

@@ -1,0 +1,119 @@
+using Ottla.Backup.Format;
+using Ottla.Client.Admin;
+using Ottla.Configuration.Settings;
+using Ottla.Importing;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+
+namespace Ottla.Backup.Restoring;
+
+/// <summary>Creates the topics of a restore, or recognizes those that an interrupted run has created.</summary>
+internal sealed class TopicRestore(
+    AdminClient admin, ImportClient import, RestorePlan plan, List<Note> notes, CancellationToken cancellation)
+{
+    /// <summary>A controller writes at most 10,000 records for one request: one for each topic, partition and config.</summary>
+    private const int RecordsPerRequest = 5_000;
+
+    private const string Unlimited = "-1";
+
+    private static readonly string[] _retention = ["retention.ms", "retention.bytes"];
+
+    private readonly List<NewTopic> _missing = [];
+
+    /// <summary>An earlier run has restored everything, and was interrupted while it made the topics writable.</summary>
+    public bool IsSealed { get; private set; }
+
+    /// <summary>Only reads. Returns the reasons to refuse the restore.</summary>
+    public async Task<List<string>> Check(short? replicationFactor)
+    {
+        var states = await import.States([.. plan.Topics.Select(topic => topic.Name)], cancellation);
+        var brokers = (await admin.DescribeCluster(cancellation)).Brokers.Count;
+        IsSealed = states.Values.Any(state => state.Owner == plan.Owner && state.IsSealed);
+        var problems = new List<string>();
+        foreach (var topic in plan.Topics)
+        {
+            var wanted = Describe(topic, replicationFactor ?? (short)Math.Min(topic.Saved.ReplicationFactor, brokers));
+            if (!states.TryGetValue(topic.Name, out var state)) _missing.Add(import.Importing(wanted));
+            else if (state.Owner != plan.Owner && (state.IsImporting || !IsSealed)) problems.Add(WhyTaken(topic.Name, state));
+        }
+
+        if (IsSealed && _missing.Count > 0)
+            problems.Add($"Topic {_missing[0].Name} was deleted while this restore was finishing. Delete its other unfinished topics too.");
+        return [.. problems, .. await Create(validateOnly: true)];
+    }
+
+    public async Task Create() => BackupException.ThrowIfAny(await Create(validateOnly: false));
+
+    /// <summary>This comes last, so that the topics of an abandoned restore can be deleted.</summary>
+    public async Task Protect()
+    {
+        const string name = TopicSettings.DeletionProtectionName;
+        var changes = plan.Topics.Where(topic => topic.Saved.OmittedConfigs.ContainsKey(name)).ToDictionary(
+            topic => new ConfigResource(ConfigResourceType.Topic, topic.Name),
+            IReadOnlyList<ConfigChange> (topic) => [new(name, ConfigOperation.Set, topic.Saved.OmittedConfigs[name])]);
+        foreach (var some in changes.Chunk(RecordsPerRequest))
+        {
+            foreach (var result in await admin.AlterConfigs(some.ToDictionary(), cancellation: cancellation)) result.ThrowIfFailed();
+        }
+    }
+
+    private static string WhyTaken(string topic, ImportState state) => state.IsRestoring
+        ? $"Topic {topic} is left from an unfinished restore of another backup or selection. Repeat that command with "
+            + $"--backup {state.Owner!.Split(':')[1]}, or delete the topic."
+        : $"Topic {topic} already exists. Use --rename {topic}=NEW, or leave it out with --topics.";
+
+    private static string Assignments(IEnumerable<KeyValuePair<string, string>> configs) =>
+        string.Join(',', configs.Select(config => $"{config.Key}={config.Value}"));
+
+    private NewTopic Describe(PlannedTopic topic, short replicationFactor)
+    {
+        var (name, saved, partitions) = topic;
+        var configs = saved.Configs.Where(config => TopicConfigCopy.IsCopied(config.Key)).ToDictionary();
+        var limits = configs.Where(config => _retention.Contains(config.Key) && config.Value != Unlimited).ToList();
+        if (saved.HasPolicy("delete") && limits.Count > 0)
+        {
+            foreach (var limit in limits) configs[limit.Key] = Unlimited;
+            var lifted = Assignments(limits.Select(limit => KeyValuePair.Create(limit.Key, Unlimited)));
+            notes.Add(new(Note.Changed, $"{name} has {lifted}, so that no restored record expires. It had {Assignments(limits)}."));
+        }
+
+        var omitted = saved.OmittedConfigs.Where(config => config.Key != TopicSettings.DeletionProtectionName)
+            .Concat(saved.Configs.Where(config => !configs.ContainsKey(config.Key))).ToList();
+        if (omitted.Count > 0) notes.Add(new(Note.NotRestored, $"These configs of {name} depend on the cluster: {Assignments(omitted)}."));
+        if (replicationFactor != saved.ReplicationFactor)
+            notes.Add(new(Note.Changed, $"{name} has replication factor {replicationFactor}. It had {saved.ReplicationFactor}."));
+        if (saved.IsCompacted && partitions.Any(partition => partition.End < partition.Saved.End))
+        {
+            notes.Add(new(Note.NotRestored, $"{name} lacks any values that compaction removed between --until and this backup. "
+                + "An older backup may have them."));
+        }
+
+        return new(name)
+        {
+            Partitions = partitions.Count,
+            ReplicationFactor = replicationFactor,
+            Configs = configs.ToDictionary(config => config.Key, string? (config) => config.Value),
+        };
+    }
+
+    private async Task<List<string>> Create(bool validateOnly)
+    {
+        var problems = new List<string>();
+        for (var next = 0; next < _missing.Count;)
+        {
+            var request = new List<NewTopic> { _missing[next++] };
+            while (next < _missing.Count && request.Sum(RecordsOf) + RecordsOf(_missing[next]) <= RecordsPerRequest)
+                request.Add(_missing[next++]);
+            foreach (var (name, error, message) in await admin.CreateTopics(request, validateOnly, cancellation))
+            {
+                // A repeated request finds its own topic. If another client has created it, the broker refuses the import.
+                if (error == ErrorCode.None || (error == ErrorCode.TopicAlreadyExists && !validateOnly)) continue;
+                problems.Add($"Cannot create topic {name}: {message ?? error.ProtocolName()}");
+            }
+        }
+
+        return problems;
+
+        static int RecordsOf(NewTopic topic) => 1 + topic.Partitions + topic.Configs.Count;
+    }
+}
