@@ -3,6 +3,7 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Acls;
+using Ottla.Cli.Tools.Backups;
 using Ottla.Cli.Tools.Bench;
 using Ottla.Cli.Tools.Checkup;
 using Ottla.Cli.Tools.Comparing;
@@ -65,6 +66,8 @@ public static class Verbs
         new("Operate a cluster",
         [
             new("doctor", "diagnose problems with a cluster or the connection to it", static () => new Doctor(), IsOurs: true),
+            new("backup", "save topics, groups and schemas to a directory or bucket", static () => new BackupTool(), IsOurs: true),
+            new("restore", "restore a backup with the original offsets", static () => new RestoreTool(), IsOurs: true),
             new("cluster", "print the cluster's id and nodes, unregister a broker", static () => new ClusterTool()),
             new("broker-api-versions", "print the API versions that brokers support", static () => new BrokerApiVersions()),
             new("metadata-quorum", "describe the metadata quorum, add and remove controllers", static () => new MetadataQuorum()),

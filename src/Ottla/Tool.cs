@@ -29,7 +29,7 @@ internal static class Tool
         }
 
         // The AWS SDK makes blocking reads on whichever thread completes its previous read.
-        if (name == "remote-metadata") OsTransport.UseThreadPoolCompletions();
+        if (name is "remote-metadata" or "backup" or "restore") OsTransport.UseThreadPoolCompletions();
         var status = 0;
         var isOutputLost = false;
         using var cancelled = new CancellationTokenSource();

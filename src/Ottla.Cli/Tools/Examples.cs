@@ -22,6 +22,17 @@ internal static class Examples
     /// <summary>A task, and the command for it.</summary>
     public static IReadOnlyList<(string Task, string Command)> Of(IVerb verb) => verb switch
     {
+        Backups.BackupTool =>
+        [
+            ("back up all topics", $"backup {Node} --to backups"),
+            ("check every file", "backup --from backups --verify"),
+            ("keep the last seven backups", "backup --from backups --prune --keep 7"),
+        ],
+        Backups.RestoreTool =>
+        [
+            ("restore everything into a new cluster", $"restore {Node} --from backups"),
+            ("restore one topic beside the original", $"restore {Node} --from backups --topics orders --rename orders=old"),
+        ],
         Topics =>
         [
             ("create a topic", $"topics {Node} --create --topic orders --partitions 6"),

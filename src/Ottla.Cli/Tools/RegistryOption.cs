@@ -1,5 +1,4 @@
 using Ottla.Cli.Options;
-using Ottla.Network;
 using Ottla.Schemas.Remote;
 using Ottla.Security.Settings;
 
@@ -13,12 +12,15 @@ internal sealed class RegistryOption(OptionParser parser, string effect)
 
     /// <summary>Null if the option is not given.</summary>
     /// <exception cref="ToolException">The URL or a property is invalid.</exception>
-    public RegistryClient? Client(ParsedOptions options, Dictionary<string, string> settings, CliContext context)
+    public RegistryClient? Client(ParsedOptions options, Dictionary<string, string> settings, CliContext context) =>
+        options.Text(_url) is { } url ? Client(url, settings, context) : null;
+
+    /// <exception cref="ToolException">The URL or a property is invalid.</exception>
+    public static RegistryClient Client(string url, Dictionary<string, string> settings, CliContext context)
     {
         try
         {
-            return options.Text(_url) is not { } url ? null
-                : new(RegistryEndpoint.From(url, settings.GetValueOrDefault, context.Security), new NetworkPlatform(context.Transport, context.Time, context.Random));
+            return new(RegistryEndpoint.From(url, settings.GetValueOrDefault, context.Security), Clients.Platform(context));
         }
         catch (SecurityConfigException invalid)
         {

@@ -1,0 +1,54 @@
+using Ottla.Backup;
+using Ottla.Backup.Format;
+using Ottla.Backup.Storage;
+using Ottla.Cli.Formatters;
+
+namespace Ottla.Cli.Tools.Backups;
+
+/// <summary>`ottla backup --list`.</summary>
+internal sealed class BackupListing(BackupStore store, CliContext context)
+{
+    /// <summary>Lists the backups from the oldest, or the topics of one. Returns false if a manifest is unreadable.</summary>
+    public async Task<bool> Write(string? id)
+    {
+        var manifests = await store.Select(id, context.Cancelled);
+        if (id is not null)
+        {
+            WriteTopics(await store.ReadManifest(manifests[0], context.Cancelled));
+            return true;
+        }
+
+        var table = new Table(("BACKUP", 0), ("CLUSTER", 0), ("TOPICS", 0), ("GROUPS", 0), ("SCHEMAS", 0), ("BYTES", 0), ("SELECTION", 0));
+        var areAllReadable = true;
+        foreach (var stored in Enumerable.Reverse(manifests))
+        {
+            try
+            {
+                var backup = await store.ReadManifest(stored, context.Cancelled);
+                table.Add(backup.Id, BackupReport.Printable(backup.ClusterId), $"{backup.Topics.Count}", $"{backup.Groups.Count}",
+                    $"{backup.Schemas?.Versions.Count ?? 0}", $"{backup.Bytes}", BackupReport.Printable(backup.TopicPattern ?? "-"));
+            }
+            catch (BackupException unreadable)
+            {
+                context.Error.WriteLine(BackupReport.Printable(unreadable.Message));
+                areAllReadable = false;
+            }
+        }
+
+        table.Write(context);
+        return areAllReadable;
+    }
+
+    private void WriteTopics(Manifest backup)
+    {
+        var table = new Table(("TOPIC", 0), ("TOPIC-ID", 0), ("PARTITIONS", 0), ("OFFSETS", 0), ("BYTES", 0));
+        foreach (var topic in backup.Topics)
+        {
+            var offsets = topic.Partitions.Sum(partition => (decimal)partition.End - partition.Start);
+            table.Add(topic.Name, topic.Id, $"{topic.Partitions.Count}", $"{offsets}", $"{topic.Bytes}");
+        }
+
+        table.Write(context);
+        if (context.Format != OutputFormat.Json) new BackupReport(context).WriteNotes(backup.Notes);
+    }
+}

@@ -1,0 +1,98 @@
+using Ottla.Backup;
+using Ottla.Backup.Restoring;
+using Ottla.Cli.Options;
+
+namespace Ottla.Cli.Tools.Backups;
+
+/// <summary>`ottla restore`: its options. <see cref="RestoreRun"/> does the work.</summary>
+internal sealed class RestoreTool : OptionTool
+{
+    private readonly TransferOptions _transfer;
+    private readonly StoreOptions _store;
+    private readonly Option _from;
+    private readonly Option _backup;
+    private readonly Option _until;
+    private readonly Option _rename;
+    private readonly Option _replicationFactor;
+    private readonly Option _skip;
+
+    public RestoreTool()
+    {
+        _transfer = new(Parser);
+        _store = new(Parser);
+        _from = Parser.Value("from", StoreOptions.Kind, "The store that has the backup.", required: true);
+        _backup = Parser.Value("backup", "String: ID", "The backup to restore. Defaults to the newest.");
+        _until = Parser.Value("until", "String: time", "Stop each partition before its first record after this time, such as "
+            + "2026-01-31T14:30:00+01:00. A time without a zone is in UTC.");
+        _rename = Parser.Value("rename", "String: OLD=NEW", "Restore a topic under another name. Can be repeated.");
+        _replicationFactor = Parser.Value("replication-factor", "Integer: replicas",
+            "For all restored topics. Defaults to the original one, or the number of brokers if that is smaller.");
+        _skip = Parser.Value("skip", "String: parts", "Leave out some of groups, schemas, acls and quotas, separated by commas.");
+        AddOutput();
+    }
+
+    protected override bool IsOurs => true;
+
+    protected override string Purpose => "Restores topics from a backup with their original offsets, and their groups and schemas. "
+        + "It never changes an existing topic. Run the same command again to resume after an interruption.";
+
+    protected override async Task<int> Run(ParsedOptions options, CliContext context)
+    {
+        options.Require(_transfer.Server, _from);
+        try
+        {
+            new BackupReport(context).Write(await Restore(options, context));
+            return 0;
+        }
+        catch (BackupException failure)
+        {
+            throw new ToolException(BackupReport.Printable(failure.Message));
+        }
+        catch (OperationCanceledException) when (context.Cancelled.IsCancellationRequested)
+        {
+            throw new ToolException("The restore was interrupted. Run the same command again to resume it.");
+        }
+    }
+
+    private static RestorePart PartOf(string name) => name.Trim().ToLowerInvariant() switch
+    {
+        "groups" => RestorePart.Groups,
+        "schemas" => RestorePart.Schemas,
+        "acls" => RestorePart.Acls,
+        "quotas" => RestorePart.Quotas,
+        _ => throw new OptionException($"--skip takes groups, schemas, acls or quotas, not '{name}'."),
+    };
+
+    private async Task<RestoreResult> Restore(ParsedOptions options, CliContext context)
+    {
+        var replicationFactor = options.Int(_replicationFactor);
+        if (replicationFactor is < 1 or > short.MaxValue) throw new OptionException("--replication-factor must be from 1 to 32767.");
+        using var meter = new TransferMeter(_transfer.BytesPerSecond(options), context);
+        var cluster = _transfer.Connect(options, context);
+        using var admin = cluster.Admin;
+        var restore = new RestoreOptions(cluster.Registry, meter.Report)
+        {
+            BackupId = options.Text(_backup),
+            Topics = _transfer.Pattern(options),
+            Renames = Renames(options),
+            UntilMs = options.Text(_until) is { } time ? JavaTime.ParseDateTime(time).ToUnixTimeMilliseconds() : null,
+            ReplicationFactor = (short?)replicationFactor,
+            Skipped = [.. options.All(_skip).SelectMany(list => list.Split(',')).Select(PartOf)],
+        };
+        using var store = _store.Open(options.Text(_from)!, mayCreate: false, options, context);
+        return await new RestoreRun(admin, store, restore, context.Cancelled).Run();
+    }
+
+    private Dictionary<string, string> Renames(ParsedOptions options)
+    {
+        var renames = new Dictionary<string, string>();
+        foreach (var text in options.All(_rename).SelectMany(list => list.Split(',')))
+        {
+            if (text.Split('=', StringSplitOptions.TrimEntries) is not [{ Length: > 0 } old, { Length: > 0 } name])
+                throw new OptionException($"--rename takes OLD=NEW, not '{text}'.");
+            if (!renames.TryAdd(old, name)) throw new OptionException($"--rename names {old} twice.");
+        }
+
+        return renames;
+    }
+}

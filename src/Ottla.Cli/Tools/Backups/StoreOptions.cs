@@ -1,0 +1,72 @@
+using System.Runtime.ExceptionServices;
+using Ottla.Backup.Storage;
+using Ottla.Cli.Options;
+using Ottla.Configuration.Settings;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Cli.Tools.Backups;
+
+/// <summary>
+/// Opens the directory or bucket of `--to` or `--from`. Credentials are left to the AWS SDK, and so off the command line.
+/// </summary>
+internal sealed class StoreOptions(OptionParser parser)
+{
+    public const string Kind = "String: DIR or s3://BUCKET/PREFIX";
+
+    private const string Scheme = "s3://";
+
+    private readonly Option _endpoint = parser.Value("s3-endpoint", "String: URL",
+        "The URL of an S3-compatible server. Defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3.");
+
+    public BackupStore Open(string location, bool mayCreate, ParsedOptions options, CliContext context)
+    {
+        if (location.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)) return OpenBucket(location[Scheme.Length..], options, context);
+        if (string.IsNullOrWhiteSpace(location) || location.Contains("://", StringComparison.Ordinal))
+            throw new OptionException($"'{location}' is neither a directory nor s3://BUCKET/PREFIX.");
+        if (options.Has(_endpoint)) throw new OptionException("--s3-endpoint has no effect on a directory.");
+        var root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(location));
+        try
+        {
+            if (!context.Files.DirectoryExists(root)) Create(root, mayCreate, context);
+        }
+        catch (IOException failure)
+        {
+            throw new ToolException($"Cannot use the directory {root}: {failure.Message}");
+        }
+
+        return new(new DirectoryStore(context.Files, root, PoolScheduler.Shared, ExceptionDispatchInfo.Throw), "", context.Time);
+    }
+
+    /// <summary>Only the last level, because a missing parent can be a missing mount.</summary>
+    private static void Create(string root, bool mayCreate, CliContext context)
+    {
+        if (!mayCreate || Path.GetDirectoryName(root) is not { } parent) throw new ToolException($"The directory {root} does not exist.");
+        if (!context.Files.DirectoryExists(parent)) throw new ToolException($"The directory {parent} does not exist.");
+        context.Files.CreateDirectory(root);
+        context.Files.RestrictToOwner(root);
+        context.Files.FlushDirectory(parent);
+    }
+
+    private BackupStore OpenBucket(string path, ParsedOptions options, CliContext context)
+    {
+        var parts = path.TrimEnd('/').Split('/');
+        if (parts.Any(part => part is "" or "." or "..")) throw new OptionException($"'{Scheme}{path}' is not s3://BUCKET/PREFIX.");
+        var url = options.Text(_endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
+        Uri? endpoint = null;
+        if (url is not null && !(Uri.TryCreate(url, UriKind.Absolute, out endpoint) && endpoint.Scheme is "http" or "https"))
+            throw new OptionException("The S3 endpoint must be a URL that starts with http:// or https://.");
+        var settings = new S3Settings
+        {
+            Bucket = parts[0],
+            Endpoint = endpoint,
+            UsesPathStyle = endpoint is not null,
+            Region = Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
+        };
+        var open = context.OpenBucket ?? throw new ToolException("This program has no S3 client.");
+        return new(open(settings, ExceptionDispatchInfo.Throw), string.Concat(parts.Skip(1).Select(part => part + "/")), context.Time);
+
+        string? Variable(string name) => context.Variables.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
+    }
+}
