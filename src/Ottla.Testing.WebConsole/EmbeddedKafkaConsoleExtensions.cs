@@ -1,8 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Console;
 using Ottla.Console.Subjects;
-using Ottla.Runtime.Platform;
-using Ottla.Schemas.Remote;
 using Ottla.Web;
 
 namespace Ottla.Testing;
@@ -28,17 +26,7 @@ public static class EmbeddedKafkaConsoleExtensions
     /// <summary>The registry of a running broker, as the user <c>admin</c>.</summary>
     private static ConsoleRegistry RegistryOf(EmbeddedKafka kafka)
     {
-        var options = kafka.Cluster.Security.ClientOptions(ClusterSecurity.Admin);
-        var properties = new Dictionary<string, string?>
-        {
-            ["basic.auth.user.info"] = options.Username is null ? null : $"{options.Username}:{options.Password}",
-            ["ssl.truststore.type"] = "PEM",
-            ["ssl.truststore.certificates"] = options.CaCertificatePem,
-            ["ssl.keystore.type"] = options.KeyPem is null ? null : "PEM",
-            ["ssl.keystore.certificate.chain"] = options.CertificatePem,
-            ["ssl.keystore.key"] = options.KeyPem,
-        };
-        var first = RegistryEndpoint.From(kafka.Brokers[0].SchemaRegistryUrl, properties.GetValueOrDefault, new(new OsFileSystem(), TimeProvider.System));
+        var first = kafka.Cluster.Security.RegistryAt(kafka.Brokers[0].SchemaRegistryUrl);
         return new(() => kafka.Brokers.FirstOrDefault(broker => broker.IsRunning) is { } running ? first with { Url = new(running.SchemaRegistryUrl) } : first);
     }
 }

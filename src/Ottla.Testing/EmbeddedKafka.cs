@@ -92,6 +92,8 @@ public sealed class EmbeddedKafka : IAsyncDisposable
             await cluster.Start(options, cancellationToken).ConfigureAwait(false);
             kafka = new EmbeddedKafka(cluster);
             if (cluster.Security.UsesSasl) await cluster.Health.Run("create the users", kafka._access.CreateUsers, cancellationToken).ConfigureAwait(false);
+            if (options.BackupDirectory is not null)
+                await new BackupOperations(cluster, kafka.Clients).Restore(options, cancellationToken).ConfigureAwait(false);
             return kafka;
         }
         catch

@@ -1,5 +1,7 @@
 using Ottla.Client;
 using Ottla.Configuration.Settings;
+using Ottla.Runtime.Platform;
+using Ottla.Schemas.Remote;
 using Ottla.Security.Jaas;
 using Ottla.Security.KeyStores;
 using Ottla.Security.Settings;
@@ -97,6 +99,22 @@ internal sealed class ClusterSecurity
         if (UsesSasl) (options.Username, options.Password) = (user, Users[user]);
         if (_kind == EmbeddedSecurity.MutualTls) (options.CertificatePem, options.KeyPem) = _authority!.IssuePair(user, [], Validity);
         return options;
+    }
+
+    /// <summary>A broker's schema registry, as the user <c>admin</c>.</summary>
+    public RegistryEndpoint RegistryAt(string url)
+    {
+        var options = ClientOptions(Admin);
+        var properties = new Dictionary<string, string?>
+        {
+            ["basic.auth.user.info"] = options.Username is null ? null : $"{options.Username}:{options.Password}",
+            ["ssl.truststore.type"] = "PEM",
+            ["ssl.truststore.certificates"] = options.CaCertificatePem,
+            ["ssl.keystore.type"] = options.KeyPem is null ? null : "PEM",
+            ["ssl.keystore.certificate.chain"] = options.CertificatePem,
+            ["ssl.keystore.key"] = options.KeyPem,
+        };
+        return RegistryEndpoint.From(url, properties.GetValueOrDefault, new(new OsFileSystem(), TimeProvider.System));
     }
 
     public IEnumerable<KeyValuePair<string, string>> LibrdkafkaConfig(string user)

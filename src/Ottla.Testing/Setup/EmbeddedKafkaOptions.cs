@@ -33,6 +33,13 @@ public sealed class EmbeddedKafkaOptions
     /// <summary>Stores the data in this folder and keeps it, so that a later cluster with as many brokers continues with it.</summary>
     public string? DataDirectory { get; set; }
 
+    /// <summary>A directory of <c>ottla backup</c>. The cluster starts with its records, offsets, groups and schemas.</summary>
+    /// <remarks>The directory is only read. The restore must end within <see cref="Timeout"/>.</remarks>
+    public string? BackupDirectory { get; set; }
+
+    /// <summary>The backup in <see cref="BackupDirectory"/> to start from. The default is the newest.</summary>
+    public string? BackupId { get; set; }
+
     /// <summary>Broker configs by their Kafka names, such as <c>num.partitions</c>.</summary>
     public IDictionary<string, string> Config { get; } = new Dictionary<string, string>();
 
@@ -90,6 +97,8 @@ public sealed class EmbeddedKafkaOptions
         if (ListenAddress is { AddressFamily: not AddressFamily.InterNetwork }) throw new ArgumentException("ListenAddress must be IPv4.");
         if (DataDirectory is not null) ArgumentException.ThrowIfNullOrWhiteSpace(DataDirectory);
         if (DataDirectory is not null && UseTemporaryDirectory) throw new ArgumentException("Set either DataDirectory or UseTemporaryDirectory.");
+        if (BackupDirectory is not null) ArgumentException.ThrowIfNullOrWhiteSpace(BackupDirectory);
+        if (BackupId is not null && BackupDirectory is null) throw new ArgumentException("BackupId needs a BackupDirectory.");
         if (LoggerFactory is not null && Output is not null) throw new ArgumentException("Set either LoggerFactory or Output.");
     }
 }
