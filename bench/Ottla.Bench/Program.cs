@@ -10,6 +10,7 @@ if (args is ["transfer", var from, var to]) await FileTransfer.Run(from, to);
 else if (args is ["client", var server, var records]) await ClientLoad.Run(server, Number(records));
 else if (args is ["parallel", var broker]) await ParallelLoad.Run(broker);
 else if (args is ["failover", var address, var node, var process]) await Failover.Run(address, Number(node), Number(process));
+else if (args is ["backup", var executable]) await BackupSpeed.Run(executable);
 else if (args is ["balance"]) BalancePlanning.Run();
 else if (args is ["registry", var program]) await RegistryLoad.Run(program);
 else if (args is ["tiered", var published]) await TieredRead.Run(published);
