@@ -12,7 +12,7 @@ public sealed class CatalogTests
     public void The_catalogs_have_as_many_configs_as_Kafka_has()
     {
         Assert.Equal(379 + DynamicOnly, BrokerConfigs.Catalog.All.Length);
-        Assert.Equal(42, TopicConfigs.Catalog.All.Length);
+        Assert.Equal(42, TopicConfigs.Catalog.All.ToArray().Count(config => !config.Name.StartsWith("ottla.", StringComparison.Ordinal)));
         Assert.Equal(27, GroupConfigs.Catalog.All.ToArray().Count(config => !config.Name.StartsWith("ottla.", StringComparison.Ordinal)));
         Assert.Equal(3, ClientMetricsConfigs.Catalog.All.Length);
         Assert.Equal(4, QuotaConfigs.OfClients.All.Length);
