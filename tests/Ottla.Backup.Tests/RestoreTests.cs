@@ -95,6 +95,20 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public async Task A_restore_resumes_inside_a_file_and_sends_a_batch_that_exceeds_the_usual_request()
+    {
+        int[] sizes = [1_000_000, 3_000_000, 10, 1_500_000, 1_000_000];
+        byte[] file = [.. sizes.SelectMany((size, offset) => Batches.Of(7 + offset, new string('x', size)))];
+        await Batches.Save(_store, start: 7, end: 20, file);
+        await using var target = await Start();
+        await _store.InterruptRestore(target, afterStep: 2);
+
+        await _store.Restore(target);
+        Assert.Equal(sizes, await target.Read(new("orders", 0), record => record.Value!.Value.Length));
+        Assert.Equal("7-20", await target.Range("orders"));
+    }
+
+    [Fact]
     public async Task A_restore_resumes_after_some_of_its_topics_have_become_writable()
     {
         await using var source = await Start();

@@ -1,6 +1,7 @@
 using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
 using Ottla.Importing;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Backup.Restoring;
@@ -13,38 +14,37 @@ internal sealed class RecordRestore(ImportClient import, BackupStore store, Tran
     /// <summary>This bounds the memory of a restore.</summary>
     private const int Buffers = 3;
 
+    /// <summary>With its headers, a request fits the largest buffer that the client reuses. A single batch can be larger.</summary>
+    private const int RequestBytes = (2 << 20) - (128 << 10);
+
+    private readonly Dictionary<TopicPartition, ImportPosition> _positions = [];
+    private readonly List<ImportChunk> _request = [];
+    private int _requestBytes;
+    private long _sentBytes;
+    private double _totalBytes;
+
     /// <returns>The bytes that this run has sent.</returns>
     public async Task<long> Run(IReadOnlyList<PlannedPartition> partitions)
     {
-        var positions = new Dictionary<TopicPartition, ImportPosition>();
         foreach (var some in partitions.Chunk(PartitionsPerStep))
             Update(await import.Positions(some.Select(partition => partition.Target), cancellation));
-        var steps = Steps(partitions.SelectMany(partition => Pieces(partition, positions[partition.Target].End))).ToList();
-        var total = Math.Max(steps.Sum(BytesOf), 1.0);
+        var steps = Steps(partitions.SelectMany(partition => Pieces(partition, _positions[partition.Target].End))).ToList();
+        _totalBytes = Math.Max(steps.Sum(BytesOf), 1);
         var buffers = Enumerable.Range(0, Buffers).Select(_ => new FileBuffer(store)).ToList();
         var reads = new Queue<Task<List<Memory<byte>>>>(Enumerable.Range(0, Math.Min(Buffers, steps.Count)).Select(Read));
-        var sent = 0L;
         await observer(0, 0);
         foreach (var (index, step) in steps.Index())
         {
             var contents = new Queue<Memory<byte>>(await reads.Dequeue());
-            var chunks = step.ConvertAll(piece =>
-                ChunkOf(piece, piece.File is null ? default : contents.Dequeue(), positions[piece.Partition.Target].End));
-            Update(await import.Append(chunks, cancellation));
+            foreach (var piece in step) await Add(piece, piece.File is null ? default : contents.Dequeue());
+            await Send();
             if (index + Buffers < steps.Count) reads.Enqueue(Read(index + Buffers));
-            sent += BytesOf(step);
-            await observer(sent, sent / total);
         }
 
-        return sent;
+        return _sentBytes;
 
         Task<List<Memory<byte>>> Read(int step) =>
             buffers[step % Buffers].Read([.. steps[step].Select(piece => piece.File).OfType<StoredFile>()], cancellation);
-
-        void Update(Dictionary<TopicPartition, ImportPosition> reached)
-        {
-            foreach (var (partition, position) in reached) positions[partition] = position;
-        }
     }
 
     private static long BytesOf(List<Piece> step) => step.Sum(piece => (long)piece.Bytes);
@@ -77,14 +77,52 @@ internal sealed class RecordRestore(ImportClient import, BackupStore store, Tran
         }
     }
 
-    private static ImportChunk ChunkOf(Piece piece, ReadOnlyMemory<byte> content, Offset position)
+    /// <summary>The bytes of the first batches that fit into one request.</summary>
+    private static int BytesForRequest(ReadOnlySpan<byte> batches)
     {
-        var end = new Offset(piece.Partition.End);
-        return new(piece.Partition.Target, position, BatchEdits.Before(BatchEdits.Upgrade(content), end))
+        for (var reader = new BatchReader(batches); reader.Next();)
         {
-            Start = new(piece.Partition.Saved.Start),
-            End = piece.IsLast ? end : Offset.Zero,
-        };
+            if (reader.Position > RequestBytes && reader.CurrentPosition > 0) return reader.CurrentPosition;
+        }
+
+        return batches.Length;
+    }
+
+    private async Task Add(Piece piece, ReadOnlyMemory<byte> content)
+    {
+        var (target, saved, end, _) = piece.Partition;
+        var rest = BatchEdits.Before(BatchEdits.Upgrade(content), new(end));
+        do
+        {
+            var bytes = BytesForRequest(rest.Span);
+            if (_request.Count > 0 && _requestBytes + bytes > RequestBytes) await Send();
+            var position = _positions[target];
+            var isLast = piece.IsLast && bytes == rest.Length;
+
+            // A start offset makes the broker write a checkpoint, so the requests in between have none.
+            _request.Add(new(target, position.End, rest[..bytes])
+            {
+                Start = isLast || position.Start.Value < saved.Start ? new(saved.Start) : Offset.Zero,
+                End = isLast ? new(end) : Offset.Zero,
+            });
+            _requestBytes += bytes;
+            rest = rest[bytes..];
+        }
+        while (!rest.IsEmpty);
+    }
+
+    private async Task Send()
+    {
+        Update(await import.Append(_request, cancellation));
+        _request.Clear();
+        _sentBytes += _requestBytes;
+        _requestBytes = 0;
+        await observer(_sentBytes, _sentBytes / _totalBytes);
+    }
+
+    private void Update(Dictionary<TopicPartition, ImportPosition> reached)
+    {
+        foreach (var (partition, position) in reached) _positions[partition] = position;
     }
 
     /// <param name="File">Null if only the partition's start and end offsets are left to set.</param>

@@ -5,7 +5,7 @@ namespace Ottla.Backup.Storage;
 /// <summary>Reusable memory for data files. One read at a time; its result is valid until the next.</summary>
 internal sealed class FileBuffer(BackupStore store)
 {
-    /// <summary>The most that one request to a broker carries, unless a single batch is larger.</summary>
+    /// <summary>The most that is fetched or read at once, unless a single batch is larger.</summary>
     public const int StepBytes = 8 << 20;
 
     private const int ReadsAtOnce = 16;
