@@ -92,6 +92,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         ConfigChange[] removal = [new(ImportState.OwnerName, ConfigOperation.Delete, null),
             new(ImportState.SealedName, ConfigOperation.Delete, null)];
         await Alter(positions.Keys.Select(partition => partition.Topic).Distinct(), removal, cancellation).ConfigureAwait(false);
+        await Run(ImportStep.ConfirmWritable, positions.Keys.Select(EmptyChunk), cancellation).ConfigureAwait(false);
         return positions;
     }
 

@@ -12,6 +12,9 @@ internal enum ImportStep : sbyte
 
     /// <summary>Confirms the seal and aborts the open transactions.</summary>
     Abort,
+
+    /// <summary>Succeeds once the leader accepts records from producers.</summary>
+    ConfirmWritable,
 }
 
 /// <summary>One step of an import, for partitions that one broker leads. A request that was read borrows its frame.</summary>
@@ -24,7 +27,8 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
     {
         var reader = new MessageReader(bytes);
         var step = (ImportStep)reader.ReadInt8();
-        if (step is < ImportStep.Append or > ImportStep.Abort) throw new MalformedMessageException($"an unknown import step {step}");
+        if (step is < ImportStep.Append or > ImportStep.ConfirmWritable)
+            throw new MalformedMessageException($"an unknown import step {step}");
         var owner = reader.ReadString(flexible: true);
         var timeoutMs = reader.ReadInt32();
         List<ImportChunk> chunks = [];

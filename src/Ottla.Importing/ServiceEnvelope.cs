@@ -13,7 +13,7 @@ namespace Ottla.Importing;
 /// Kafka's brokers do not serve that key and Ottla's do not advertise it, so no API key is taken and clients see no difference.
 /// The principal field names the service. The broker authorizes the connection's own principal.
 /// </remarks>
-internal sealed class ServiceEnvelope(string name)
+internal sealed class ServiceEnvelope(string name, string right = "Alter")
 {
     public static readonly ServiceEnvelope Import = new("ottla.import.v0");
 
@@ -31,7 +31,7 @@ internal sealed class ServiceEnvelope(string name)
         var request = new EnvelopeRequest { RequestData = message, RequestPrincipal = _name };
         var response = await broker.Ask(NodeApis.RegistryEnvelope, request, cancellation, timeoutMs).ConfigureAwait(false);
         var isDenied = response.ErrorCode == ErrorCode.ClusterAuthorizationFailed;
-        BrokerException.ThrowIf(response.ErrorCode, isDenied ? "Cluster authorization failed: this needs Alter on the cluster." : null);
+        BrokerException.ThrowIf(response.ErrorCode, isDenied ? $"Cluster authorization failed: this needs {right} on the cluster." : null);
         return response.ResponseData ?? default;
     }
 }

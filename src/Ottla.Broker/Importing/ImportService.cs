@@ -28,6 +28,8 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
     {
         var (topic, number) = chunk.Partition;
         if (finder.Find(topic, number) is not { } partition) return new(finder.WhyNot(topic, number));
+        if (request.Step == ImportStep.ConfirmWritable)
+            return new(partition.Topic.Policy.Import.IsImporting ? ErrorCode.LeaderNotAvailable : partition.CheckLeader(LeaderEpoch.None));
         await partition.Stalls.LeaveThreadIfSlow().ConfigureAwait(false);
         var import = new PartitionImport(partition, request.Owner, time);
         var result = request.Step == ImportStep.Append
