@@ -81,6 +81,13 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         }
     }
 
+    /// <summary>Serves a request of this broker itself, with all rights.</summary>
+    internal async Task<(int Status, ReadOnlyMemory<byte> Body)> ServeBroker(string method, string target, byte[] body)
+    {
+        var response = await Serve(new(method, target, body), SubjectAccess.Unrestricted).ConfigureAwait(false);
+        return (response.Status, response.Body);
+    }
+
     /// <exception cref="OperationCanceledException">The node stops.</exception>
     internal async Task<RestResponse> Serve(RestRequest request, SubjectAccess access)
     {

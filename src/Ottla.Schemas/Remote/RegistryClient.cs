@@ -23,6 +23,9 @@ public sealed class RegistryClient(RegistryEndpoint endpoint, NetworkPlatform pl
     private const int ResponseBytesMax = 32 << 20;
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>Takes a request's method, path and body instead of the network, for a broker that calls its own registry.</summary>
+    internal Func<string, string, byte[], Task<(int Status, ReadOnlyMemory<byte> Body)>>? InProcess { get; init; }
+
     public static string PathOf(string subject) => $"/subjects/{Uri.EscapeDataString(subject)}";
 
     /// <inheritdoc cref="Send"/>
@@ -60,6 +63,7 @@ public sealed class RegistryClient(RegistryEndpoint endpoint, NetworkPlatform pl
 
     private async Task<(int Status, ReadOnlyMemory<byte> Body)> Exchange(string method, string path, byte[] body, CancellationToken cancellation)
     {
+        if (InProcess is not null) return await InProcess(method, path, body).WaitAsync(cancellation).ConfigureAwait(false);
         using var request = HttpCaller.Request(method, $"{endpoint}{path}", endpoint.Authorization);
         request.Headers.Accept.Add(new(ContentType));
 
