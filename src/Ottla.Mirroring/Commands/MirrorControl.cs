@@ -1,0 +1,91 @@
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
+using Ottla.Network.Links;
+using Ottla.Transfer;
+using static Ottla.Mirroring.Commands.Refusals;
+
+namespace Ottla.Mirroring.Commands;
+
+/// <summary>Pauses, resumes or deletes a mirror, or some of its topics. None of that deletes a topic or makes one writable.</summary>
+internal sealed class MirrorControl(TopicSelection selection, Destination destination, MirrorHost host)
+{
+    /// <summary>How often and how long the leaders are asked before a command reports what they do.</summary>
+    private const int PollMs = 100, WaitMs = 5_000;
+
+    public async Task<MirrorResponse> Pause(CancellationToken cancellation)
+    {
+        var count = await SetPaused(true, cancellation).ConfigureAwait(false);
+        var others = await AwaitAll(state => state is MirrorState.Paused or MirrorState.Stopped, cancellation).ConfigureAwait(false);
+        return MirrorResponse.Done($"Paused {count} topic(s) of mirror {selection.Name}.",
+            others.Select(status => $"{status.Topic}-{status.Partition}: its leader has not confirmed the pause yet."));
+    }
+
+    public async Task<MirrorResponse> Resume(bool acceptsGaps, CancellationToken cancellation)
+    {
+        var count = await SetPaused(false, cancellation).ConfigureAwait(false);
+        await AwaitAll(state => state is MirrorState.Copying or MirrorState.Stopped, cancellation).ConfigureAwait(false);
+        var statuses = await Statuses(cancellation).ConfigureAwait(false);
+        var gaps = statuses.Where(status => acceptsGaps && status.Gap is not null).ToLookup(status => status.Topic, status => status.Gap!);
+        List<string> skipped = [];
+        foreach (var topic in selection.Filled().Where(topic => gaps.Contains(topic.Name)))
+        {
+            var added = gaps[topic.Name].Take(TopicState.GapsMax).ToList();
+            var state = topic.State with { Gaps = [.. (topic.State.Gaps ?? []).Union(added).TakeLast(TopicState.GapsMax)] };
+            await destination.Change([new(topic, state)], cancellation).ConfigureAwait(false);
+            skipped.AddRange(added.Select(gap => MirrorDescription.Skipped(topic.Name, gap)));
+        }
+
+        if (skipped.Count > 0) statuses = await AwaitAll(state => state == MirrorState.Copying, cancellation).ConfigureAwait(false);
+        var reasons = statuses.ToLookup(status => status.State, status => $"{status.Topic}-{status.Partition}: {status.Reason}");
+        RefuseAny(reasons[MirrorState.Stopped], "The mirror is not paused, but these partitions are stopped:");
+        return MirrorResponse.Done($"Resumed {count} topic(s) of mirror {selection.Name}.", [.. skipped, .. reasons[MirrorState.Waiting]]);
+    }
+
+    public async Task<MirrorResponse> Delete(CancellationToken cancellation)
+    {
+        var definition = selection.Mirror?.Definition;
+        var topics = selection.Topics();
+        RefuseAny(topics.Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
+            "A promotion was interrupted. Repeat it first for:");
+        if (selection.IsWholeMirror && definition is { CopiesSchemas: true, IsPromoted: false })
+            await SchemaImport.SetImportMode(host.Registry(), isOn: false, cancellation).ConfigureAwait(false);
+        var promoted = topics.Where(topic => !topic.Import.IsImporting);
+        await destination.Change(promoted.Select(topic => new TopicChange(topic, null)), cancellation).ConfigureAwait(false);
+        await destination.Define(selection.Name, selection.IsWholeMirror ? null : definition?.Excluding(selection.Pattern), cancellation)
+            .ConfigureAwait(false);
+        var result = selection.IsWholeMirror ? $"Deleted mirror {selection.Name}."
+            : $"Removed {topics.Count} topic(s) from mirror {selection.Name}. It no longer copies topics that match {selection.Pattern}.";
+        return MirrorResponse.Done(result,
+            topics.Where(topic => topic.Import.IsImporting).Select(topic => $"{topic.Name}: {MirrorDescription.Detached}"));
+    }
+
+    private async Task<int> SetPaused(bool isPaused, CancellationToken cancellation)
+    {
+        var definition = selection.Mirror?.Definition ?? throw Unknown(selection.Name);
+        if (definition.IsPromoted) throw Refusal($"The mirror '{selection.Name}' was promoted, and copies nothing.");
+        var topics = selection.Filled();
+        selection.RequireAny(topics);
+        if (selection.IsWholeMirror)
+            await destination.Define(selection.Name, definition with { IsPaused = isPaused }, cancellation).ConfigureAwait(false);
+        var changes = topics.Select(topic => new TopicChange(topic, topic.State with { IsPaused = isPaused }));
+        await destination.Change(changes.Where(change => change.State != change.Topic.State), cancellation).ConfigureAwait(false);
+        return topics.Count;
+    }
+
+    private async Task<List<PartitionStatus>> Statuses(CancellationToken cancellation)
+    {
+        var reports = await destination.Reports(selection.Name, cancellation).ConfigureAwait(false);
+        return [.. selection.Filled().SelectMany(topic => topic.Partitions).Select(partition =>
+            MirrorDescription.Reported(partition, reports))];
+    }
+
+    /// <summary>Returns the partitions that have not reached such a state in time.</summary>
+    private async Task<List<PartitionStatus>> AwaitAll(Func<MirrorState, bool> isReached, CancellationToken cancellation)
+    {
+        for (var deadline = Deadline.In(host.Time, WaitMs); ; await host.Delay(PollMs, cancellation).ConfigureAwait(false))
+        {
+            var others = (await Statuses(cancellation).ConfigureAwait(false)).FindAll(status => !isReached(status.State));
+            if (others.Count == 0 || deadline.Passed) return others;
+        }
+    }
+}

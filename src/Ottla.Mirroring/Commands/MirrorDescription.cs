@@ -1,0 +1,77 @@
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Commands;
+
+/// <summary>Combines the metadata, the leaders' reports and the coordinator's last round into a mirror's status. No I/O.</summary>
+internal static class MirrorDescription
+{
+    public const string Detached = "The topic is no longer copied, and stays read-only. Delete it, or promote it with --force.";
+
+    public static MirrorStatus Of(string name, MirrorView view, LeaderReports reports, MirrorSync? sync)
+    {
+        var mirror = view.Mirrors.GetValueOrDefault(name);
+        List<string> problems = [.. sync?.Problems ?? []];
+        List<PartitionStatus> partitions = [];
+        var late = LateOffsets(name, view, sync);
+        foreach (var topic in view.TopicsOf(name))
+        {
+            var isFilled = mirror?.Fills(topic) == true;
+            partitions.AddRange(topic.Partitions.Select(partition =>
+                isFilled ? Reported(partition, reports) : Ended(topic, partition, sync)));
+            problems.AddRange((topic.State.Gaps ?? []).Select(gap => Skipped(topic.Name, gap)));
+            if (late.GetValueOrDefault(topic.Name) is > 0 and var count)
+                problems.Add($"Topic {topic.Name}: the source has {count} offset(s) that were not copied before the promotion.");
+        }
+
+        var definition = mirror?.Definition;
+        var states = partitions.Select(partition => partition.State);
+        if (definition is { IsPromoted: false }) states = states.Append(definition.IsPaused ? MirrorState.Paused : MirrorState.Copying);
+        long? groupsAgeMs = sync is { GroupsCopiedMs: > 0 } && definition is { IsPromoted: false }
+            ? reports.RequestedMs - sync.GroupsCopiedMs : null;
+        return new(
+            name, states.DefaultIfEmpty(MirrorState.Promoted).Min(), definition?.Source.GetValueOrDefault("bootstrap.servers"),
+                definition?.Topics,
+            definition?.Groups, definition?.ThrottleBytesPerSecond ?? 0, groupsAgeMs, problems, partitions);
+    }
+
+    /// <summary>For each promoted topic, how many offsets only the source has.</summary>
+    public static Dictionary<string, long> LateOffsets(string name, MirrorView view, MirrorSync? sync)
+    {
+        if (sync is null) return [];
+        var ends = sync.PromotedSourceEnds.ToLookup(end => end.Key.Topic);
+        return view.TopicsOf(name).Where(topic => topic.State.PromotedEnds is not null).ToDictionary(topic => topic.Name, Count);
+
+        long Count(MirroredTopic topic) => PromotedEnd(topic, 0) is null
+            ? Math.Max(ends[topic.Name].Sum(end => end.Value) - topic.State.PromotedEnds!.Sum(), 0)
+            : ends[topic.Name].Sum(end => Math.Max(end.Value - (PromotedEnd(topic, end.Key.Partition) ?? 0), 0));
+    }
+
+    public static long? PromotedEnd(MirroredTopic topic, int partition) =>
+        topic.State is { PromotedEnds: { } ends, Partitions: <= TopicState.PromotedEndsMax }
+            && partition < ends.Length ? ends[partition] : null;
+
+    public static PartitionStatus Reported(TopicPartition partition, LeaderReports reports) =>
+        reports.Partitions.GetValueOrDefault(partition) ?? new(partition.Topic, partition.Partition, MirrorState.Waiting)
+        {
+            Reason = "No broker of the destination is copying the partition. It is new, or its leader is unavailable.",
+        };
+
+    public static string Skipped(string topic, Gap gap) =>
+        $"{topic}-{gap.Partition}: the offsets {gap.From} to {gap.To - 1} were deleted at the source before they were copied, "
+            + "and are skipped.";
+
+    private static PartitionStatus Ended(MirroredTopic topic, TopicPartition partition, MirrorSync? sync)
+    {
+        var status = new PartitionStatus(topic.Name, partition.Partition, MirrorState.Promoted);
+        if (topic.Import.IsOpen) return status with { State = MirrorState.Detached, Reason = Detached };
+        if (topic.Import.IsSealed)
+            return status with { State = MirrorState.Promoting, Reason = "If the promotion was interrupted, run --promote again." };
+        return status with
+        {
+            EndOffset = PromotedEnd(topic, partition.Partition),
+            SourceEndOffset = sync is not null && sync.PromotedSourceEnds.TryGetValue(partition, out var end) ? end : null,
+        };
+    }
+}

@@ -1,0 +1,112 @@
+using Ottla.Mirroring.Copying;
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
+using static Ottla.Mirroring.Commands.Refusals;
+
+namespace Ottla.Mirroring.Commands;
+
+/// <summary>Creates a mirror or changes its settings. It checks everything that it can before it writes.</summary>
+internal sealed class MirrorSetup(Destination destination, MirrorHost host)
+{
+    /// <summary>Each mirror holds a fetch response for each broker of its source.</summary>
+    private const int MirrorsMax = 32;
+
+    private const int NameLengthMax = 100;
+    private const int SyncIntervalMsMax = 600_000;
+    private const string Unchanged = "Nothing was changed.";
+
+    public async Task Create(MirrorRequest request, CancellationToken cancellation)
+    {
+        if (request is not { Name: { } name, Source: not null, Topics: not null })
+            throw Refusal("A mirror needs a name, a source and topics.");
+        if (name.Length is 0 or > NameLengthMax || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.'))
+            throw Refusal($"A mirror's name has 1 to {NameLengthMax} letters, digits, periods, underscores and hyphens.");
+        var mirrors = host.View().Mirrors;
+        var existing = mirrors.GetValueOrDefault(name);
+        var definition = WithSettings(request, new(request.Source, existing?.Definition.SourceClusterId ?? "", request.Topics, [])
+        {
+            ReplicationFactor = host.DefaultReplicationFactor(),
+            CopiesAcls = request.CopiesAcls,
+            CopiesSchemas = request.CopiesSchemas,
+        });
+        if (existing?.Text == new Mirror(name, definition).Text) return;
+        if (existing is not null) throw Refusal($"The mirror '{name}' already exists. Change it with --alter, or use another name.");
+        if (mirrors.Count >= MirrorsMax) throw Refusal($"A cluster can have at most {MirrorsMax} mirrors.");
+        RefuseAny(
+            mirrors.Values.Where(other => request.CopiesSchemas && other.Definition is { CopiesSchemas: true, IsPromoted: false })
+                .Select(other => other.Name),
+            "The schema IDs of two sources would collide, and this mirror already copies schemas:");
+        await destination.Imports(name).CheckBrokers(cancellation).ConfigureAwait(false);
+
+        // The controller would place replicas on fenced brokers, and those cannot be checked.
+        var active = host.View().Brokers.Count;
+        if (definition.ReplicationFactor > active)
+            throw Refusal($"Topics with {definition.ReplicationFactor} replicas cannot be created while {active} broker(s) are active.");
+        var clusterId = await Check(new(name, definition), checksTopics: true, cancellation).ConfigureAwait(false);
+        await destination.Define(name, definition with { SourceClusterId = clusterId }, cancellation).ConfigureAwait(false);
+    }
+
+    public async Task<MirrorResponse> Alter(MirrorRequest request, CancellationToken cancellation)
+    {
+        var view = host.View();
+        var old = view.Mirrors.GetValueOrDefault(request.Name!) ?? throw Unknown(request.Name);
+        if (old.Definition.IsPromoted && request.Source is null)
+            throw Refusal($"The mirror '{old.Name}' was promoted, so its settings have no effect.");
+        var mirror = new Mirror(old.Name, WithSettings(request, old.Definition));
+        RefuseAny(view.FilledBy(old).Where(topic => !mirror.Fills(topic)).Select(topic => topic.Name),
+            "The new pattern leaves out mirrored topics. Promote them first, or remove them with --delete --topics:");
+        if (request.Source is not null || request.Topics is not null)
+            await Check(mirror, checksTopics: request.Topics is not null, cancellation).ConfigureAwait(false);
+        await destination.Define(mirror.Name, mirror.Definition, cancellation).ConfigureAwait(false);
+        var excluded = request.Topics is null ? [] : mirror.Definition.Excluded;
+        return MirrorResponse.Done($"Changed mirror {mirror.Name}.",
+            excluded.Select(pattern => $"Topics that match {pattern} stay out of the mirror."));
+    }
+
+    private static MirrorDefinition WithSettings(MirrorRequest request, MirrorDefinition old)
+    {
+        if (request.ThrottleBytesPerSecond < 0) throw Refusal("--throttle must be a number of bytes per second, or 0 for no limit.");
+        if (request.ReplicationFactor < 1) throw Refusal("--replication-factor must be at least 1.");
+        if (request.SyncIntervalMs is < MirrorSession.SyncIntervalMsMin or > SyncIntervalMsMax)
+            throw Refusal($"--sync-interval-ms must be from {MirrorSession.SyncIntervalMsMin} to {SyncIntervalMsMax}.");
+        Pattern(request.Topics ?? "", "--topics");
+        Pattern(request.Groups ?? "", "--groups");
+        return old with
+        {
+            Source = request.Source ?? old.Source,
+            Topics = request.Topics ?? old.Topics,
+            Groups = request.Groups ?? old.Groups,
+            ThrottleBytesPerSecond = request.ThrottleBytesPerSecond ?? old.ThrottleBytesPerSecond,
+            ReplicationFactor = request.ReplicationFactor ?? old.ReplicationFactor,
+            SyncIntervalMs = request.SyncIntervalMs ?? old.SyncIntervalMs,
+        };
+    }
+
+    /// <summary>Returns the source's cluster ID.</summary>
+    private async Task<string> Check(Mirror mirror, bool checksTopics, CancellationToken cancellation)
+    {
+        using var source = new SourceCluster(mirror.Definition, host);
+        var cluster = source.Cluster;
+        var metadata = await FromSource(source.Metadata(null, cancellation), Unchanged).ConfigureAwait(false);
+        var broker = await FromSource(cluster.Any(cancellation), Unchanged).ConfigureAwait(false);
+        if (broker.VersionOf(SourceFetcher.ByName) < 0)
+            throw Refusal(
+                "The source does not support version 12 of Fetch, without which a truncation goes unnoticed. It needs Kafka 2.8 or later.");
+        if (checksTopics)
+        {
+            var problems = await new TopicSync(mirror, source, destination, host).Check(metadata, cancellation).ConfigureAwait(false);
+            var hint = metadata.ClusterId == host.ClusterId ? " The source has the cluster ID of the destination; check its address." : "";
+            RefuseAny(problems, $"Some topics cannot be mirrored. {Unchanged}{hint}");
+        }
+
+        if (mirror.Definition.CopiesAcls)
+        {
+            await FromSource(AclSync.Read(source.Admin, "source", cancellation), Unchanged).ConfigureAwait(false);
+            await AclSync.Read(destination.Admin, "destination", cancellation).ConfigureAwait(false);
+        }
+
+        if (mirror.Definition is { CopiesSchemas: true, IsPromoted: false })
+            await new SchemaSync(source, host).Plan(cancellation).ConfigureAwait(false);
+        return metadata.ClusterId ?? "";
+    }
+}

@@ -1,0 +1,113 @@
+using Ottla.Client;
+using Ottla.Client.Consuming;
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+using static Ottla.Mirroring.Commands.Refusals;
+
+namespace Ottla.Mirroring.Commands;
+
+/// <summary>
+/// One attempt to prove that a promotion loses nothing, which ends with the final sync. The mirror can continue after it.
+/// </summary>
+internal sealed class PromotionCheck(
+    Mirror mirror, TopicSelection selection, MirrorSession session, Destination destination, MirrorHost host)
+{
+    /// <summary>For this long, the source must not grow.</summary>
+    private const int QuietMs = 2_000;
+
+    /// <summary>After this long, the client gets a progress report and asks again.</summary>
+    private const int WaitMs = 5_000;
+
+    private const int PollMs = 250;
+    private const string Unchanged = "Nothing was promoted.";
+    private const string IfLost = $"{Unchanged} If the source is lost, use --force.";
+
+    private SourceCluster Source => session.Source;
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>Null if the topics can be promoted now. Otherwise, what the promotion waits for.</summary>
+    /// <exception cref="BrokerException">It is refused.</exception>
+    public async Task<string?> Run(CancellationToken cancellation)
+    {
+        if ((selection.IsWholeMirror && mirror.Definition.IsPaused) || selection.Filled().Exists(topic => topic.State.IsPaused))
+            throw Refusal($"The mirror is paused. Resume it first. {Unchanged}");
+        var metadata = await FromSource(Source.Metadata(null, cancellation), IfLost).ConfigureAwait(false);
+        var problems = await new TopicSync(mirror, Source, destination, host).Run(metadata, cancellation).ConfigureAwait(false);
+        RefuseAny(problems.Where(problem => selection.Matches(problem.Topic)), $"Some topics are not mirrored. {Unchanged}");
+        RefuseAny(selection.Filled().Where(topic => metadata.Topic(topic.Name) is null).Select(topic => topic.Name),
+            $"The source no longer has these topics, or hides them. Delete them here, or promote them with --force --topics. {Unchanged}");
+        var ends = await Ends(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
+        await host.Delay(QuietMs, cancellation).ConfigureAwait(false);
+        await RequireUnchanged(ends, cancellation).ConfigureAwait(false);
+        var stable = await Ends(IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
+        RefuseAny(stable.Where(end => end.Value < ends.GetValueOrDefault(end.Key)).Select(end => $"{end.Key}, from offset {end.Value}"),
+            $"The source has open transactions. Wait until they end or time out. {Unchanged}");
+
+        var checkpoint = await FromSource(session.Sync.Groups.Take(mirror, cancellation), IfLost).ConfigureAwait(false);
+        if (await AwaitCopy(checkpoint, cancellation).ConfigureAwait(false) is { } awaited) return awaited;
+        if (mirror.Definition.CopiesSchemas) await session.Sync.Schemas.Run(trustsLastRun: false, cancellation).ConfigureAwait(false);
+        if (mirror.Definition.CopiesAcls)
+            await AclSync.Run(mirror, checkpoint, Source.Admin, destination.Admin, cancellation).ConfigureAwait(false);
+        await CopyGroups(checkpoint, cancellation).ConfigureAwait(false);
+        await RequireUnchanged(ends, cancellation).ConfigureAwait(false);
+        return null;
+    }
+
+    private async Task<Dictionary<TopicPartition, long>> Ends(IsolationLevel isolation, CancellationToken cancellation)
+    {
+        var metadata = await FromSource(Source.Metadata(null, cancellation), IfLost).ConfigureAwait(false);
+        var topics = TopicSync.Wanted(mirror, metadata, host.View()).Where(topic => selection.Matches(topic.Name));
+        var reading = Source.Offsets(topics.SelectMany(TopicSync.PartitionsOf), SourceCluster.Latest, cancellation, isolation);
+        return await FromSource(reading, IfLost).ConfigureAwait(false);
+    }
+
+    private async Task RequireUnchanged(Dictionary<TopicPartition, long> before, CancellationToken cancellation)
+    {
+        var now = await Ends(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
+        RefuseAny(now.Except(before).Select(end => $"{end.Key}, from offset {before.GetValueOrDefault(end.Key)} to {end.Value}"),
+            $"The source is still growing. Stop its producers, and revoke their write access. {Unchanged}");
+    }
+
+    private async Task<string?> AwaitCopy(Checkpoint checkpoint, CancellationToken cancellation)
+    {
+        // Other topics matter only as the possible output of a group that reads the selected ones.
+        var needsAll = checkpoint.Groups.Any(ReadsSelection);
+        for (var deadline = Deadline.In(host.Time, WaitMs); ; await host.Delay(PollMs, cancellation).ConfigureAwait(false))
+        {
+            var reports = await destination.Reports(mirror.Name, cancellation).ConfigureAwait(false);
+            var partitions = checkpoint.Awaited(reports).FindAll(partition => needsAll || selection.Matches(partition.Topic));
+            if (partitions.Count == 0) return null;
+            var awaited = partitions.ConvertAll(partition => MirrorDescription.Reported(partition, reports));
+            var blocked = awaited.Where(status => status.State is MirrorState.Stopped or MirrorState.Paused);
+            RefuseAny(blocked.Select(status =>
+                $"{status.Topic}-{status.Partition}: {status.Reason ?? "It is paused, and may have a group's output."}"),
+                $"Some partitions are not being copied. {Unchanged}");
+            if (!deadline.Passed) continue;
+            var left = partitions.Zip(awaited, (partition, status) =>
+                Math.Max(checkpoint.Ends[partition] - (status.StableOffset ?? 0), 0)).Sum();
+            return $"{left} offsets in {partitions.Count} partition(s) are not copied yet, such as {partitions[0]}. "
+                + $"{awaited[0].Reason}".TrimEnd();
+        }
+    }
+
+    private bool ReadsSelection(GroupPosition group) => group.Offsets.Any(offset => selection.Matches(offset.Partition.Topic));
+
+    private async Task CopyGroups(Checkpoint checkpoint, CancellationToken cancellation)
+    {
+        session.Sync.DropCheckpoint();
+        var problems = await session.Sync.Groups.Publish(checkpoint, selection.Matches, cancellation).ConfigureAwait(false);
+        RefuseAny(problems.Where(problem => problem.Error != ErrorCode.None),
+            $"Some groups would be skipped. Stop their members, or leave the groups out with --alter --groups. {Unchanged}");
+        Warnings.AddRange(problems.Select(problem => problem.ToString()));
+        var listed = await FromSource(Source.Admin.Groups.List([], [], cancellation), IfLost).ConfigureAwait(false);
+        var active = await FromSource(GroupOffsetCopy.WithMembers(Source.Admin, cancellation), IfLost).ConfigureAwait(false);
+        foreach (var group in checkpoint.Groups.Where(group => active.Contains(group.Group) && ReadsSelection(group)))
+            Warnings.Add($"Group {group.Group} still has members at the source. What they commit from now on is not copied.");
+        foreach (var group in listed.Where(group => GroupOffsetCopy.IsShareGroup(group) && mirror.IncludesGroup(group.Id)))
+            Warnings.Add($"Share group {group.Id} is not copied. Set its start with ottla share-groups --reset-offsets.");
+    }
+}

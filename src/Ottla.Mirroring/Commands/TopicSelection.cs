@@ -1,0 +1,31 @@
+using Ottla.Configuration.Patterns;
+using Ottla.Mirroring.Model;
+
+namespace Ottla.Mirroring.Commands;
+
+/// <summary>The topics of a mirror that a command applies to. It always reads the current metadata.</summary>
+internal sealed class TopicSelection(MirrorRequest request, MirrorHost host)
+{
+    private readonly JavaPattern _pattern = Refusals.Pattern(request.Topics ?? MirrorDefinition.All, "--topics");
+
+    public string Name => request.Name!;
+
+    public string Pattern => request.Topics ?? MirrorDefinition.All;
+
+    public bool IsWholeMirror => Pattern == MirrorDefinition.All;
+
+    /// <summary>Null if the mirror was deleted and its topics remain.</summary>
+    public Mirror? Mirror => host.View().Mirrors.GetValueOrDefault(Name);
+
+    public bool Matches(string topic) => _pattern.Matches(topic);
+
+    public List<MirroredTopic> Topics() => [.. host.View().TopicsOf(Name).Where(topic => Matches(topic.Name))];
+
+    public List<MirroredTopic> Filled() => Mirror is { } mirror ? Topics().FindAll(mirror.Fills) : [];
+
+    /// <summary>A pattern with a typing error must not look like success.</summary>
+    public void RequireAny(List<MirroredTopic> topics)
+    {
+        if (topics.Count == 0 && !IsWholeMirror) throw Refusals.Refusal($"No topic that the mirror '{Name}' copies matches {Pattern}.");
+    }
+}

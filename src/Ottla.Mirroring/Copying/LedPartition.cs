@@ -1,0 +1,138 @@
+using Ottla.Client.Clusters;
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Copying;
+
+/// <summary>Where a partition is led at the source.</summary>
+internal sealed record SourceLeader(int Broker, LeaderEpoch Epoch, Uuid TopicId);
+
+/// <summary>A partition's place in a fetch request.</summary>
+internal sealed record FetchPosition(LedPartition Partition, SourceLeader Leader, Offset Offset, LeaderEpoch LastEpoch);
+
+/// <summary>Connects a <see cref="PartitionCopy"/> to its log. Any thread.</summary>
+/// <remarks>
+/// When the source's leader changes, two fetchers can have a response for it. One lock orders their appends, and a response for an earlier
+/// position is dropped. The state has a lock of its own, so that reading the status never waits for the disk.
+/// </remarks>
+internal sealed class LedPartition(TopicPartition name, MirroredTopic topic, IMirrorReplica replica, LogTail tail, MirrorHost host)
+{
+    private const int RetryMs = 250;
+
+    private readonly PartitionCopy _copy = new(
+        name, tail with { TimestampMs = Math.Min(tail.TimestampMs, host.NowMs) }, topic.State.SyncedMs);
+    private readonly Lock _appending = new();
+    private readonly Lock _gate = new();
+    private volatile MirroredTopic _topic = topic;
+    private volatile SourceLeader? _leader;
+    private Deadline? _retry;
+    private StopKind? _logged;
+
+    public TopicPartition Name => name;
+
+    public MirroredTopic Topic => _topic;
+
+    public bool IsLeader => replica.IsLeader;
+
+    public SourceLeader? Leader => _leader;
+
+    /// <summary>Requests list partitions in this order, so one with a large batch or remote records gets its turn.</summary>
+    public long ServedAt { get; private set; }
+
+    /// <summary>Waits for an append in progress, so a partition that reports a pause appends nothing more.</summary>
+    public void Apply(MirroredTopic current)
+    {
+        lock (_appending) _topic = current;
+        if (current.State.IsPaused) Wait("The source has not responded since the pause.");
+        if (current.State.Stops?.TryGetValue(name.Partition, out var stop) == true) Change(copy => copy.StopFor(stop));
+    }
+
+    public void Apply(ClusterMetadata source)
+    {
+        var found = source.Topics.GetValueOrDefault(name.Topic);
+        var error = found?.Error ?? ErrorCode.UnknownTopicOrPartition;
+        SourceLeader? leader = null;
+        if (error == ErrorCode.UnknownTopicOrPartition) Change(copy => copy.StopFor(StopKind.Deleted));
+        else if (error != ErrorCode.None) Wait($"The source returns {error.ProtocolName()} for the topic.");
+        else if (!_topic.IsCopyOf(found!.Id)) Change(copy => copy.StopFor(StopKind.Recreated));
+        else if (found.Partition(name.Partition) is { HasLeader: true } led) leader = new(led.Leader, led.LeaderEpoch, found.Id);
+        else Wait("The partition has no leader at the source.");
+        _leader = leader;
+    }
+
+    /// <summary>Nothing is fetched until the source's metadata are known again.</summary>
+    public void LoseSource(string reason)
+    {
+        _leader = null;
+        Wait(reason);
+    }
+
+    public void Wait(string reason) => Change(copy => copy.Wait(reason));
+
+    /// <summary>Null if nothing is to be fetched from that broker now.</summary>
+    public FetchPosition? PositionAt(int broker)
+    {
+        if (_leader is not { } leader || leader.Broker != broker || _topic.State.IsPaused) return null;
+        lock (_gate)
+            return _copy.IsStoppedForGood || _retry is { Passed: false } ? null : new(this, leader, _copy.Position, _copy.SourceEpoch);
+    }
+
+    public bool LacksRecords(in SourceResponse response)
+    {
+        lock (_gate) return response.Batches.LacksRecords || _copy.LacksTail(response);
+    }
+
+    /// <returns>Completes when the appended batches are replicated.</returns>
+    public Task Fetched(FetchPosition position, SourceResponse response, Offset sourceStart)
+    {
+        if (!response.Batches.Bytes.IsEmpty) ServedAt = host.Time.GetTimestamp();
+        return Step(position, copy => copy.Fetched(response, replica.LogStart, host.NowMs), response.Batches.LastEpoch, sourceStart);
+    }
+
+    public void OutOfRange(FetchPosition position, Offset start, Offset end) =>
+        _ = Step(position, copy => copy.OutOfRange(start, end, position.Leader.Epoch, _topic.State.Gaps ?? []), LeaderEpoch.None, start);
+
+    public PartitionStatus Status()
+    {
+        PartitionStatus status;
+        lock (_gate) status = _copy.Status(replica.HighWatermark, replica.LastStableOffset, _topic.State.IsPaused, host.NowMs);
+        return status with { TopicId = _topic.Id.ToString() };
+    }
+
+    private Task Step(FetchPosition position, Func<PartitionCopy, ImportChunk?> decide, LeaderEpoch sourceEpoch, Offset sourceStart)
+    {
+        lock (_appending)
+        {
+            if (position.Offset != _copy.Position || position.Leader != _leader || _topic.State.IsPaused) return Task.CompletedTask;
+            ImportChunk? chunk;
+            lock (_gate) chunk = decide(_copy);
+            Task<ErrorCode>? committed = null;
+            var result = chunk is null ? null : replica.Append(chunk, sourceEpoch, out committed);
+            var written = result is { Error: not ErrorCode.None } ? replica.ReadTail() : null;
+            var isCopying = Change(copy =>
+            {
+                if (result is not null) copy.Appended(result, sourceEpoch);
+                if (written is { } end) copy.MoveTo(end);
+            });
+
+            // A stopped partition keeps all its records.
+            if (isCopying && sourceStart > replica.LogStart) replica.MoveStart(sourceStart);
+            return committed ?? Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Returns whether the partition is copying afterwards.</summary>
+    private bool Change(Action<PartitionCopy> change)
+    {
+        lock (_gate)
+        {
+            change(_copy);
+            if (_copy.Stop != _logged && _copy.Stop is not null) MirrorLog.Stopped(host.Log, _topic.State.Mirror, name, _copy.Reason!);
+            _logged = _copy.Stop;
+            _retry = _copy.Reason is null ? null : Deadline.In(host.Time, _copy.Stop is null ? RetryMs : 4 * RetryMs);
+            return _copy.Reason is null;
+        }
+    }
+}

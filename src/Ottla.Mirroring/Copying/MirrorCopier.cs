@@ -1,0 +1,127 @@
+using Ottla.Client;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Copying;
+
+/// <summary>Copies the partitions of one mirror that this broker leads, with one fetcher for each of their leaders at the source.</summary>
+/// <remarks>One loop follows the destination's metadata and another the source's, so an unreachable source delays no pause.</remarks>
+internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost host)
+{
+    private const int CheckMs = 100;
+
+    /// <summary>Finds a new leader although the old one hangs, and a recreated topic where fetches carry no topic IDs.</summary>
+    private const int MetadataAgeMs = 3_000;
+
+    private const int MetadataRetryMs = 1_000;
+
+    private readonly Dictionary<int, Task> _fetchers = [];
+    private volatile LedPartition[] _partitions = [];
+    private volatile bool _needsMetadata;
+
+    public CopyThrottle Throttle { get; } = new(host.Time);
+
+    /// <summary>Any thread.</summary>
+    public List<PartitionStatus> Status() =>
+        [.. _partitions.Where(partition => partition.IsLeader).Select(partition => partition.Status())];
+
+    public async Task Run(CancellationToken cancellation)
+    {
+        await Task.WhenAll(host.Start(FollowDestination, cancellation), host.Start(FollowSource, cancellation)).ConfigureAwait(false);
+        await Task.WhenAll(_fetchers.Values).ConfigureAwait(false);
+    }
+
+    private async Task FollowDestination(CancellationToken cancellation)
+    {
+        for (MirrorView? applied = null; ; await host.Delay(CheckMs, cancellation).ConfigureAwait(false))
+        {
+            var view = host.View();
+            if (ReferenceEquals(view, applied) || view.Mirrors.GetValueOrDefault(name) is not { } mirror) continue;
+            try
+            {
+                if (Apply(view, mirror)) applied = view;
+            }
+            catch (TimeoutException slowPattern)
+            {
+                MirrorLog.Problem(host.Log, name, slowPattern.Message);
+                applied = view;
+            }
+        }
+    }
+
+    /// <summary>False if a log could not be read, and must be tried again.</summary>
+    private bool Apply(MirrorView view, Mirror mirror)
+    {
+        Throttle.BytesPerSecond = mirror.Definition.ThrottleBytesPerSecond;
+        var known = _partitions.Where(partition => partition.IsLeader).ToDictionary(partition => (partition.Topic.Id, partition.Name));
+        List<LedPartition> led = [];
+        var isComplete = true;
+        foreach (var topic in view.FilledBy(mirror).Where(topic => topic.State.Partitions > 0))
+        {
+            foreach (var partitionName in topic.Partitions)
+            {
+                if (!known.Remove((topic.Id, partitionName), out var partition)) isComplete &= TryLead(topic, partitionName, out partition);
+                if (partition is null) continue;
+                partition.Apply(topic);
+                led.Add(partition);
+            }
+        }
+
+        foreach (var removed in known.Values) removed.LoseSource("The partition has left the mirror.");
+        _partitions = [.. led];
+        _needsMetadata = true;
+        return isComplete;
+    }
+
+    private bool TryLead(MirroredTopic topic, TopicPartition partitionName, out LedPartition? partition)
+    {
+        partition = null;
+        if (host.Lead(topic, partitionName.Partition) is not { } replica) return true;
+        if (replica.ReadTail() is not { } tail) return false;
+        partition = new(partitionName, topic, replica, tail, host);
+        return true;
+    }
+
+    private async Task FollowSource(CancellationToken cancellation)
+    {
+        for (var due = Deadline.In(host.Time, 0); ; await host.Delay(CheckMs, cancellation).ConfigureAwait(false))
+        {
+            if (!_needsMetadata && !due.Passed) continue;
+            _needsMetadata = false;
+            var partitions = Array.FindAll(_partitions, partition => !partition.Topic.State.IsPaused);
+            if (partitions.Length > 0) await FindLeaders(partitions, cancellation).ConfigureAwait(false);
+            due = Deadline.In(host.Time, Array.Exists(partitions, partition => partition.Leader is null) ? MetadataRetryMs : MetadataAgeMs);
+        }
+    }
+
+    private async Task FindLeaders(LedPartition[] partitions, CancellationToken cancellation)
+    {
+        try
+        {
+            var metadata = await source.Metadata([.. partitions.Select(partition => partition.Name.Topic).Distinct()], cancellation)
+                .ConfigureAwait(false);
+            foreach (var partition in partitions) partition.Apply(metadata);
+        }
+        catch (BrokerException failure) when (failure.IsRetriable)
+        {
+            // One broker that hangs must not stop the fetches from the others.
+            foreach (var partition in partitions) partition.Wait($"Cannot reach the source: {failure.Message}");
+        }
+        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        {
+            foreach (var partition in partitions) partition.LoseSource($"Cannot use the source: {failure.Message}");
+        }
+
+        foreach (var (broker, fetcher) in _fetchers)
+        {
+            if (fetcher.IsCompleted) _fetchers.Remove(broker);
+        }
+
+        foreach (var broker in partitions.Select(partition => partition.Leader?.Broker).OfType<int>().Except([.. _fetchers.Keys]))
+        {
+            var fetcher = new SourceFetcher(broker, source, () => _partitions, Throttle, () => _needsMetadata = true, host);
+            _fetchers[broker] = host.Start(fetcher.Run, cancellation);
+        }
+    }
+}

@@ -1,0 +1,209 @@
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Copying;
+
+/// <summary>Decides what to append to one partition from what its source returns, and when to stop. It never orders a truncation.</summary>
+/// <remarks>
+/// A state machine without I/O, for one leader epoch at the destination. Its owner serializes the calls.
+/// It starts from the log's tail and the topic's state alone, so a new leader comes to the same decisions.
+/// </remarks>
+internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long syncedMs)
+{
+    /// <summary>Before Kafka 4.0, compaction can remove a log's last batches. One empty response does not prove that.</summary>
+    public const int EmptyResponsesForGap = 5;
+
+    /// <summary>Several times the wait of an idle fetch.</summary>
+    private const int ContactMsMax = 3_000;
+
+    private const string Remedy = "The copy was kept. Delete the topic here to copy it again, or promote it with --force.";
+
+    private long _syncedMs = syncedMs;
+    private long _replicatedSyncMs = syncedMs;
+    private (Offset End, long SyncedMs) _unreplicated;
+    private long _completeMs = Math.Max(syncedMs, tail.TimestampMs);
+    private (Offset End, long AtMs)? _target;
+    private long? _verifiedMs;
+    private Offset? _sourceEnd;
+    private int _emptyResponses;
+    private Gap? _gap;
+
+    /// <summary>The next offset to fetch.</summary>
+    public Offset Position { get; private set; } = tail.End;
+
+    /// <summary>The source's leader epoch before that offset. The source compares it with its log at each fetch.</summary>
+    public LeaderEpoch SourceEpoch { get; private set; } = tail.SourceEpoch;
+
+    public StopKind? Stop { get; private set; }
+
+    /// <summary>Why it is stopped or waiting; null while it copies.</summary>
+    public string? Reason { get; private set; } = "The first response from the source has not arrived yet.";
+
+    public bool IsStoppedForGood => IsPermanent(Stop);
+
+    /// <summary>The evidence for these can vanish from the source. Other stops end when their cause does.</summary>
+    public static bool IsPermanent(StopKind? stop) => stop is StopKind.Truncated or StopKind.Compacted;
+
+    /// <summary>Null if there is nothing to append. Otherwise, the result of the append goes to <see cref="Appended"/>.</summary>
+    public ImportChunk? Fetched(in SourceResponse response, Offset logStart, long nowMs)
+    {
+        if (IsStoppedForGood) return null;
+        if (response.DivergesAt is { } offset)
+        {
+            Truncated(offset);
+            return null;
+        }
+
+        // A log without records has none that a missed tombstone or marker would revive.
+        var isEmpty = logStart >= Position;
+        if (isEmpty) _syncedMs = Math.Max(_syncedMs, response.SentMs);
+        _sourceEnd = response.HighWatermark;
+        _emptyResponses = LacksTail(response) ? _emptyResponses + 1 : 0;
+        var skipsTail = _emptyResponses >= EmptyResponsesForGap && response.TombstoneRetentionMs is not null;
+        if ((response.Batches.LacksRecords || skipsTail) && !isEmpty && MayHaveMissedRemoval(response.TombstoneRetentionMs, nowMs))
+        {
+            StopFor(StopKind.Compacted);
+            return null;
+        }
+
+        _target ??= (response.HighWatermark, response.SentMs);
+        _verifiedMs = response.SentMs;
+        if (skipsTail) return new(partition, Position, default) { End = response.HighWatermark };
+        if (!response.Batches.Bytes.IsEmpty) return new(partition, Position, response.Batches.Bytes);
+        Continue();
+        return null;
+    }
+
+    /// <summary>Whether the source has offsets to copy and returned no batch for them.</summary>
+    public bool LacksTail(in SourceResponse response) =>
+        response.WasUnlimited && response.Batches.Bytes.IsEmpty && response.HighWatermark > Position;
+
+    /// <summary>The source refused the position, and has these offsets now. Returns a chunk that skips an accepted gap.</summary>
+    public ImportChunk? OutOfRange(Offset start, Offset end, LeaderEpoch leaderEpoch, IEnumerable<Gap> accepted)
+    {
+        if (IsStoppedForGood) return null;
+        if (leaderEpoch < SourceEpoch)
+        {
+            Wait($"The source's leader epoch is {leaderEpoch}, but records of epoch {SourceEpoch} were copied. If that lasts, "
+                + "the topic was recreated.");
+            return null;
+        }
+
+        _sourceEnd = end;
+        if (end < Position) Truncated(end);
+        else if (start <= Position) Wait($"The source refuses offset {Position}, although it has the offsets from {start} to {end}.");
+        else if (IsAccepted(start, accepted)) return new(partition, Position, default) { LostUpTo = start };
+        else StopAtGap(new(partition.Partition, Position.Value, start.Value));
+        return null;
+    }
+
+    public void Appended(ImportResult result, LeaderEpoch sourceEpoch)
+    {
+        if (result.Error == ErrorCode.None)
+        {
+            Invariant.That(result.Position.End >= Position);
+            if (result.Position.End > Position) SourceEpoch = sourceEpoch;
+            Position = result.Position.End;
+            Continue();
+        }
+        else if (result.Error.IsRetriable() || result.Error == ErrorCode.PolicyViolation)
+        {
+            Wait($"The destination cannot append: {result.Message ?? result.Error.ProtocolName()}");
+        }
+        else if (!IsStoppedForGood)
+        {
+            (Stop, Reason) = (StopKind.InvalidBatch, result.Message ?? result.Error.ProtocolName());
+        }
+    }
+
+    /// <summary>A failed append has written some of its batches.</summary>
+    public void MoveTo(LogTail end)
+    {
+        if (end.End > Position) (Position, SourceEpoch) = (end.End, end.SourceEpoch);
+    }
+
+    /// <summary>A retriable failure. It does not hide the reason for a stop.</summary>
+    public void Wait(string reason)
+    {
+        if (Stop is null) Reason = reason;
+    }
+
+    public void StopFor(StopKind kind)
+    {
+        if (IsStoppedForGood) return;
+        Stop = kind;
+        Reason = kind switch
+        {
+            StopKind.Recreated => $"The topic was deleted and created again at the source: it has another topic ID. {Remedy}",
+            StopKind.Deleted => "The topic no longer exists at the source. The copy was kept. Delete it, or promote it with --force.",
+            StopKind.Compacted => "The source has compacted records that were not copied within its delete.retention.ms, "
+                + $"so a tombstone or an abort marker may be missing after offset {Position}. {Remedy}",
+            _ => $"The source's log was truncated before offset {Position}, probably by an unclean leader election. {Remedy}",
+        };
+    }
+
+    public PartitionStatus Status(Offset highWatermark, Offset stable, bool isPaused, long nowMs)
+    {
+        NoteReplicated(highWatermark);
+        var keepsUp = Reason is null && Position >= _sourceEnd && nowMs - _verifiedMs <= ContactMsMax;
+        var running = Reason is null ? MirrorState.Copying : MirrorState.Waiting;
+        var state = Stop is not null ? MirrorState.Stopped : isPaused ? MirrorState.Paused : running;
+        return new(partition.Topic, partition.Partition, state)
+        {
+            EndOffset = highWatermark.Value,
+            StableOffset = stable.Value,
+            SourceEndOffset = _sourceEnd?.Value,
+            LagMs = keepsUp ? 0 : Math.Max(nowMs - _completeMs, 0),
+            VerifiedAgoMs = nowMs - _verifiedMs,
+            SyncedMs = _replicatedSyncMs,
+            Stop = Stop,
+            Gap = Stop == StopKind.Gap ? _gap : null,
+            Reason = state == MirrorState.Paused ? null : Reason,
+        };
+    }
+
+    /// <summary>The next leader may have only what is below the high watermark, so a later time must not be stored for it.</summary>
+    private void NoteReplicated(Offset highWatermark)
+    {
+        if (highWatermark < _unreplicated.End) return;
+        _replicatedSyncMs = Math.Max(_replicatedSyncMs, highWatermark >= Position ? _syncedMs : _unreplicated.SyncedMs);
+        _unreplicated = (Position, _syncedMs);
+        Invariant.That(_replicatedSyncMs <= _syncedMs);
+    }
+
+    /// <summary>
+    /// Whatever is not copied yet was written after the time of the last sync, and is kept for the retention from then on.
+    /// </summary>
+    private bool MayHaveMissedRemoval(long? retentionMs, long nowMs) => nowMs - _syncedMs >= retentionMs;
+
+    private bool IsAccepted(Offset sourceStart, IEnumerable<Gap> accepted) =>
+        accepted.Any(gap => gap.Partition == partition.Partition && gap.From <= Position.Value && gap.To >= sourceStart.Value);
+
+    private void StopAtGap(Gap gap)
+    {
+        Invariant.That(gap.To > gap.From);
+        (Stop, _gap) = (StopKind.Gap, gap);
+        Reason = $"The source deleted the offsets {gap.From} to {gap.To - 1} before they were copied. To continue without them, "
+            + "use --resume --force.";
+    }
+
+    private void Truncated(Offset offset)
+    {
+        Stop = StopKind.Truncated;
+        Reason =
+            $"The source's log was truncated to offset {Offset.Min(offset, Position)} or lower, probably by an unclean leader election, "
+            + $"after it was copied up to {Position}. {Remedy}";
+    }
+
+    private void Continue()
+    {
+        if (IsStoppedForGood) return;
+        (Stop, Reason) = (null, null);
+        if (Position >= _sourceEnd && _verifiedMs is { } verified) _target = (Position, verified);
+        if (_target is not { } target || Position < target.End) return;
+        _syncedMs = Math.Max(_syncedMs, target.AtMs);
+        _completeMs = target.AtMs;
+        _target = null;
+    }
+}

@@ -1,0 +1,45 @@
+using System.Globalization;
+using Ottla.Client;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+
+namespace Ottla.Mirroring.Copying;
+
+/// <summary>Finds how long the source keeps a topic's tombstones and markers. It belongs to one fetcher.</summary>
+/// <remarks>The copied configs do not suffice: the source's may have changed during the outage after which this matters.</remarks>
+internal sealed class TombstoneRetention(SourceCluster source, TimeProvider time)
+{
+    private const int CacheMs = 1_000;
+
+    private readonly Dictionary<string, long?> _ofSource = [];
+    private Deadline _expiry = Deadline.In(time, 0);
+
+    /// <summary>Null if the topic is not compacted.</summary>
+    public static long? Of(IReadOnlyDictionary<string, string> configs)
+    {
+        if (!configs.GetValueOrDefault("cleanup.policy", "").Contains("compact", StringComparison.Ordinal)) return null;
+        return long.TryParse(configs.GetValueOrDefault("delete.retention.ms"), CultureInfo.InvariantCulture, out var ms) ? ms : 0;
+    }
+
+    /// <summary>The lower of the source's value and the copied one.</summary>
+    /// <exception cref="BrokerException">The source's configs cannot be read.</exception>
+    public async Task<long?> Find(MirroredTopic topic, CancellationToken cancellation)
+    {
+        if (_expiry.Passed)
+        {
+            _ofSource.Clear();
+            _expiry = Deadline.In(time, CacheMs);
+        }
+
+        if (!_ofSource.TryGetValue(topic.Name, out var current))
+        {
+            var configs = (await TopicConfigCopy.Read(source.Admin, [topic.Name], cancellation).ConfigureAwait(false))[topic.Name];
+            BrokerException.ThrowIf(configs.Error, $"The source does not return the topic's configs: {configs.Error.ProtocolName()}.");
+            _ofSource[topic.Name] = current = Of(configs.Values);
+        }
+
+        return new[] { current, Of(topic.Configs) }.Min();
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text.Json;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring;
+
+/// <summary>Sends commands to the mirrors of a destination cluster. Thread-safe. Failures are <see cref="BrokerException"/>s.</summary>
+internal sealed class MirrorClient(AdminClient admin)
+{
+    /// <summary>Needs Alter on the cluster.</summary>
+    public static readonly ServiceEnvelope Commands = new("ottla.mirror.v0");
+
+    /// <summary>Needs Describe on the cluster, and carries only requests that change nothing.</summary>
+    public static readonly ServiceEnvelope Queries = new("ottla.mirror.describe.v0", right: "Describe");
+
+    private const int ClosedConnectionsMax = 3;
+
+    private Cluster Cluster => admin.Calls.Cluster;
+
+    public async Task<IReadOnlyList<MirrorStatus>> Describe(string? name, CancellationToken cancellation) =>
+        (await Send(new(MirrorAction.Describe, name), cancellation).ConfigureAwait(false)).Mirrors ?? [];
+
+    /// <summary>Finds the coordinator, and follows it when it changes.</summary>
+    public Task<MirrorResponse> Send(MirrorRequest request, CancellationToken cancellation)
+    {
+        var closed = 0;
+        return Cluster.Retry("mirror", Cluster.Options.ApiTimeoutMs, Attempt, cancellation);
+
+        async Task<MirrorResponse> Attempt(CancellationToken token)
+        {
+            var brokers = (await Cluster.Refresh([], autoCreate: false, token).ConfigureAwait(false)).Brokers;
+            if (brokers.Count == 0) throw new BrokerException(ErrorCode.CoordinatorNotAvailable, "No broker is active.");
+            var first = await Cluster.Node(brokers[brokers.Keys.Min()], Purpose.Data, token).ConfigureAwait(false);
+            try
+            {
+                var response = await Exchange(first, request, token).ConfigureAwait(false);
+                if (response.Coordinator is { } id && brokers.TryGetValue(id, out var named))
+                {
+                    var coordinator = await Cluster.Node(named, Purpose.Data, token).ConfigureAwait(false);
+                    response = await Exchange(coordinator, request, token).ConfigureAwait(false);
+                }
+
+                closed = 0;
+                BrokerException.ThrowIf((ErrorCode)response.Error, response.Message);
+                return response;
+            }
+            catch (BrokerException failure) when (ServiceEnvelope.WasClosed(failure))
+            {
+                if (++closed < ClosedConnectionsMax) throw;
+                throw new BrokerException(ErrorCode.UnsupportedVersion,
+                    $"The broker at {first.Address} runs Apache Kafka or an older Ottla, "
+                    + "which has no mirrors. Every broker of the destination must run this version of Ottla.");
+            }
+        }
+    }
+
+    /// <summary>The partitions of a mirror that one broker leads. It is not retried.</summary>
+    public async Task<IReadOnlyList<PartitionStatus>> Status(int broker, string name, CancellationToken cancellation)
+    {
+        if (!Cluster.Metadata.Brokers.ContainsKey(broker)) await Cluster.Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
+        var connection = await Cluster.Node(broker, Purpose.Data, cancellation).ConfigureAwait(false);
+        return (await Exchange(connection, new(MirrorAction.Status, name), cancellation).ConfigureAwait(false)).Partitions ?? [];
+    }
+
+    private async Task<MirrorResponse> Exchange(Connection broker, MirrorRequest request, CancellationToken cancellation)
+    {
+        var message = JsonSerializer.SerializeToUtf8Bytes(request, MirrorJson.Default.MirrorRequest);
+        var envelope = request.IsReadOnly ? Queries : Commands;
+        var response = await envelope.Send(broker, message, cancellation, Cluster.Options.ApiTimeoutMs).ConfigureAwait(false);
+        return MirrorJson.TryRead(response.Span, MirrorJson.Default.MirrorResponse)
+            ?? throw new BrokerException(ErrorCode.UnsupportedVersion, $"The response from {broker.Address} is invalid.");
+    }
+}

@@ -1,0 +1,87 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Client.Admin;
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Network;
+using Ottla.Protocol.Primitives;
+using Ottla.Schemas.Remote;
+using Ottla.Security.Settings;
+
+namespace Ottla.Mirroring;
+
+/// <summary>The end of a log, with the source's leader epoch and the timestamp of its last batch, or -1.</summary>
+internal readonly record struct LogTail(Offset End, LeaderEpoch SourceEpoch, long TimestampMs);
+
+/// <summary>A partition that this broker leads, for one leader epoch. Any thread.</summary>
+internal interface IMirrorReplica
+{
+    /// <summary>False once the epoch has ended.</summary>
+    bool IsLeader { get; }
+
+    Offset LogStart { get; }
+
+    Offset HighWatermark { get; }
+
+    Offset LastStableOffset { get; }
+
+    /// <summary>Reads the disk. Null if that fails.</summary>
+    LogTail? ReadTail();
+
+    /// <summary>Writes to the disk, and rewrites the chunk's memory.</summary>
+    ImportResult Append(ImportChunk chunk, LeaderEpoch sourceEpoch, out Task<ErrorCode> committed);
+
+    /// <summary>Moves the log start offset, at most to the high watermark.</summary>
+    void MoveStart(Offset start);
+}
+
+/// <summary>What mirrors need from their broker.</summary>
+internal sealed class MirrorHost
+{
+    /// <summary>Brokers accept offset commits with this client ID only for topics that a mirror still fills.</summary>
+    public const string ClientId = "ottla-mirror";
+
+    public required int Self { get; init; }
+
+    public required string ClusterId { get; init; }
+
+    /// <summary>Returns the same object until the metadata change.</summary>
+    public required Func<MirrorView> View { get; init; }
+
+    /// <summary>Null unless this broker leads that partition of the topic.</summary>
+    public required Func<MirroredTopic, int, IMirrorReplica?> Lead { get; init; }
+
+    /// <summary>A new client of this cluster, with the broker's own credentials.</summary>
+    public required Func<AdminClient> ConnectToDestination { get; init; }
+
+    public required Func<RegistryClient> Registry { get; init; }
+
+    public required Func<short> DefaultReplicationFactor { get; init; }
+
+    /// <summary>Without the broker's credentials.</summary>
+    public required NetworkPlatform Platform { get; init; }
+
+    public required SecurityEnvironment Security { get; init; }
+
+    /// <summary>Resolves the references in a value with the broker's config providers. Null if that fails.</summary>
+    public required Func<string, string?> Resolve { get; init; }
+
+    public required ILogger Log { get; init; }
+
+    public TimeProvider Time => Platform.Time;
+
+    public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public Task Delay(long ms, CancellationToken cancellation) => Task.Delay(TimeSpan.FromMilliseconds(ms), Time, cancellation);
+
+    /// <summary>Whatever another cluster returns must not end this broker. Only a violated invariant does.</summary>
+    public static bool IsReported(Exception failure) => failure is not (OperationCanceledException or InvariantException);
+
+    /// <summary>Runs a loop on the thread pool until it is cancelled. The task never fails.</summary>
+    public async Task Start(Func<CancellationToken, Task> loop, CancellationToken cancellation)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var running = loop(cancellation);
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (running.Exception is { } fault) Platform.Fault?.Invoke(fault.GetBaseException());
+    }
+}

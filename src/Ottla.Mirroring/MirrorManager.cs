@@ -1,0 +1,140 @@
+using Ottla.Client;
+using Ottla.Mirroring.Commands;
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring;
+
+/// <summary>The mirrors of one broker: it keeps a session for each, and serves requests. Thread-safe.</summary>
+/// <remarks>
+/// The leaders copy records. The active broker with the lowest ID coordinates: it copies all else, and runs the commands.
+/// </remarks>
+internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
+{
+    private readonly Destination _destination = new(host);
+    private readonly SemaphoreSlim _creating = new(1);
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<string, MirrorSession> _sessions = new(StringComparer.Ordinal);
+    private Task _ended = Task.CompletedTask;
+    private bool _isStopped;
+
+    public MirrorHost Host => host;
+
+    public IReadOnlyList<MirrorSession> Sessions
+    {
+        get
+        {
+            lock (_gate) return [.. _sessions.Values];
+        }
+    }
+
+    /// <summary>Starts and ends sessions after the definitions have changed. It does not block.</summary>
+    public void ApplyDefinitions()
+    {
+        lock (_gate)
+        {
+            var mirrors = _isStopped ? new Dictionary<string, Mirror>() : host.View().Mirrors;
+            foreach (var (name, session) in _sessions.ToList())
+            {
+                if (mirrors.GetValueOrDefault(name)?.Definition.HasSourceOf(session.Started.Definition) == true) continue;
+                _sessions.Remove(name);
+                _ended = Task.WhenAll(_ended, session.DisposeAsync().AsTask());
+            }
+
+            foreach (var mirror in mirrors.Values.Where(mirror => !_sessions.ContainsKey(mirror.Name)))
+                _sessions[mirror.Name] = new(mirror, _destination, host);
+        }
+    }
+
+    public async Task<MirrorResponse> Serve(MirrorRequest request, CancellationToken cancellation)
+    {
+        if (request.Action == MirrorAction.Status) return new() { Partitions = SessionOf(request.Name)?.Copier.Status() };
+        var coordinator = host.View().Coordinator;
+        if (coordinator != host.Self)
+            return MirrorResponse.Failed(ErrorCode.NotCoordinator,
+                "The coordinator of mirrors is changing.") with { Coordinator = coordinator };
+        try
+        {
+            if (request.Action == MirrorAction.Describe) return await Describe(request.Name, cancellation).ConfigureAwait(false);
+            var response = await Run(request, cancellation).ConfigureAwait(false);
+            if (!response.IsPending) MirrorLog.Changed(host.Log, request.Name!, response.Message);
+            return response;
+        }
+        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        {
+            var error = (failure as BrokerException)?.Code ?? ErrorCode.PolicyViolation;
+            var hint = error.IsDenial() ? " A mirror acts as the brokers' own principal, which must be in super.users." : "";
+            return MirrorResponse.Failed(error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable
+                : error, failure.Message + hint);
+        }
+    }
+
+    /// <summary>The caller has ended all requests.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        lock (_gate) _isStopped = true;
+        ApplyDefinitions();
+        await _ended.ConfigureAwait(false);
+        _destination.Dispose();
+    }
+
+    private MirrorSession? SessionOf(string? name)
+    {
+        ApplyDefinitions();
+        lock (_gate) return _sessions.GetValueOrDefault(name ?? "");
+    }
+
+    private Task<MirrorResponse> Run(MirrorRequest request, CancellationToken cancellation)
+    {
+        if (request.Action == MirrorAction.Create) return Create(request, cancellation);
+        var session = SessionOf(request.Name);
+        if (session is null && !host.View().TopicsOf(request.Name ?? "").Any()) throw Refusals.Unknown(request.Name);
+        var selection = new TopicSelection(request, host);
+        var control = new MirrorControl(selection, _destination, host);
+        return session is null ? Command() : session.Exclusively(Command, cancellation);
+
+        Task<MirrorResponse> Command() => request.Action switch
+        {
+            MirrorAction.Alter => new MirrorSetup(_destination, host).Alter(request, cancellation),
+            MirrorAction.Pause => control.Pause(cancellation),
+            MirrorAction.Resume => control.Resume(request.IsForced, cancellation),
+            MirrorAction.Delete => control.Delete(cancellation),
+            MirrorAction.Promote => new Promotion(selection, session, _destination, host).Run(request.IsForced, cancellation),
+            _ => throw Refusals.Refusal($"The action {request.Action} is unknown."),
+        };
+    }
+
+    private async Task<MirrorResponse> Create(MirrorRequest request, CancellationToken cancellation)
+    {
+        await _creating.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            await new MirrorSetup(_destination, host).Create(request, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _creating.Release();
+        }
+
+        var session = SessionOf(request.Name) ?? throw Refusals.Unknown(request.Name);
+        await session.Round(cancellation).ConfigureAwait(false);
+        var count = host.View().FilledBy(session.Started).Count();
+        List<string> warnings = [.. session.Sync.Problems];
+        if (count == 0)
+            warnings.Add("No topic matches yet. The pattern must match a whole name, and the source hides topics without Describe rights.");
+        return MirrorResponse.Done($"Created mirror {request.Name} with {count} topic(s).", warnings);
+    }
+
+    private async Task<MirrorResponse> Describe(string? wanted, CancellationToken cancellation)
+    {
+        var view = host.View();
+        var names = view.Mirrors.Keys.Union(view.Topics.Values.Select(topic => topic.State.Mirror));
+        var mirrors = await Task.WhenAll(names.Where(name => name == (wanted ?? name)).Order(StringComparer.Ordinal).Select(async name =>
+        {
+            var reports = await _destination.Reports(name, cancellation).ConfigureAwait(false);
+            return MirrorDescription.Of(name, view, reports, SessionOf(name)?.Sync);
+        })).ConfigureAwait(false);
+        return mirrors.Length > 0 || wanted is null ? new() { Mirrors = mirrors } : throw Refusals.Unknown(wanted);
+    }
+}

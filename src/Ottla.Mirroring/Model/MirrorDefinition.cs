@@ -1,0 +1,28 @@
+namespace Ottla.Mirroring.Model;
+
+/// <summary>What the operator has asked for. It is stored as JSON in a cluster-wide broker config whose value is never described.</summary>
+/// <param name="Source">The client properties, with references to config providers unresolved.</param>
+/// <param name="SourceClusterId">The cluster that responded when the mirror was created.</param>
+/// <param name="Topics">A pattern for whole topic names.</param>
+/// <param name="Excluded">Patterns of the topics that were promoted or removed from the mirror.</param>
+/// <param name="Groups">A pattern for whole group IDs.</param>
+/// <param name="ThrottleBytesPerSecond">For each destination broker; 0 for no limit.</param>
+/// <param name="ReplicationFactor">Of the topics that the mirror creates.</param>
+/// <param name="SyncIntervalMs">How often everything other than records is copied.</param>
+/// <param name="CopiesAcls">Whether ACLs follow.</param>
+/// <param name="CopiesSchemas">Whether the source's registry follows.</param>
+/// <param name="IsPaused">No topics are added. Each topic has a flag of its own for its records.</param>
+internal sealed record MirrorDefinition(
+    Dictionary<string, string> Source, string SourceClusterId, string Topics, string[] Excluded, string Groups = MirrorDefinition.All,
+    long ThrottleBytesPerSecond = 0, short ReplicationFactor = 1, int SyncIntervalMs = 5_000, bool CopiesAcls = false,
+    bool CopiesSchemas = false, bool IsPaused = false)
+{
+    public const string All = ".*";
+
+    internal bool IsPromoted => Excluded.Contains(All);
+
+    public MirrorDefinition Excluding(string pattern) => this with { Excluded = [.. Excluded.Union([pattern])] };
+
+    public bool HasSourceOf(MirrorDefinition other) =>
+        SourceClusterId == other.SourceClusterId && Source.Count == other.Source.Count && !Source.Except(other.Source).Any();
+}

@@ -1,0 +1,88 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Model;
+
+internal enum MirrorAction
+{
+    Describe,
+
+    /// <summary>The partitions that the receiving broker leads. Every other action runs on the coordinator.</summary>
+    Status,
+    Create,
+    Alter,
+    Pause,
+    Resume,
+    Promote,
+    Delete,
+}
+
+/// <summary>A command of `ottla mirror`. Null keeps a setting or its default. Every command can be repeated.</summary>
+internal sealed record MirrorRequest(MirrorAction Action, string? Name = null)
+{
+    public string? Topics { get; init; }
+
+    public string? Groups { get; init; }
+
+    public Dictionary<string, string>? Source { get; init; }
+
+    public long? ThrottleBytesPerSecond { get; init; }
+
+    public short? ReplicationFactor { get; init; }
+
+    public int? SyncIntervalMs { get; init; }
+
+    public bool CopiesAcls { get; init; }
+
+    public bool CopiesSchemas { get; init; }
+
+    public bool IsForced { get; init; }
+
+    internal bool IsReadOnly => Action is MirrorAction.Describe or MirrorAction.Status;
+}
+
+/// <summary>With a retriable error, the client sends the request again, to the coordinator if the response names one.</summary>
+internal sealed record MirrorResponse(short Error = 0, string? Message = null)
+{
+    public int? Coordinator { get; init; }
+
+    /// <summary>The command has to wait, for the reason in the message.</summary>
+    public bool IsPending { get; init; }
+
+    public IReadOnlyList<string>? Warnings { get; init; }
+
+    public IReadOnlyList<MirrorStatus>? Mirrors { get; init; }
+
+    public IReadOnlyList<PartitionStatus>? Partitions { get; init; }
+
+    public static MirrorResponse Failed(ErrorCode error, string message) => new((short)error, message);
+
+    public static MirrorResponse Done(string message, IEnumerable<string> warnings) => new(0, message) { Warnings = [.. warnings] };
+
+    public static MirrorResponse Pending(string reason) => new(0, reason) { IsPending = true };
+}
+
+/// <summary>The names of the properties are part of the stored format and of the protocol between brokers.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(MirrorDefinition))]
+[JsonSerializable(typeof(TopicState))]
+[JsonSerializable(typeof(MirrorRequest))]
+[JsonSerializable(typeof(MirrorResponse))]
+internal sealed partial class MirrorJson : JsonSerializerContext
+{
+    /// <summary>Null if the text is invalid. The parser's message is dropped, because it can quote a password.</summary>
+    public static T? TryRead<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type) where T : class
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, type);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

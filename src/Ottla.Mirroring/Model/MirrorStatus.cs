@@ -1,0 +1,82 @@
+namespace Ottla.Mirroring.Model;
+
+/// <summary>In the order in which they decide the state of a whole mirror.</summary>
+internal enum MirrorState
+{
+    /// <summary>It needs the operator.</summary>
+    Stopped,
+
+    /// <summary>A promotion has begun and must be repeated.</summary>
+    Promoting,
+
+    /// <summary>It retries by itself.</summary>
+    Waiting,
+    Copying,
+    Paused,
+
+    /// <summary>It was removed from the mirror without a promotion, and is still read-only.</summary>
+    Detached,
+    Promoted,
+}
+
+internal enum StopKind
+{
+    /// <summary>The source no longer has records that were copied.</summary>
+    Truncated,
+
+    /// <summary>Compaction may have removed a tombstone or a marker before it was copied.</summary>
+    Compacted,
+    Recreated,
+    Deleted,
+
+    /// <summary>The source's log starts after the copy's end.</summary>
+    Gap,
+    InvalidBatch,
+}
+
+/// <summary>One partition, as its leader reports it. A number is null if it is unknown.</summary>
+internal sealed record PartitionStatus(string Topic, int Partition, MirrorState State)
+{
+    /// <summary>The high watermark at the destination. After a promotion, the end of what was copied.</summary>
+    public long? EndOffset { get; init; }
+
+    public long? StableOffset { get; init; }
+
+    /// <summary>The source's high watermark at the last contact.</summary>
+    public long? SourceEndOffset { get; init; }
+
+    /// <summary>After a promotion, these are the offsets that only the source has.</summary>
+    public long? Lag => SourceEndOffset - EndOffset is { } lag ? Math.Max(lag, 0) : null;
+
+    /// <summary>How long ago the copy was last known to be complete; 0 while it keeps up.</summary>
+    public long? LagMs { get; init; }
+
+    /// <summary>How long ago a fetch was sent whose response showed that the source continues the copied log.</summary>
+    public long? VerifiedAgoMs { get; init; }
+
+    /// <summary>The leader's value for <see cref="TopicState.SyncedMs"/>, as far as the batches are replicated.</summary>
+    public long? SyncedMs { get; init; }
+
+    /// <summary>The topic's ID at the destination.</summary>
+    public string? TopicId { get; init; }
+
+    public StopKind? Stop { get; init; }
+
+    public Gap? Gap { get; init; }
+
+    public string? Reason { get; init; }
+}
+
+/// <summary>A mirror as `--describe` and the console show it. Of the source's properties, it has only the bootstrap servers.</summary>
+/// <param name="Name">The mirror's name.</param>
+/// <param name="State">The first state, in their order, that any partition has.</param>
+/// <param name="Source">Null for a deleted mirror whose topics remain.</param>
+/// <param name="Topics">The pattern.</param>
+/// <param name="Groups">The pattern.</param>
+/// <param name="ThrottleBytesPerSecond">0 for no limit.</param>
+/// <param name="GroupOffsetsAgeMs">The age of the source's group offsets that were last copied.</param>
+/// <param name="Problems">What concerns no single partition's state.</param>
+/// <param name="Partitions">By topic and number.</param>
+internal sealed record MirrorStatus(
+    string Name, MirrorState State, string? Source, string? Topics, string? Groups, long ThrottleBytesPerSecond, long? GroupOffsetsAgeMs,
+    IReadOnlyList<string> Problems, IReadOnlyList<PartitionStatus> Partitions);

@@ -1,0 +1,93 @@
+using System.Text;
+using System.Text.Json;
+using Ottla.Configuration.Changes;
+using Ottla.Configuration.Patterns;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Model;
+
+/// <summary>A topic of the destination that a mirror has created.</summary>
+internal sealed record MirroredTopic(
+    string Name, Uuid Id, int PartitionCount, IReadOnlyDictionary<string, string> Configs, TopicState State)
+{
+    public ImportState Import { get; } = ImportState.Of(Configs);
+
+    public long Version => ImportRules.VersionOf(Configs[ImportState.MirrorStateName]);
+
+    public IEnumerable<TopicPartition> Partitions =>
+        Enumerable.Range(0, State.Partitions > 0 ? Math.Min(State.Partitions, PartitionCount) : PartitionCount)
+            .Select(number => new TopicPartition(Name, number));
+
+    /// <summary>Null if the configs have no valid state of a mirror.</summary>
+    public static MirroredTopic? Of(string name, Uuid id, int partitions, IReadOnlyDictionary<string, string> configs)
+    {
+        if (configs.GetValueOrDefault(ImportState.MirrorStateName)?.Split(':', 2) is not [_, var json]) return null;
+        var state = MirrorJson.TryRead(Encoding.UTF8.GetBytes(json), MirrorJson.Default.TopicState);
+        return state is null ? null : new(name, id, partitions, configs, state);
+    }
+
+    public static string Format(long version, TopicState state) =>
+        $"{version}:{JsonSerializer.Serialize(state, MirrorJson.Default.TopicState)}";
+
+    /// <summary>A source that had no topic IDs when the copy began cannot be checked.</summary>
+    public bool IsCopyOf(Uuid sourceId) => State.SourceId == sourceId.ToString() || State.SourceId == Uuid.Zero.ToString();
+}
+
+/// <summary>A mirror's definition with its compiled patterns. Immutable.</summary>
+/// <exception cref="ArgumentException">A pattern is invalid.</exception>
+internal sealed class Mirror(string name, MirrorDefinition definition)
+{
+    private readonly JavaPattern _topics = new(definition.Topics);
+    private readonly JavaPattern _groups = new(definition.Groups);
+    private readonly JavaPattern[] _excluded = Array.ConvertAll(definition.Excluded, pattern => new JavaPattern(pattern));
+
+    public string Name => name;
+
+    public MirrorDefinition Definition => definition;
+
+    public string Text => JsonSerializer.Serialize(definition, MirrorJson.Default.MirrorDefinition);
+
+    public static string OwnerOf(string name) => ImportState.MirrorOwnerPrefix + name;
+
+    /// <summary>Null if the text is no valid definition.</summary>
+    public static Mirror? Of(string name, string text)
+    {
+        try
+        {
+            return MirrorJson.TryRead(Encoding.UTF8.GetBytes(text), MirrorJson.Default.MirrorDefinition) is { } read
+                ? new(name, read) : null;
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A cluster's own topics never match: the destination has them too.</summary>
+    public bool Includes(string topic) => !topic.StartsWith("__", StringComparison.Ordinal) && topic != "_schemas"
+        && _topics.Matches(topic) && !Array.Exists(_excluded, pattern => pattern.Matches(topic));
+
+    public bool IncludesGroup(string group) => _groups.Matches(group);
+
+    /// <summary>Whether this mirror is responsible for copying the topic, paused or not.</summary>
+    public bool Fills(MirroredTopic topic) => topic.Import.IsOpen && topic.Import.Mirror == name && Includes(topic.Name);
+}
+
+/// <summary>What the destination's metadata say about mirrors at one moment. Immutable.</summary>
+/// <param name="Mirrors">By name.</param>
+/// <param name="Topics">By name, promoted ones included.</param>
+/// <param name="Brokers">The active brokers, in ascending order.</param>
+/// <param name="HasTopic">Whether the destination has any topic of that name.</param>
+internal sealed record MirrorView(
+    IReadOnlyDictionary<string, Mirror> Mirrors, IReadOnlyDictionary<string, MirroredTopic> Topics, IReadOnlyList<int> Brokers,
+    Func<string, bool> HasTopic)
+{
+    /// <summary>Two brokers can briefly both believe that they are it, so what it writes is fenced by the receiver.</summary>
+    public int? Coordinator => Brokers.Count > 0 ? Brokers[0] : null;
+
+    public IEnumerable<MirroredTopic> TopicsOf(string mirror) =>
+        Topics.Values.Where(topic => topic.State.Mirror == mirror).OrderBy(topic => topic.Name, StringComparer.Ordinal);
+
+    public IEnumerable<MirroredTopic> FilledBy(Mirror mirror) => TopicsOf(mirror.Name).Where(mirror.Fills);
+}

@@ -1,0 +1,110 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Client.Consuming;
+using Ottla.Client.Settings;
+using Ottla.Configuration.Effective;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+using Ottla.Schemas.Remote;
+using Ottla.Security.Settings;
+
+namespace Ottla.Mirroring;
+
+/// <summary>One broker's connections to a mirror's source. Thread-safe. Failures are <see cref="BrokerException"/>s.</summary>
+/// <remarks>It is built on first use, so a key store or a secret that is missing is retried like an unreachable source.</remarks>
+internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host) : IDisposable
+{
+    public const long Earliest = -2, Latest = -1;
+
+    private const string RegistryUrlName = "schema.registry.url";
+
+    /// <summary>Every call is repeated in the next round, and a forced promotion waits for the current one.</summary>
+    private const int ApiTimeoutMsMax = 10_000;
+
+    /// <summary>Messages quote the values of other properties, so those must not come from a config provider.</summary>
+    private static readonly string[] _secretSuffixes =
+        ["password", "secret", ".jaas.config", ".key", ".token", ".user.info", ".certificates", ".certificate.chain"];
+
+    private readonly Lock _gate = new();
+    private AdminClient? _admin;
+
+    public AdminClient Admin
+    {
+        get
+        {
+            lock (_gate) return _admin ??= Build(Connect);
+        }
+    }
+
+    public Cluster Cluster => Admin.Calls.Cluster;
+
+    public RegistryClient Registry() => Build(properties =>
+    {
+        var url = properties.GetValueOrDefault(RegistryUrlName) ?? throw Invalid($"Copying schemas needs {RegistryUrlName}.");
+        return new RegistryClient(RegistryEndpoint.From(url, properties.GetValueOrDefault, host.Security), host.Platform);
+    });
+
+    /// <summary>Reads the metadata of some topics, or of all, and checks that they come from the same cluster as before.</summary>
+    public async Task<ClusterMetadata> Metadata(IReadOnlyCollection<string>? topics, CancellationToken cancellation)
+    {
+        var metadata = await Cluster.Retry(
+            "metadata", Cluster.Options.ApiTimeoutMs, token =>
+                Cluster.Refresh(topics, autoCreate: false, token), cancellation).ConfigureAwait(false);
+        if (definition.SourceClusterId == "" || definition.SourceClusterId == metadata.ClusterId) return metadata;
+        throw new BrokerException(ErrorCode.InconsistentClusterId,
+            $"The source's address belongs to cluster {metadata.ClusterId}, but the mirror was created for {definition.SourceClusterId}.");
+    }
+
+    /// <summary>The earliest or latest offsets of all these partitions.</summary>
+    public async Task<Dictionary<TopicPartition, long>> Offsets(
+        IEnumerable<TopicPartition> partitions, long which, CancellationToken cancellation,
+            IsolationLevel isolation = IsolationLevel.ReadUncommitted)
+    {
+        var found = await Admin.ListOffsets(partitions.ToDictionary(partition => partition, _ => which), isolation, cancellation)
+            .ConfigureAwait(false);
+        foreach (var (partition, offset) in found)
+            BrokerException.ThrowIf(offset.Error, $"The source does not return the offsets of {partition}: {offset.Error.ProtocolName()}.");
+        return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset.Value);
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _admin?.Dispose();
+    }
+
+    private static BrokerException Invalid(string why) => new(ErrorCode.InvalidConfig, $"The source's properties cannot be used. {why}");
+
+    private AdminClient Connect(Dictionary<string, string> properties)
+    {
+        properties.TryAdd("client.id", $"{MirrorHost.ClientId}-{host.Self}");
+        var options = ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = host.Security });
+        return new(options with { ApiTimeoutMs = Math.Min(options.ApiTimeoutMs, ApiTimeoutMsMax) }, host.Platform);
+    }
+
+    private T Build<T>(Func<Dictionary<string, string>, T> build)
+    {
+        try
+        {
+            return build(definition.Source.ToDictionary(property => property.Key, property =>
+                Resolved(property.Key, property.Value).Trim()));
+        }
+        catch (Exception invalid) when (invalid is SettingException or SecurityConfigException)
+        {
+            var hidden = definition.Source.FirstOrDefault(property =>
+                DynamicReferences.IsReference(property.Value) && invalid.Message.Contains(property.Key, StringComparison.Ordinal)).Key;
+            throw Invalid($"On broker {host.Self}: "
+                + (hidden is null ? invalid.Message : $"{hidden} is invalid with what its config provider returns."));
+        }
+    }
+
+    private string Resolved(string name, string value)
+    {
+        if (!DynamicReferences.IsReference(value)) return value;
+        if (!Array.Exists(_secretSuffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)))
+            throw Invalid($"{name} cannot refer to a config provider. Only passwords, keys, certificates and tokens can.");
+        return host.Resolve(value) is { } resolved && resolved != value ? resolved
+            : throw Invalid(
+            $"{name} has a reference that the config.providers in the properties file of broker {host.Self} do not resolve.");
+    }
+}

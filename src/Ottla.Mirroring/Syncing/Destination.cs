@@ -1,0 +1,146 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Configuration.Settings;
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Links;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Syncing;
+
+/// <summary>A topic's next state, or null to remove it, and the configs that change with it.</summary>
+internal sealed record TopicChange(MirroredTopic Topic, TopicState? State, params IReadOnlyList<ConfigChange> Configs);
+
+/// <summary>What the leaders have reported. A partition is missing if no active broker has claimed it.</summary>
+internal sealed record LeaderReports(long RequestedMs, IReadOnlyDictionary<TopicPartition, PartitionStatus> Partitions)
+{
+    /// <summary>A broker closed the connection, as Apache Kafka does.</summary>
+    public bool WasRefused { get; init; }
+}
+
+/// <summary>The coordinator's access to its own cluster. Thread-safe. Failures are <see cref="BrokerException"/>s.</summary>
+/// <remarks>
+/// A change returns when this broker's metadata show it. The controller accepts only the next version of a topic's state, and none after a
+/// promotion, so a coordinator with stale metadata changes no topic.
+/// </remarks>
+internal sealed class Destination(MirrorHost host) : IDisposable
+{
+    /// <summary>A topic takes up to 30 records, and the controller accepts 10,000 at once.</summary>
+    private const int TopicsPerRequest = 200;
+
+    private const int VisibleMs = 10_000;
+    private const int PollMs = 10;
+
+    private static readonly TimeSpan _statusTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Lock _gate = new();
+    private AdminClient? _admin;
+
+    public AdminClient Admin
+    {
+        get
+        {
+            lock (_gate) return _admin ??= host.ConnectToDestination();
+        }
+    }
+
+    public ImportClient Imports(string mirror) => new(Admin, Mirror.OwnerOf(mirror));
+
+    /// <summary>Stores a definition, or removes it.</summary>
+    public async Task Define(string name, MirrorDefinition? definition, CancellationToken cancellation)
+    {
+        var text = definition is null ? null : new Mirror(name, definition).Text;
+        if (text?.Length > short.MaxValue)
+        {
+            throw new BrokerException(ErrorCode.InvalidConfig,
+                $"The mirror's settings take {text.Length} characters; the limit is {short.MaxValue}. "
+                    + "Put certificates into files on the brokers.");
+        }
+
+        var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+        {
+            [new(ConfigResourceType.Broker, "")] = [Setting(ImportState.MirrorPrefix + name, text)],
+        };
+        (await Admin.AlterConfigs(changes, cancellation: cancellation).ConfigureAwait(false))[0].ThrowIfFailed();
+        await Until(view => view.Mirrors.GetValueOrDefault(name)?.Text == text, cancellation).ConfigureAwait(false);
+    }
+
+    public static ConfigChange Setting(string name, string? value) =>
+        new(name, value is null ? ConfigOperation.Delete : ConfigOperation.Set, value);
+
+    public async Task Change(IEnumerable<TopicChange> changes, CancellationToken cancellation)
+    {
+        foreach (var (topic, error, message) in await TryChange(changes, cancellation).ConfigureAwait(false))
+        {
+            // The state has changed meanwhile, so the command has to start again.
+            var code = error == ErrorCode.InvalidConfig ? ErrorCode.CoordinatorLoadInProgress : error;
+            BrokerException.ThrowIf(code, $"Topic {topic}: {message ?? error.ProtocolName()}");
+        }
+    }
+
+    /// <summary>Returns the changes that were refused.</summary>
+    public async Task<List<Result>> TryChange(IEnumerable<TopicChange> changes, CancellationToken cancellation)
+    {
+        List<Result> refused = [];
+        foreach (var some in changes.Chunk(TopicsPerRequest))
+        {
+            var request = some.ToDictionary(change => new ConfigResource(ConfigResourceType.Topic, change.Topic.Name), ConfigsOf);
+            var results = await Admin.AlterConfigs(request, cancellation: cancellation).ConfigureAwait(false);
+            refused.AddRange(results.Where(result => result.Error != ErrorCode.None));
+            var changed = some.Select(change => change.Topic).ExceptBy(refused.Select(result => result.Name), topic => topic.Name).ToList();
+            await Until(view => changed.TrueForAll(topic => view.Topics.GetValueOrDefault(topic.Name)?.Version != topic.Version),
+                cancellation).ConfigureAwait(false);
+        }
+
+        return refused;
+    }
+
+    public async Task Until(Func<MirrorView, bool> holds, CancellationToken cancellation)
+    {
+        for (var deadline = Deadline.In(host.Time, VisibleMs); !holds(host.View());)
+        {
+            if (deadline.Passed)
+                throw new BrokerException(ErrorCode.RequestTimedOut, $"The metadata of broker {host.Self} do not show a change yet.");
+            await host.Delay(PollMs, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    public async Task<LeaderReports> Reports(string mirror, CancellationToken cancellation)
+    {
+        var requestedMs = host.NowMs;
+        using var late = new CancellationTokenSource(_statusTimeout, host.Time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellation);
+        var calls = host.View().Brokers.Select(broker => new MirrorClient(Admin).Status(broker, mirror, ending.Token)).ToList();
+        await ((Task)Task.WhenAll(calls)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (calls.Exists(call => call.IsFaulted))
+        {
+            // A broker may have another address now.
+            await ((Task)Admin.DescribeCluster(ending.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        Dictionary<TopicPartition, PartitionStatus> partitions = [];
+        foreach (var call in calls.Where(call => call.IsCompletedSuccessfully))
+        {
+            // A broker can still report a deleted topic of the same name.
+            var topics = host.View().Topics;
+            var current = (await call.ConfigureAwait(false)).Where(status =>
+                status.TopicId == topics.GetValueOrDefault(status.Topic)?.Id.ToString());
+            foreach (var status in current) partitions[new(status.Topic, status.Partition)] = status;
+        }
+
+        var failures = calls.Select(call => call.Exception?.InnerException).OfType<BrokerException>();
+        return new(requestedMs, partitions) { WasRefused = failures.Any(ServiceEnvelope.WasClosed) };
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _admin?.Dispose();
+    }
+
+    private static IReadOnlyList<ConfigChange> ConfigsOf(TopicChange change) =>
+    [
+        Setting(ImportState.MirrorStateName, change.State is null ? null : MirroredTopic.Format(change.Topic.Version + 1, change.State)),
+        .. change.Configs,
+    ];
+}

@@ -1,0 +1,157 @@
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Configuration.Settings;
+using Ottla.Importing;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+using Ottla.Transfer;
+
+namespace Ottla.Mirroring.Syncing;
+
+/// <summary>Why a topic of the source is not mirrored as it should be.</summary>
+internal sealed record TopicProblem(string Topic, string Reason)
+{
+    public override string ToString() => $"Topic {Topic}: {Reason}";
+}
+
+/// <summary>
+/// One pass that makes a mirror's topics, partition counts and configs follow the source. It can be interrupted anywhere.
+/// </summary>
+/// <remarks>A problem with one topic does not delay the others.</remarks>
+internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination destination, MirrorHost host)
+{
+    /// <summary>The controller accepts 10,000 records at once: one for each partition, and up to 30 for a topic's configs.</summary>
+    private const int RecordsPerRequest = 5_000, RecordsPerTopic = 30;
+
+    private readonly List<TopicProblem> _problems = [];
+    private Dictionary<string, CopiedConfigs> _configs = [];
+
+    /// <summary>The source's topics that the mirror fills or is about to create.</summary>
+    public static List<TopicMetadata> Wanted(Mirror mirror, ClusterMetadata source, MirrorView view) =>
+    [
+        .. Matching(mirror, source).Where(topic =>
+        !view.HasTopic(topic.Name) || (view.Topics.TryGetValue(topic.Name, out var copy) && mirror.Fills(copy))),
+    ];
+
+    public static IEnumerable<TopicPartition> PartitionsOf(TopicMetadata topic) =>
+        topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Index));
+
+    /// <summary>Finds what would go wrong, and writes nothing.</summary>
+    public async Task<List<TopicProblem>> Check(ClusterMetadata metadata, CancellationToken cancellation)
+    {
+        await Create(await Read(metadata, cancellation).ConfigureAwait(false), validateOnly: true, cancellation).ConfigureAwait(false);
+        return _problems;
+    }
+
+    public async Task<List<TopicProblem>> Run(ClusterMetadata metadata, CancellationToken cancellation)
+    {
+        var wanted = await Read(metadata, cancellation).ConfigureAwait(false);
+        if (!mirror.Definition.IsPaused) await Create(wanted, validateOnly: false, cancellation).ConfigureAwait(false);
+        var copies = host.View().FilledBy(mirror).Where(copy => !copy.State.IsPaused);
+        var pairs = copies.Join(wanted, copy => copy.Name, topic => topic.Name, (copy, topic) => (Copy: copy, Source: topic));
+        List<TopicChange> changes = [];
+        foreach (var (copy, topic) in pairs.Where(pair => pair.Copy.IsCopyOf(pair.Source.Id)))
+        {
+            try
+            {
+                var state = await Extend(copy, topic, cancellation).ConfigureAwait(false);
+                var configs = ConfigChanges(copy);
+                if (state != copy.State || configs.Count > 0) changes.Add(new(copy, state, configs));
+            }
+            catch (BrokerException failure)
+            {
+                _problems.Add(new(copy.Name, failure.Message));
+
+                // Each further topic would wait for the same timeout.
+                if (failure.IsRetriable) break;
+            }
+        }
+
+        Note(await destination.TryChange(changes, cancellation).ConfigureAwait(false), "its configs cannot be copied");
+        return _problems;
+    }
+
+    private static IEnumerable<TopicMetadata> Matching(Mirror mirror, ClusterMetadata source) => source.Topics.Values
+        .Where(topic => topic is { IsInternal: false, Partitions.Count: > 0 } && mirror.Includes(topic.Name))
+        .OrderBy(topic => topic.Name, StringComparer.Ordinal);
+
+    /// <summary>Returns the wanted topics whose configs are known.</summary>
+    private async Task<List<TopicMetadata>> Read(ClusterMetadata metadata, CancellationToken cancellation)
+    {
+        var view = host.View();
+        foreach (var topic in Matching(mirror, metadata).Where(topic => view.HasTopic(topic.Name)))
+        {
+            if (view.Topics.GetValueOrDefault(topic.Name)?.State.Mirror != mirror.Name)
+                _problems.Add(new(topic.Name, "it already exists at the destination. Delete it there, or leave it out of the mirror."));
+        }
+
+        var wanted = Wanted(mirror, metadata, view);
+        _configs = await TopicConfigCopy.Read(source.Admin, wanted.Select(topic => topic.Name), cancellation).ConfigureAwait(false);
+        Note(_configs.Select(topic => new Result(topic.Key, topic.Value.Error, null)), "DescribeConfigs fails at the source");
+        return wanted.FindAll(topic => _configs.GetValueOrDefault(topic.Name)?.Error == ErrorCode.None);
+    }
+
+    private async Task Create(List<TopicMetadata> wanted, bool validateOnly, CancellationToken cancellation)
+    {
+        var missing = wanted.FindAll(topic => !host.View().HasTopic(topic.Name));
+        if (missing.Count == 0) return;
+        await destination.Imports(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
+        var atOnce = Math.Max(1, RecordsPerRequest / (missing.Max(topic => topic.Partitions.Count) + RecordsPerTopic));
+        foreach (var some in missing.Select(CopyOf).Chunk(atOnce))
+        {
+            var results = await destination.Admin.CreateTopics(some, validateOnly, cancellation).ConfigureAwait(false);
+            Note(results, "it cannot be created");
+            var created = results.Where(result => result.Error == ErrorCode.None && !validateOnly).Select(result => result.Name);
+            await destination.Until(view => created.All(view.HasTopic), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private NewTopic CopyOf(TopicMetadata topic)
+    {
+        var configs = _configs[topic.Name].Values.ToDictionary(config => config.Key, string? (config) => config.Value);
+        configs[ImportState.MirrorStateName] = MirroredTopic.Format(1, new(mirror.Name, topic.Id.ToString()));
+        return destination.Imports(mirror.Name).Importing(new(topic.Name)
+        {
+            Partitions = topic.Partitions.Count,
+            ReplicationFactor = mirror.Definition.ReplicationFactor,
+            Configs = configs,
+        });
+    }
+
+    /// <summary>A new topic starts where the source's logs do. Whatever the source deletes after that is a gap.</summary>
+    private async Task<TopicState> Extend(MirroredTopic copy, TopicMetadata topic, CancellationToken cancellation)
+    {
+        var (count, imports) = (topic.Partitions.Count, destination.Imports(mirror.Name));
+        if (count <= copy.State.Partitions) return copy.State;
+        if (count > copy.PartitionCount)
+        {
+            await imports.CheckBrokers(cancellation).ConfigureAwait(false);
+            (await destination.Admin.CreatePartitions(copy.Name, count, null, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+        }
+
+        if (copy.State.Partitions > 0) return copy.State with { Partitions = count };
+        var starts = await source.Offsets(PartitionsOf(topic), SourceCluster.Earliest, cancellation).ConfigureAwait(false);
+        var chunks = starts.Where(start => start.Value > 0).Select(start =>
+            new ImportChunk(start.Key, Offset.Zero, default) { Start = new(start.Value) });
+        await imports.Append([.. chunks], cancellation).ConfigureAwait(false);
+        return copy.State with { Partitions = count, SyncedMs = host.NowMs };
+    }
+
+    private List<ConfigChange> ConfigChanges(MirroredTopic copy)
+    {
+        var wanted = _configs[copy.Name].Values;
+        return
+        [
+            .. from name in wanted.Keys.Union(copy.Configs.Keys.Where(TopicConfigCopy.IsCopied))
+               let value = wanted.GetValueOrDefault(name)
+               where value != copy.Configs.GetValueOrDefault(name)
+               select Destination.Setting(name, value),
+        ];
+    }
+
+    private void Note(IEnumerable<Result> results, string what) => _problems.AddRange(
+        from result in results
+        where result.Error != ErrorCode.None
+        select new TopicProblem(result.Name, $"{what}: {result.Message ?? result.Error.ProtocolName()}"));
+}
