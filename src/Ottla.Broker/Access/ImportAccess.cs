@@ -1,6 +1,7 @@
 using Ottla.Broker.Net;
 using Ottla.Configuration.Settings;
 using Ottla.Importing;
+using Ottla.Mirroring;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
@@ -12,7 +13,12 @@ internal static class ImportAccess
 {
     /// <summary>The rule for an Envelope on a broker's listener.</summary>
     public static AccessRule OfEnvelope() => Rules.Whole<EnvelopeRequest>((request, context) =>
-        context.Check(ServiceEnvelope.Import.Carries(request) ? Operation.Alter : Operation.ClusterAction, ResourceType.Cluster));
+    {
+        var operation = ServiceEnvelope.Import.Carries(request) || MirrorClient.Commands.Carries(request) ? Operation.Alter
+            : MirrorClient.Queries.Carries(request) ? Operation.Describe
+            : Operation.ClusterAction;
+        return context.Check(operation, ResourceType.Cluster);
+    });
 
     /// <summary>Adds that condition to the result of another check, if one of the configs belongs to an import or a mirror.</summary>
     public static ErrorCode AndReserved(this ErrorCode error, IEnumerable<string> configs, RequestContext context) =>

@@ -1,5 +1,9 @@
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Net;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+using Ottla.Mirroring;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -10,10 +14,17 @@ namespace Ottla.Broker.Handlers;
 /// v5: no retention of its own. v6: leader epochs. v7: static members (KIP-345). v8: flexible. v9: members of the new protocol (KIP-848).
 /// v10: topics by id.
 /// </remarks>
-internal sealed class OffsetCommit(GroupCoordinator groups) : IHandler<OffsetCommitRequest, OffsetCommitResponse>
+internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cluster) : IHandler<OffsetCommitRequest, OffsetCommitResponse>
 {
     public static VersionRange Versions => new(2, 10);
 
-    public ValueTask<OffsetCommitResponse?> Handle(OffsetCommitRequest request, RequestContext context) =>
-        new(groups.CommitOffsets(request, context.ForCoordinators())!);
+    public ValueTask<OffsetCommitResponse?> Handle(OffsetCommitRequest request, RequestContext context)
+    {
+        // A mirror's delayed commit must not move a group back after the promotion.
+        if (context.ClientId == MirrorHost.ClientId && !request.Topics.TrueForAll(topic => IsImported(topic.Name)))
+            return new((OffsetCommitResponse?)ErrorAnswers.Of(request, context.ApiVersion, ErrorCode.PolicyViolation));
+        return new(groups.CommitOffsets(request, context.ForCoordinators())!);
+    }
+
+    private bool IsImported(string topic) => ImportState.Of(cluster.Image.Configs.Of(ConfigResource.Topic(topic))).IsOpen;
 }

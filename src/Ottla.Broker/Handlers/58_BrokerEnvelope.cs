@@ -1,15 +1,19 @@
 using Ottla.Broker.Importing;
 using Ottla.Broker.Net;
 using Ottla.Importing;
+using Ottla.Mirroring;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Registry;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>Envelope, key 58, version 0, on a broker's listener: an import, or a message from another broker's schema registry.</summary>
+/// <summary>
+/// Envelope, key 58, version 0, on a broker's listener: an import, a mirror's command, or a message from another broker's schema registry.
+/// </summary>
 /// <remarks>Kafka's brokers do not serve this key, so ApiVersions does not list it, and any other content closes the connection.</remarks>
-internal sealed class BrokerEnvelope(Func<RegistryService> registry, ImportService imports) : IHandler<EnvelopeRequest, EnvelopeResponse>
+internal sealed class BrokerEnvelope(
+    Func<RegistryService> registry, ImportService imports, MirrorService mirrors) : IHandler<EnvelopeRequest, EnvelopeResponse>
 {
     public static VersionRange Versions => new(0, 0);
 
@@ -17,6 +21,8 @@ internal sealed class BrokerEnvelope(Func<RegistryService> registry, ImportServi
     {
         if (ServiceEnvelope.Import.Carries(request))
             return new() { ResponseData = await imports.Serve(request.RequestData, context).ConfigureAwait(false) };
+        if (MirrorClient.Commands.Carries(request) || MirrorClient.Queries.Carries(request))
+            return new() { ResponseData = await mirrors.Serve(request, context).ConfigureAwait(false) };
         context.IsOfNode = true;
         return new() { ResponseData = await registry().ServePeer(request.RequestData, context.Ending).ConfigureAwait(false) };
     }

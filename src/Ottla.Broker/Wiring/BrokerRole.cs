@@ -34,20 +34,19 @@ internal sealed class BrokerRole
         var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
         Registry = Add(new RegistryFeature(node, Replication, groups, Topics));
         Add(new RecordsFeature(node, Replication, transactions.Gate, Registry));
+        Add(new ImportFeature(node, Replication, Registry));
         Add(new ShareFeature(node, Replication, groups, Topics));
         Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
         // last: it reports to the controller that an image is applied
         Add(new ClusterFeature(node, link));
 
-        // these APIs span features
+        // these two APIs span features
         var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry);
         Endpoints = AccessRules.Guard(AuditedEndpoint.Wrap(
         [
             .. _features.SelectMany(feature => feature.Endpoints()),
             Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
-            Serve.With<EnvelopeRequest, EnvelopeResponse, BrokerEnvelope>(
-                new(Registry.Service, new(Replication.Finder, Replication.StoreLogStarts, node.Host.Time))),
             Serve.With<FindCoordinatorRequest, FindCoordinatorResponse, FindCoordinator>(
                 new(node.Cluster, groups.Coordinator, transactions.Coordinator, Topics.Creation)),
         ], node.Security.Audit, node.Cluster, node.Host.Time), node.Security.Authorizer is not null, atController: false);

@@ -1,5 +1,6 @@
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Definitions;
+using Ottla.Configuration.Settings;
 
 namespace Ottla.Configuration.Effective;
 
@@ -40,7 +41,8 @@ public sealed partial class EffectiveConfig
 
     public IReadOnlyList<ConfigEntry> DescribeTopic(
         IReadOnlyDictionary<string, string> ofTopic, IReadOnlyCollection<string>? names = null) =>
-        DescribeAll(NamesOf(TopicConfigs.Catalog, ofTopic), names, name =>
+        DescribeAll(NamesOf(TopicConfigs.Catalog, ofTopic).Where(name => names is not null || name != ImportState.MirrorStateName),
+            names, name =>
         {
             var synonyms = new List<ConfigSynonym>();
             var value = TopicValueOf(name, ofTopic).ToText();

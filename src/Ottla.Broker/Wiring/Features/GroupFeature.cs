@@ -45,7 +45,7 @@ internal sealed class GroupFeature : BrokerFeature
 
     public override IEnumerable<Endpoint> Endpoints() =>
     [
-        Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(new(Coordinator)),
+        Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(new(Coordinator, _node.Cluster)),
         Serve.With<OffsetFetchRequest, OffsetFetchResponse, OffsetFetch>(new(Coordinator)),
         Serve.With<JoinGroupRequest, JoinGroupResponse, JoinGroup>(new(Coordinator)),
         Serve.With<HeartbeatRequest, HeartbeatResponse, Heartbeat>(new(Coordinator)),

@@ -1,0 +1,55 @@
+using System.Text.Json;
+using Ottla.Broker.Audit;
+using Ottla.Broker.Net;
+using Ottla.Configuration.Definitions;
+using Ottla.Mirroring;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Security;
+
+namespace Ottla.Broker.Importing;
+
+/// <summary>Serves a <see cref="MirrorClient"/>, and writes an audit line for each command. Any thread.</summary>
+internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit)
+{
+    /// <summary>Well above the largest definition that can be stored.</summary>
+    private const int RequestBytesMax = 1 << 20;
+
+    public async Task<byte[]> Serve(EnvelopeRequest envelope, RequestContext context)
+    {
+        // Commands load key stores and match patterns, which must not happen on a polling thread.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var response = envelope.RequestData.Length > RequestBytesMax
+            ? MirrorResponse.Failed(ErrorCode.InvalidRequest, $"The request has more than {RequestBytesMax} bytes.")
+            : await Run(Parse(envelope), context).ConfigureAwait(false);
+        return JsonSerializer.SerializeToUtf8Bytes(response, MirrorJson.Default.MirrorResponse);
+    }
+
+    private static MirrorRequest Parse(EnvelopeRequest envelope)
+    {
+        var request = MirrorJson.TryRead(envelope.RequestData.Span, MirrorJson.Default.MirrorRequest);
+        var isInRightEnvelope = request?.IsReadOnly == MirrorClient.Queries.Carries(envelope);
+        return isInRightEnvelope ? request! : throw new MalformedMessageException("an invalid request for a mirror");
+    }
+
+    private async Task<MirrorResponse> Run(MirrorRequest request, RequestContext context)
+    {
+        if (audit is null || request.IsReadOnly) return await manager().Serve(request, context.Ending).ConfigureAwait(false);
+        var source = context.ForAudit();
+        var outcome = AuditEvent.Unknown;
+        try
+        {
+            var response = await manager().Serve(request, context.Ending).ConfigureAwait(false);
+            if (!response.IsPending) outcome = response.Error == 0 ? AuditEvent.Success : ((ErrorCode)response.Error).ProtocolName();
+            return response;
+        }
+        finally
+        {
+            var detail = $"topics={Quote.Of(request.Topics ?? MirrorDefinition.All)}{(request.IsForced ? ", forced" : "")}";
+            audit.Write(
+                new(AuditKind.Change, source, $"{request.Action}Mirror", $"Mirror:{Quote.Of(request.Name ?? "")}", outcome, detail));
+        }
+    }
+}

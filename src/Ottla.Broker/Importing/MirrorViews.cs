@@ -1,0 +1,58 @@
+using Ottla.Broker.Cluster;
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+using Ottla.Mirroring.Model;
+
+namespace Ottla.Broker.Importing;
+
+/// <summary>Reads the mirrors from the metadata image, on demand. It parses only the configs that have changed. Thread-safe.</summary>
+internal sealed class MirrorViews(PublishedMetadata cluster)
+{
+    private readonly Lock _gate = new();
+    private MetadataImage? _image;
+    private MirrorView? _view;
+
+    public static bool HasMirrors(MetadataImage image) => image.Configs.Of(ConfigResource.DefaultBroker).Keys.Any(IsDefinition);
+
+    public MirrorView Current()
+    {
+        lock (_gate)
+        {
+            var image = cluster.Image;
+            var isSame = ReferenceEquals(image.Configs, _image?.Configs) && ReferenceEquals(image.Topics, _image?.Topics)
+                && ReferenceEquals(image.Cluster, _image?.Cluster);
+            if (isSame) return _view!;
+            int[] active = [.. image.Cluster.Brokers.Values.Where(broker => broker.IsActive).Select(broker => broker.Id.Value).Order()];
+            _view = new(MirrorsOf(image), TopicsOf(image), active, name => image.Topics.Find(name) is not null);
+            _image = image;
+            return _view;
+        }
+    }
+
+    private static bool IsDefinition(string config) => config.StartsWith(ImportState.MirrorPrefix, StringComparison.Ordinal);
+
+    private IReadOnlyDictionary<string, Mirror> MirrorsOf(MetadataImage image)
+    {
+        var configs = image.Configs.Of(ConfigResource.DefaultBroker);
+        if (ReferenceEquals(configs, _image?.Configs.Of(ConfigResource.DefaultBroker))) return _view!.Mirrors;
+        return configs.Where(config => IsDefinition(config.Key))
+            .Select(config => Mirror.Of(config.Key[ImportState.MirrorPrefix.Length..], config.Value))
+            .OfType<Mirror>().ToDictionary(mirror => mirror.Name);
+    }
+
+    private Dictionary<string, MirroredTopic> TopicsOf(MetadataImage image)
+    {
+        Dictionary<string, MirroredTopic> topics = [];
+        foreach (var (resource, configs) in image.Configs.ByResource)
+        {
+            if (resource.Type != ConfigResourceType.Topic || image.Topics.Find(resource.Name) is not { } topic) continue;
+            var mirrored = _view?.Topics.GetValueOrDefault(topic.Name);
+            if (!ReferenceEquals(mirrored?.Configs, configs) || mirrored.Id != topic.Id || mirrored.PartitionCount != topic.PartitionCount)
+                mirrored = MirroredTopic.Of(topic.Name, topic.Id, topic.PartitionCount, configs);
+            if (mirrored is not null) topics[topic.Name] = mirrored;
+        }
+
+        return topics;
+    }
+}

@@ -1,0 +1,96 @@
+using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Handlers;
+using Ottla.Broker.Importing;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Metrics.Sources;
+using Ottla.Broker.Net;
+using Ottla.Client;
+using Ottla.Metadata.Image;
+using Ottla.Mirroring;
+using Ottla.Mirroring.Model;
+using Ottla.Network;
+using Ottla.Protocol.Messages;
+using AdminClient = Ottla.Client.Admin.AdminClient;
+
+namespace Ottla.Broker.Wiring.Features;
+
+/// <summary>Imports and mirrors. Until the cluster has a mirror, or a client asks for them, it is one endpoint.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "What it owns is disposed by the shutdown steps of BrokerFeature.")]
+internal sealed class ImportFeature(NodeParts node, ReplicationFeature replication, RegistryFeature registry) : BrokerFeature
+{
+    /// <summary>Longer than a failover by session timeout.</summary>
+    private const int ApiTimeoutMs = 20_000;
+
+    /// <summary>`default.replication.factor` is 1 unless it is set, which nobody wants for a migration.</summary>
+    private const int UsualReplicationFactor = 3;
+
+    private readonly Lock _gate = new();
+    private volatile MirrorManager? _mirrors;
+    private bool _isStopped;
+
+    public override IEnumerable<Endpoint> Endpoints() =>
+    [
+        Serve.With<EnvelopeRequest, EnvelopeResponse, BrokerEnvelope>(
+            new(registry.Service, new(replication.Finder, replication.StoreLogStarts, node.Host.Time), new(Mirrors, node.Security.Audit))),
+    ];
+
+    public override IEnumerable<IMetricSource> MetricSources() =>
+        [new MirrorMetrics(() => _mirrors, node.Settings.Node.Metrics.PartitionsMax)];
+
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        if (!delta.ChangedConfigs.Contains(ConfigResource.DefaultBroker)) return;
+        lock (_gate)
+        {
+            if (!_isStopped && (_mirrors is not null || MirrorViews.HasMirrors(image))) Mirrors().ApplyDefinitions();
+        }
+    }
+
+    public override Task StopWork()
+    {
+        lock (_gate) _isStopped = true;
+        return _mirrors?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    }
+
+    private MirrorManager Mirrors()
+    {
+        lock (_gate)
+        {
+            var platform = node.Security.ToBrokers with { Security = null };
+            return _mirrors ??= new(new()
+            {
+                Self = node.Settings.NodeId.Value,
+                ClusterId = node.Cluster.ClusterId,
+                View = new MirrorViews(node.Cluster).Current,
+                Lead = Lead,
+                ConnectToDestination = Connect,
+                Registry = () => new(new(new Uri("http://localhost")), platform) { InProcess = registry.Service().ServeBroker },
+                DefaultReplicationFactor = DefaultReplicationFactor,
+                Platform = platform,
+                Security = new(node.Host.Files, node.Host.Time) { SystemProperties = node.Host.SystemProperties },
+                Resolve = text => node.Settings.Config.Static.Providers?.TryResolve(text),
+                Log = node.Logger("Mirror"),
+            });
+        }
+    }
+
+    private MirrorReplica? Lead(MirroredTopic topic, int number) =>
+        replication.Partitions.Find(topic.Id)?.Find(number) is { IsLeader: true } partition
+            ? new(partition, topic.Import.Owner!, node.Host.Time) : null;
+
+    private short DefaultReplicationFactor() => (short)Math.Max(
+        node.Dynamic.Current.Topics.DefaultReplicationFactor, Math.Min(UsualReplicationFactor, node.Cluster.Image.Cluster.Brokers.Count));
+
+    private AdminClient Connect()
+    {
+        var brokers = node.Cluster.Brokers(node.Settings.Node.InterBrokerListenerName, includeFenced: true);
+        var options = new ClientOptions
+        {
+            BootstrapServers = [.. brokers.Select(broker => new NodeAddress(broker.Endpoint.Host, broker.Endpoint.Port))],
+            ClientId = MirrorHost.ClientId,
+            ApiTimeoutMs = ApiTimeoutMs,
+            RequestTimeoutMs = ApiTimeoutMs / 2,
+        };
+        return new(options, node.Security.ToBrokers);
+    }
+}

@@ -1,0 +1,27 @@
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+
+namespace Ottla.Log.Reading;
+
+/// <summary>Finds the header of a log's last batch, also below the log start offset. The caller must hold the writer lock.</summary>
+internal static class LastBatch
+{
+    /// <summary>Null if no segment has a batch.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public static BatchHeader? Of(LogState log)
+    {
+        if (Array.FindLast(log.Segments, segment => segment.Bytes > 0) is not { } last) return null;
+
+        // A damaged index can point into a batch.
+        return From(last, last.Indexes().Offsets.Last()?.Position ?? 0) ?? From(last, 0);
+    }
+
+    private static BatchHeader? From(Segment segment, int position)
+    {
+        using var lease = segment.Acquire();
+        var walk = new HeaderWalk(lease.File, position, segment.Bytes, stackalloc byte[HeaderWalk.BufferBytes]);
+        BatchHeader? last = null;
+        while (walk.Next()) last = walk.Header;
+        return walk.End == BatchesEnd.Whole ? last : null;
+    }
+}
