@@ -72,6 +72,7 @@ public static class Verbs
             new("broker-api-versions", "print the API versions that brokers support", static () => new BrokerApiVersions()),
             new("metadata-quorum", "describe the metadata quorum, add and remove controllers", static () => new MetadataQuorum()),
             new("leader-election", "run a preferred or unclean leader election", static () => new LeaderElection()),
+            new("mirror", "copy another cluster with the same offsets", static () => new Tools.Mirrors.MirrorTool(), IsOurs: true),
             new("rebalance", "even out replicas, leaders and bytes, or drain a broker", static () => new RebalanceTool(), IsOurs: true),
             new("reassign-partitions", "start, verify and cancel partition reassignments", static () => new ReassignPartitions()),
             new("log-dirs", "print the replicas in each log directory", static () => new LogDirs()),

@@ -128,6 +128,12 @@ internal static class Examples
             ("rebuild what is missing", $"remote-metadata {Node} --config server.properties --rebuild"),
         ],
         LeaderElection => [("move leadership back to the preferred replicas", $"leader-election {Node} --election-type preferred --all-topic-partitions")],
+        Mirrors.MirrorTool =>
+        [
+            ("copy topics from another cluster", $"mirror {Node} --create --name old --source source.properties --topics 'orders.*'"),
+            ("show the state and the lag", $"mirror {Node} --describe"),
+            ("make the topics writable", $"mirror {Node} --promote --name old"),
+        ],
         Rebalancing.RebalanceTool =>
         [
             ("show the skew and the plan", $"rebalance {Node}"),

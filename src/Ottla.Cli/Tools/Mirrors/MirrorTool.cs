@@ -1,0 +1,141 @@
+using Ottla.Cli.Formatters;
+using Ottla.Cli.Options;
+using Ottla.Client.Admin;
+using Ottla.Client.Settings;
+using Ottla.Mirroring;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Links;
+
+namespace Ottla.Cli.Tools.Mirrors;
+
+/// <summary>`ottla mirror`: sends one command to the destination cluster, whose brokers do the work.</summary>
+internal sealed class MirrorTool : OptionTool
+{
+    private readonly Dictionary<Option, MirrorAction> _actions = [];
+    private readonly Option _server;
+    private readonly Option _config;
+    private readonly Option _name;
+    private readonly Option _source;
+    private readonly Option _topics;
+    private readonly Option _groups;
+    private readonly Option _acls;
+    private readonly Option _schemas;
+    private readonly Option _throttle;
+    private readonly Option _replicas;
+    private readonly Option _interval;
+    private readonly Option _force;
+    private readonly Option _timeout;
+
+    public MirrorTool()
+    {
+        _server = Parser.Value("bootstrap-server", "String: host:port", "The brokers of the destination, as HOST:PORT,...", required: true);
+        _config = Parser.Value("command-config", "String: config file", "Properties file for the connection to the destination.");
+        AddAction(MirrorAction.Create, "Create a mirror. It needs --name, --source and --topics.");
+        AddAction(MirrorAction.Describe, "Show the state and the lag of each partition, and the reason for any stop.");
+        AddAction(MirrorAction.Alter, "Change a mirror's source properties, patterns, throttle, replication factor or sync interval.");
+        AddAction(MirrorAction.Pause, "Stop copying until --resume.");
+        AddAction(MirrorAction.Resume, "Continue copying.");
+        AddAction(MirrorAction.Promote, "Wait until everything is copied, take the final group offsets, and make the topics writable.");
+        AddAction(MirrorAction.Delete, "Delete a mirror, or remove topics from it. No topic is deleted or made writable.");
+        _name = Parser.Value("name", "String: name", "The mirror.");
+        _source = Parser.Value("source", "String: config file",
+            "Client properties for the source. Paths in it refer to files on the destination's brokers.");
+        _topics = Parser.Value("topics", "String: regex", "The topics to mirror, or those to pause, resume, promote or remove.");
+        _groups = Parser.Value("groups", "String: regex", "The groups whose offsets are copied; all by default.");
+        _acls = Parser.Flag("acls", "Also copy the ACLs of those topics and groups, and of transactional IDs.");
+        _schemas = Parser.Flag("schemas",
+            "Also copy the schemas, with their IDs, from the schema.registry.url in the source's properties.");
+        _throttle = Parser.Value("throttle", "Long: bytes per second", "The limit for each broker's copying; 0, the default, for none.");
+        _replicas = Parser.Value("replication-factor", "Integer: replicas",
+            "For new topics. By default 3, or the number of brokers if that is lower.");
+        _interval = Parser.Value("sync-interval-ms", "Integer: ms",
+            "How often topics, configs and group offsets are copied; 5000 by default.");
+        _force = Parser.Flag("force",
+            "With --promote: do without the source, and abort open transactions. With --resume: skip records that the source has deleted.");
+        _timeout = Parser.Value("timeout-ms", "Integer: ms", "How long --promote waits for the copy.", "600000");
+        AddOutput();
+    }
+
+    protected override string Purpose =>
+        "Copies topics and group offsets from another Kafka cluster with the same offsets, for migration and disaster recovery.";
+
+    protected override bool IsOurs => true;
+
+    protected override async Task<int> Run(ParsedOptions options, CliContext context)
+    {
+        var request = RequestOf(options, context);
+        var deadline = Deadline.In(context.Time, options.Int(_timeout)!.Value);
+        using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context);
+        await admin.DescribeCluster(context.Cancelled);
+
+        // A command takes seconds, which the usual client would report as a broker that does not respond.
+        using var patient = new AdminClient(admin.Calls.Options with { Waiting = null }, Clients.Platform(context));
+        var client = new MirrorClient(patient);
+        var response = await client.Send(request, context.Cancelled);
+        for (; response.IsPending; response = await client.Send(request, context.Cancelled))
+        {
+            if (deadline.Passed) throw new ToolException($"Timed out: {response.Message} Nothing was promoted, and the mirror continues.");
+            context.Notify($"ottla: {response.Message}");
+        }
+
+        if (response.Mirrors is { } mirrors) MirrorReport.Write(mirrors, context);
+        else context.Out.WriteLine(response.Message);
+        foreach (var warning in response.Warnings ?? []) context.Out.WriteLine($"Warning: {warning}");
+        return 0;
+    }
+
+    private static Dictionary<string, string> ReadSource(string path, CliContext context)
+    {
+        var properties = PropertyList.ReadFile(path, context);
+        if (!properties.TryGetValue("bootstrap.servers", out var servers)) throw new ToolException($"{path} has no bootstrap.servers.");
+        Clients.CheckAddress(servers.Trim());
+        foreach (var name in properties.Keys)
+        {
+            if (name == "config.providers")
+                context.Warn($"{name} in {path} has no effect; the destination's brokers resolve references with their own");
+            else if (ClientConfigNames.Correct(name) is { } meant) context.Warn($"{name} in {path} is ignored; did you mean {meant}?");
+        }
+
+        return properties;
+    }
+
+    private void AddAction(MirrorAction action, string description) =>
+        _actions[Parser.Flag(action.ToString().ToLowerInvariant(), description)] = action;
+
+    private MirrorRequest RequestOf(ParsedOptions options, CliContext context)
+    {
+        options.Require(_server);
+        if (_actions.Keys.Where(options.Has).ToList() is not [var flag])
+            throw new UsageException(
+                $"Command must include exactly one action: {string.Join(", ", _actions.Keys.Select(one => $"--{one.Name}"))}.");
+        var action = _actions[flag];
+        Option[] settings = [_source, _topics, _groups, _throttle, _replicas, _interval];
+        Option[] allowed = action switch
+        {
+            MirrorAction.Create => [.. settings, _acls, _schemas],
+            MirrorAction.Alter => settings,
+            MirrorAction.Promote => [_topics, _force, _timeout],
+            MirrorAction.Resume => [_topics, _force],
+            MirrorAction.Describe => [],
+            _ => [_topics],
+        };
+        options.Exclude(flag, [.. settings.Concat([_acls, _schemas, _force, _timeout]).Except(allowed)]);
+        if (action != MirrorAction.Describe) options.Require(_name);
+        if (action != MirrorAction.Describe && context.Format != OutputFormat.Kafka)
+            throw new OptionException("--output applies only to --describe.");
+        if (action == MirrorAction.Create) options.Require(_source, _topics);
+        if (action == MirrorAction.Alter && !settings.Any(options.Has)) throw new OptionException("--alter needs a setting to change.");
+        return new(action, options.Text(_name))
+        {
+            Source = options.Text(_source) is { } path ? ReadSource(path, context) : null,
+            Topics = options.Text(_topics),
+            Groups = options.Text(_groups),
+            ThrottleBytesPerSecond = options.Long(_throttle),
+            ReplicationFactor = options.Int(_replicas) is { } replicas ? short.CreateSaturating(replicas) : null,
+            SyncIntervalMs = options.Int(_interval),
+            CopiesAcls = options.Has(_acls),
+            CopiesSchemas = options.Has(_schemas),
+            IsForced = options.Has(_force),
+        };
+    }
+}
