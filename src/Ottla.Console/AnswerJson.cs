@@ -4,6 +4,7 @@ using Ottla.Console.Clusters;
 using Ottla.Console.Groups;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
+using Ottla.Console.Mirrors;
 using Ottla.Console.Records;
 using Ottla.Console.Subjects;
 using Ottla.Console.Topics;
@@ -49,6 +50,7 @@ namespace Ottla.Console;
 [JsonSerializable(typeof(ResetRequest))]
 [JsonSerializable(typeof(ForgetRequest))]
 [JsonSerializable(typeof(ResetRow[]))]
+[JsonSerializable(typeof(MirrorsAnswer))]
 [JsonSerializable(typeof(TransactionsAnswer))]
 [JsonSerializable(typeof(HangingAnswer))]
 [JsonSerializable(typeof(AbortHangingRequest))]

@@ -5,6 +5,7 @@ using Ottla.Console.Clusters;
 using Ottla.Console.Groups;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
+using Ottla.Console.Mirrors;
 using Ottla.Console.Records;
 using Ottla.Console.Subjects;
 using Ottla.Console.Topics;
@@ -76,6 +77,7 @@ internal static class ConsoleApi
             .Post("/api/group/reset", api.Change(AnswerJson.Default.ResetRequest, groups.Reset))
             .Post("/api/group/forget", api.Change(AnswerJson.Default.ForgetRequest, groups.Forget))
             .Post("/api/group/delete", api.Change(AnswerJson.Default.NameRequest, groups.Delete))
+            .Get("/api/mirrors", Api.Answer(AnswerJson.Default.MirrorsAnswer, new MirrorsApi(cluster).List))
             .Get("/api/transactions", Api.Answer(AnswerJson.Default.TransactionsAnswer, transactions.List))
             .Get("/api/transactions/hanging", Api.Answer(AnswerJson.Default.HangingAnswer, transactions.Hanging))
             .Post("/api/transaction/abort", api.Change(AnswerJson.Default.NameRequest, transactions.Abort))

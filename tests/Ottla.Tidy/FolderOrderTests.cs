@@ -23,6 +23,11 @@ public sealed class FolderOrderTests
             "ClusterSnapshot.cs ClusterThrottles.cs MoveBatch.cs", "PlanExecutor.cs",
         ],
         ["Ottla.Importing"] = ["ImportChunk.cs ServiceEnvelope.cs", "ImportMessages.cs", "ImportClient.cs"],
+        ["Ottla.Mirroring"] =
+        [
+            "Model/", "MirrorClient.cs MirrorHost.cs MirrorLog.cs", "SourceCluster.cs", "Copying/", "Syncing/", "Commands/",
+            "MirrorManager.cs",
+        ],
         ["Ottla.Coordination"] =
         [
             "Consumer/MigrationPolicy.cs", "Caller.cs CommittedOffset.cs GroupSettings.cs ICoordinatorLog.cs ITopicCatalog.cs Limits.cs",
@@ -64,7 +69,7 @@ public sealed class FolderOrderTests
         ["Ottla.Console"] =
         [
             "Http/", "Subjects/", "Live/LabControls.cs", "ConsoleOptions.cs OidcLogin.cs", "Clusters/", "Access/", "Groups/", "Topics/",
-            "Transactions/", "Logins/", "Records/", "Live/", "AnswerJson.cs", "ConsoleApi.cs", "ConsoleRoutes.cs",
+            "Transactions/", "Mirrors/", "Logins/", "Records/", "Live/", "AnswerJson.cs", "ConsoleApi.cs", "ConsoleRoutes.cs",
         ],
         ["Ottla.Client"] =
         [

@@ -18,6 +18,7 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
     [InlineData("/balance", "Balance")]
     [InlineData("/live", "Live")]
     [InlineData("/transactions", "Transactions")]
+    [InlineData("/mirrors", "Mirrors")]
     [InlineData("/access", "Quotas and ACLs")]
     [InlineData("/nowhere", "Page not found")]
     public async Task Each_page_has_its_address_and_complains_of_nothing(string path, string heading)

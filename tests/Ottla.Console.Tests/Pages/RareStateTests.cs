@@ -36,6 +36,12 @@ public sealed class RareStateTests(ConsoleInBrowser console) : IClassFixture<Con
         """);
 
     [Fact]
+    public Task A_stopped_mirror() => Judge("/mirrors", "/api/mirrors", """
+        {"mirrors":[{"name":"old","state":"Stopped","source":"a:1","topics":".*","throttle":9,"lag":4,"problems":["A gap."],"left":1,
+         "partitions":[{"topic":"read","partition":0,"state":"Stopped","end":1,"lag":4,"lagMs":9000,"reason":"It was truncated."}]}]}
+        """);
+
+    [Fact]
     public Task Open_transactions() => Judge("/transactions", "/api/transactions", """
         {"left":2,"open":[
          {"id":"bank","state":"Ongoing","producer":7,"epoch":0,"coordinator":1,"timeoutMs":60000,"start":1,"partitions":["read-0"],"left":0},

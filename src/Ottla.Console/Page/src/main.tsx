@@ -16,12 +16,13 @@ import { SubjectsPage } from './schemas/subjects';
 import { TopicPage } from './pages/topic';
 import { TopicsPage } from './pages/topics';
 import { TransactionsPage } from './pages/transactions';
+import { MirrorsPage } from './mirrors/mirrors';
 import { QuorumBanner } from './quorum-banner';
 import { Link, useAddress } from './router';
 import { restoreAddress } from './single-sign-on';
 import { type Desk, DeskContext } from './desk';
 
-const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Schemas', '/schemas'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
+const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Schemas', '/schemas'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Mirrors', '/mirrors'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
 
 /** An address may have been typed, or cut by somebody's mail. */
 function decoded(part: string) {
@@ -44,6 +45,7 @@ function page(path: string) {
       const subject = new URLSearchParams(location.search).get('name') ?? '';
       return { at: '/schemas', title: subject, body: <SubjectPage key={subject} name={subject} /> };
     }
+    case 'mirrors': return { at: '/mirrors', title: 'Mirrors', body: <MirrorsPage /> };
     case 'transactions': return { at: '/transactions', title: 'Transactions', body: <TransactionsPage /> };
     case 'brokers': return { at: '/brokers', title: 'Brokers', body: <BrokersPage /> };
     case 'balance': return { at: '/brokers', title: 'Balance', body: <BalancePage /> };

@@ -1,0 +1,47 @@
+using Microsoft.AspNetCore.Http;
+using Ottla.Client;
+using Ottla.Console.Clusters;
+using Ottla.Mirroring;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Console.Mirrors;
+
+internal sealed record MirroredRow(string Topic, int Partition, string State, long? End, long? Lag, long? LagMs, string? Reason);
+
+/// <param name="Partitions">Those that need attention come first; <paramref name="Left"/> says how many more there are.</param>
+internal sealed record MirrorRow(
+    string Name, string State, string? Source, string? Topics, long Throttle, long Lag, long? LagMs, long? GroupOffsetsAgeMs,
+    IReadOnlyList<string> Problems, MirroredRow[] Partitions, int Left);
+
+/// <param name="Unsupported">Why the cluster cannot have mirrors.</param>
+internal sealed record MirrorsAnswer(MirrorRow[] Mirrors, string? Unsupported = null);
+
+/// <summary>The status of the cluster's mirrors. It needs Describe on the cluster.</summary>
+internal sealed class MirrorsApi(ConsoleCluster cluster)
+{
+    private const int PartitionsMax = 500;
+
+    public async Task<MirrorsAnswer> List(HttpRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            var mirrors = await new MirrorClient(cluster.Admin).Describe(null, cancellation).ConfigureAwait(false);
+            return new([.. mirrors.Select(RowOf)]);
+        }
+        catch (BrokerException failure) when (failure.Code == ErrorCode.UnsupportedVersion)
+        {
+            return new([], failure.Message);
+        }
+    }
+
+    private static MirrorRow RowOf(MirrorStatus mirror)
+    {
+        var all = mirror.Partitions;
+        var shown = all.OrderBy(row => row.State).ThenByDescending(row => row.LagMs).Take(PartitionsMax)
+            .Select(row => new MirroredRow(row.Topic, row.Partition, $"{row.State}", row.EndOffset, row.Lag, row.LagMs, row.Reason));
+        return new(
+            mirror.Name, $"{mirror.State}", mirror.Source, mirror.Topics, mirror.ThrottleBytesPerSecond, all.Sum(row => row.Lag ?? 0),
+            all.Max(row => row.LagMs), mirror.GroupOffsetsAgeMs, mirror.Problems, [.. shown], Math.Max(all.Count - PartitionsMax, 0));
+    }
+}
