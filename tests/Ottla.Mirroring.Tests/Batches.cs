@@ -30,6 +30,14 @@ internal static class Batches
         return builder.Build().ToArray();
     }
 
+    /// <summary>A batch at offset 0 whose keys and values count from a number.</summary>
+    public static byte[] FromProducer(int first, int count)
+    {
+        var batch = At(first, count);
+        BatchHeader.SetBaseOffset(batch, Offset.Zero);
+        return batch;
+    }
+
     public static byte[] Marker(long offset, long producer, bool commits)
     {
         var marker = ControlRecord.EndTransactionMarker(commits, new(producer), 0, 0, 0, Epoch);

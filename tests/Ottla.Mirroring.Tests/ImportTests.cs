@@ -1,9 +1,12 @@
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Connections;
+using Ottla.Client.Consuming.Shares;
+using Ottla.Client.Settings;
 using Ottla.Importing;
 using Ottla.Log.Importing;
 using Ottla.Network.Connections;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using static Ottla.Mirroring.Tests.Batches;
@@ -124,6 +127,30 @@ public sealed class ImportTests
         var written = await broker.Ask(Apis.WriteTxnMarkers, markers, default);
         Assert.Equal(ErrorCode.None, written.Markers[0].Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(Offset.Zero, (await import.Positions([_partition], default))[_partition].End);
+    }
+
+    [Fact, Long]
+    public async Task A_dead_letter_waits_until_the_import_of_its_topic_has_finished()
+    {
+        await using var cluster = await TestCluster.Start(1, options => options.Config[DeadLetters.PrefixConfig] = "t");
+        var import = await Begin(cluster);
+        await cluster.Configure("t", DeadLetters.EnableConfig, "true");
+        await cluster.Kafka.ProduceAsync("jobs", "bad");
+        await cluster.Admin.AlterConfigs(new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+        {
+            [new(ConfigResourceType.Group, "g")] =
+                [new(DeadLetters.TopicConfig, ConfigOperation.Set, "t"), new("share.auto.offset.reset", ConfigOperation.Set, "earliest")],
+        });
+        var settings = new ClientSettings(new Dictionary<string,
+            string> { ["group.id"] = "g", ["share.acknowledgement.mode"] = "explicit" });
+        await using var worker = new ShareConsumer(cluster.Admin.Calls.Options, ShareConsumerOptions.From(settings), TestCluster.Platform);
+        worker.Subscribe(["jobs"]);
+        worker.Acknowledge((await Patience.Until(() => worker.Poll(100).AsTask(), jobs => jobs.Count > 0))[0], AcknowledgeType.Reject);
+        await worker.Commit();
+        await Patience.Until(() => cluster.Log.Any(line => line.Contains("cannot write dead letters")));
+        await import.Append([Chunk(At(0))], default);
+        await import.Finish(["t"], default);
+        Assert.Equal("0", (await cluster.Kafka.WaitForRecordsAsync("t", 2)).Single(record => record is { Partition: 0, Offset: 0 }).Value);
     }
 
     [Fact, Long]

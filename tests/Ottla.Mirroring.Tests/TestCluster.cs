@@ -79,8 +79,10 @@ internal sealed class TestCluster(EmbeddedKafka kafka, ConcurrentQueue<string> l
         (await Admin.DescribeConfigs([new(ConfigResourceType.Topic, topic)], [name]))[0].Entries.SingleOrDefault()?.Value;
 
     /// <summary>Produces a batch as it is, with its producer ID and sequence. Returns its offset.</summary>
-    public Task<long> Produce(string topic, byte[] batch) =>
-        LeaderCalls.Single<long>(Admin.Calls.Cluster, "produce", new(topic, 0), async (leader, led, _, token) =>
+    public Task<long> Produce(string topic, byte[] batch) => Produce(Admin, topic, batch);
+
+    public static Task<long> Produce(AdminClient admin, string topic, byte[] batch) =>
+        LeaderCalls.Single<long>(admin.Calls.Cluster, "produce", new(topic, 0), async (leader, led, _, token) =>
         {
             var request = new ProduceRequest { Acks = -1, TimeoutMs = 20_000 };
             request.TopicData.Add(new() { Name = topic, PartitionData = [new() { Records = new(batch) }] });

@@ -1,0 +1,125 @@
+using Ottla.Importing;
+using Ottla.Log.Importing;
+using Ottla.Mirroring.Copying;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Tests;
+
+/// <summary>The state machine, on a log that ends at offset 10 and was last in sync at time 0.</summary>
+public sealed class PartitionCopyTests
+{
+    private const long RetentionMs = 1_000;
+
+    private readonly PartitionCopy _copy = new(new("t", 0), new(new(10), new(3), 0), syncedMs: 0);
+
+    [Theory]
+    [InlineData(10, 5_000, null)]
+    [InlineData(11, 999, null)]
+    [InlineData(11, 1_000, "Compacted")]
+    public void Missing_records_stop_the_copy_only_once_a_tombstone_may_have_expired(long offset, long nowMs, string? stop)
+    {
+        Fetch(Batches.At(offset), end: 20, nowMs);
+        Assert.Equal(stop, _copy.Stop?.ToString());
+        Assert.Equal(stop is null ? offset + 1 : 10, _copy.Position.Value);
+    }
+
+    [Fact]
+    public void Only_reaching_an_end_offset_of_the_source_extends_that_time()
+    {
+        Fetch(Batches.At(11), end: 14, nowMs: 500);
+        Fetch(Batches.At(13), end: 30, nowMs: 900);
+        Fetch(Batches.At(15), end: 30, nowMs: 1_499);
+        Assert.Null(_copy.Stop);
+        Fetch(Batches.At(17), end: 30, nowMs: 1_500);
+        Assert.Equal(StopKind.Compacted, _copy.Stop);
+    }
+
+    [Fact]
+    public void The_time_for_the_next_leader_waits_for_the_high_watermark()
+    {
+        Fetch(Batches.At(10), end: 11, nowMs: 500);
+        Assert.Equal(0, _copy.Status(new(10), new(10), isPaused: false, 600).SyncedMs);
+        Assert.Equal(500, _copy.Status(new(11), new(11), isPaused: false, 600).SyncedMs);
+    }
+
+    [Theory]
+    [InlineData(true, 20)]
+    [InlineData(false, 10)]
+    public void A_tail_without_batches_is_skipped_only_after_several_unlimited_responses(bool wasUnlimited, long expected)
+    {
+        for (var count = 0; count < PartitionCopy.EmptyResponsesForGap; count++)
+        {
+            Assert.Equal(10, _copy.Position.Value);
+            Fetch([], end: 20, nowMs: 1, wasUnlimited);
+        }
+
+        Assert.Equal(expected, _copy.Position.Value);
+    }
+
+    [Fact]
+    public void An_incomplete_last_batch_is_fetched_again_and_a_damaged_one_stops_the_copy()
+    {
+        Fetch([.. Batches.At(8, 4), .. Batches.At(12)[..^1]], end: 20, nowMs: 1);
+        Assert.Equal((new Offset(12), Batches.Epoch), (_copy.Position, _copy.SourceEpoch));
+        var damaged = Batches.At(12);
+        damaged[^1] ^= 1;
+        Fetch(damaged, end: 20, nowMs: 2);
+        Assert.Equal((new Offset(12), StopKind.InvalidBatch), (_copy.Position, _copy.Stop));
+    }
+
+    [Theory]
+    [InlineData(0, 5, 2, null)]
+    [InlineData(0, 5, 3, "Truncated")]
+    [InlineData(13, 20, 3, "Gap")]
+    public void An_offset_out_of_range_is_never_skipped_beyond_what_was_accepted(long start, long end, int epoch, string? stop)
+    {
+        Assert.Null(_copy.OutOfRange(new(start), new(end), new(epoch), [new(0, 10, 12), new(1, 10, 13)]));
+        Assert.Equal(stop, _copy.Stop?.ToString());
+    }
+
+    [Fact]
+    public void Any_overlapping_batches_with_gaps_give_each_record_its_own_offset_once()
+    {
+        var random = new Random(1);
+        for (var round = 0; round < 200; round++)
+        {
+            List<long> offsets = [], stored = [];
+            List<byte> bytes = [];
+            for (var (next, count) = (0L, 0); next < 40; next += count)
+            {
+                (next, count) = (next + random.Next(3), random.Next(1, 5));
+                bytes.AddRange(Batches.At(next, count, random.Next(-1, 2)));
+                offsets.AddRange(Enumerable.Range((int)next, count).Select(offset => (long)offset));
+            }
+
+            var at = new Offset(random.Next(40));
+            offsets.RemoveAll(offset => offset < at.Value);
+            var plan = new ImportPlan(at);
+            plan.Add(bytes.ToArray());
+            foreach (var batch in plan.Batches)
+            {
+                Assert.True(batch.Header.HasValidCrc(batch.Bytes.Span));
+                Assert.Equal(Batches.Epoch, ImportBatches.SourceEpochOf(batch.Header));
+                BatchHeader.SetBaseOffset(batch.Bytes.Span, at);
+                at += batch.Header.LastOffsetDelta + 1;
+                using var records = BatchRecords.Open(batch.Bytes.Span);
+                foreach (var record in records) stored.Add(long.Parse(record.Value.Span) == record.Offset.Value ? record.Offset.Value : -1);
+            }
+
+            Assert.Equal(offsets, stored);
+        }
+    }
+
+    private void Fetch(byte[] records, long end, long nowMs, bool wasUnlimited = true)
+    {
+        var batches = FetchedBatches.Of(records, _copy.Position);
+        var response = new SourceResponse(nowMs, new(end), batches) { TombstoneRetentionMs = RetentionMs, WasUnlimited = wasUnlimited };
+        if (_copy.Fetched(response, Offset.Zero, nowMs) is not { } chunk) return;
+        var plan = new ImportPlan(chunk.From);
+        plan.Add(chunk.Batches.ToArray());
+        plan.PadTo(chunk.End, LeaderEpoch.None);
+        _copy.Appended(new ImportResult(plan.Error, plan.Message, new(Offset.Zero, plan.End, 0)), batches.LastEpoch);
+    }
+}

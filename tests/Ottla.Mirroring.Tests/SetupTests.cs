@@ -1,0 +1,137 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Connections;
+using Ottla.Mirroring.Model;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Schemas.Remote;
+using Ottla.Transfer;
+
+namespace Ottla.Mirroring.Tests;
+
+/// <summary>What a mirror checks before it writes, its rights and secrets, and what it copies on request.</summary>
+[Long]
+public sealed class SetupTests
+{
+    private const string Password = "secret-of-alice";
+
+    [Fact]
+    public async Task An_existing_topic_or_an_invalid_setting_is_refused_before_anything_is_written()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.ProduceAsync("t", "theirs");
+        await pair.Source.Kafka.ProduceAsync("t2", "theirs");
+        await pair.Destination.Kafka.ProduceAsync("t2", "ours");
+        Assert.Contains("Topic t2: it already exists", await pair.Refused(pair.Creation));
+        Assert.Contains("regular expression", await pair.Refused(pair.Creation with { Topics = "*" }));
+        Assert.Contains("cannot be created", await pair.Refused(pair.Creation with { Topics = "t", ReplicationFactor = 2 }));
+        Assert.Contains("no authorizer", await pair.Refused(pair.Creation with { Topics = "t", CopiesAcls = true }));
+        Assert.Contains("schema.registry.url", await pair.Refused(pair.Creation with { Topics = "t", CopiesSchemas = true }));
+        Assert.Contains("check its address", await pair.Refused(pair.Creation with { Source = pair.Destination.Properties() }));
+        Assert.Contains("name", await pair.Refused(pair.Creation with { Name = "a b" }));
+        Assert.Empty(await new MirrorClient(pair.Destination.Admin).Describe(null, default));
+        Assert.Null((await pair.Destination.Admin.DescribeAll()).Topic("t"));
+
+        await pair.Send(pair.Creation with { Topics = "t|t3" });
+        await pair.Send(pair.Creation with { Topics = "t|t3" });
+        Assert.Contains("already exists", await pair.Refused(pair.Creation with { Topics = "t" }));
+        await pair.Destination.Kafka.ProduceAsync("t3", "ours");
+        await pair.Source.Kafka.ProduceAsync("t3", ["theirs", "theirs"]);
+        await pair.Reports("Topic t3: it already exists");
+        Assert.Contains("Topic t3", await pair.Refused(MirrorAction.Promote));
+        await pair.Send(MirrorAction.Delete, "t3");
+        await pair.Send(MirrorAction.Promote);
+        Assert.Equal("0=ours", await pair.Destination.Read("t3"));
+    }
+
+    [Fact]
+    public async Task A_mirror_needs_only_read_rights_at_the_source_and_never_shows_its_password()
+    {
+        await using var pair = await MirrorPair.Start(1, 1, TestCluster.WithAcls, options =>
+        {
+            TestCluster.WithAcls(options);
+            options.Config["ottla.audit.enable"] = "true";
+        });
+        var (source, destination) = (pair.Source, pair.Destination);
+        await source.Kafka.ProduceAsync("t", "a");
+        await pair.Commit("g", 1);
+        await source.Allow(AclResourceType.Topic, "t", AclOperation.Read);
+        await source.Allow(AclResourceType.Topic, "other", AclOperation.Read);
+        await source.Allow(AclResourceType.Group, "g", AclOperation.Describe);
+        await source.Allow(AclResourceType.Cluster, "kafka-cluster", AclOperation.Describe);
+        var creation = pair.Creation with { Source = source.Properties("alice"), CopiesAcls = true };
+        List<string> shown = [await pair.Refused(creation)];
+        Assert.Contains("DescribeConfigs", shown[0]);
+        await source.Allow(AclResourceType.Topic, "t", AclOperation.DescribeConfigs);
+        var login = creation.Source!["sasl.jaas.config"];
+        foreach (var broken in new[] { login.Replace("password=", ""), login.TrimEnd(';', '"'),
+            Password, login.Replace(Password, Password + "2") })
+            shown.Add(await pair.Refused(creation with { Source = new(creation.Source) { ["sasl.jaas.config"] = broken } }));
+        await pair.Send(creation);
+        await Patience.Until(() => pair.Committed("g"), offset => offset == 1);
+        var acls = await Patience.Until(() => AclCopy.Read(destination.Admin, default), copied => copied!.Count >= 3);
+        Assert.Equal(["g", "t", "t"], acls!.Select(acl => acl.Resource.Name).Order());
+
+        foreach (var broker in new[] { "", $"{destination.Kafka.Brokers[0].Id}" })
+            shown.Add(JsonSerializer.Serialize(await destination.Admin.DescribeConfigs([new(ConfigResourceType.Broker, broker)])));
+        shown.Add(JsonSerializer.Serialize(await pair.Describe()));
+        Assert.DoesNotContain(shown.Concat(destination.Log), text => text.Contains(Password));
+        await Patience.Until(() => destination.Log.Any(line => line.Contains("CreateMirror")));
+    }
+
+    [Fact]
+    public async Task Commands_need_Alter_on_the_cluster_and_the_legacy_AlterConfigs_keeps_the_mirror()
+    {
+        await using var pair = await MirrorPair.Start(ofDestination: TestCluster.WithAcls);
+        var destination = pair.Destination;
+        using var alice = destination.Connect("alice");
+        var client = new MirrorClient(alice);
+        await ImportTests.Refused(ErrorCode.ClusterAuthorizationFailed, client.Describe(null, default));
+        await destination.Allow(AclResourceType.Cluster, "kafka-cluster", AclOperation.Describe);
+        await destination.Allow(AclResourceType.Cluster, "kafka-cluster", AclOperation.AlterConfigs);
+        await ImportTests.Refused(ErrorCode.ClusterAuthorizationFailed, client.Send(pair.Creation, default));
+        await pair.Create();
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (await destination.Configure("", "ottla.mirror.old", null, alice)).Error);
+        var broker = await alice.Calls.Cluster.Any(default);
+        var replacement = new AlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "" }] };
+        var replaced = await broker.Ask(new Api<AlterConfigsRequest, AlterConfigsResponse>(), replacement, default);
+        Assert.Equal(ErrorCode.None, replaced.Responses[0].ErrorCode);
+        var deletion = JsonSerializer.SerializeToUtf8Bytes(new(MirrorAction.Delete, "old"), MirrorJson.Default.MirrorRequest);
+        await Assert.ThrowsAsync<BrokerException>(() => MirrorClient.Queries.Send(broker, deletion, default));
+        Assert.NotNull(Assert.Single(await client.Describe(null, default)).Source);
+        await destination.Allow(AclResourceType.Cluster, "kafka-cluster", AclOperation.Alter);
+        await client.Send(new(MirrorAction.Delete, "old"), default);
+        Assert.Empty(await client.Describe(null, default));
+    }
+
+    [Fact]
+    public async Task Schemas_keep_their_IDs_and_nobody_takes_an_ID_until_the_promotion()
+    {
+        await using var pair = await MirrorPair.Start();
+        await using var used = await TestCluster.Start();
+        var creation = pair.Creation with { CopiesSchemas = true };
+        creation.Source!["schema.registry.url"] = pair.Source.Kafka.SchemaRegistryUrl;
+        await Register(pair.Source, "deleted", "int");
+        await Registry(pair.Source).Send("DELETE", "/subjects/deleted", null, _ => true, default);
+        await Register(used, "own", "long");
+        Assert.Contains("Schema ID 1", await new MirrorPair(pair.Source, used).Refused(creation));
+        Assert.Equal(2, await Register(used, "second", "float"));
+
+        await pair.Send(creation with { SyncIntervalMs = 600_000 });
+        await Assert.ThrowsAsync<RegistryException>(() => Register(pair.Destination, "own", "long"));
+        await Register(pair.Source, "later", "string");
+        await pair.Send(MirrorAction.Promote);
+        var copied = await SchemaExport.ReadVersions(Registry(pair.Destination), default);
+        Assert.Equal([("deleted", 1, true), ("later", 2, false)], copied.Select(one => (one.Subject, one.Id, one.IsDeleted)));
+        Assert.Equal(3, await Register(pair.Destination, "own", "long"));
+    }
+
+    private static RegistryClient Registry(TestCluster cluster) => new(new(new Uri(cluster.Kafka.SchemaRegistryUrl)), TestCluster.Platform);
+
+    private static Task<int> Register(TestCluster cluster, string subject, string type) => Registry(cluster).Send(
+        "POST", $"/subjects/{subject}/versions", new JsonObject { ["schema"] = $"\"{type}\"" }, json =>
+            json.GetProperty("id").GetInt32(), default);
+}
