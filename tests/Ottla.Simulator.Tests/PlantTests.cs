@@ -69,6 +69,14 @@ public sealed class PlantTests
     public Task A_planted_fault_of_tiered_storage_is_found(string plant, int first = 1) => AssertFound(plant, first, ["--tiered"]);
 
     [Theory]
+    [InlineData("MirrorForgetsSourceEpoch")]
+    [InlineData("MirrorIgnoresTopicId")]
+    [InlineData("MirrorSkipsGaps")]
+    [InlineData("MirrorKeepsProducerIds")]
+    [InlineData("MirrorPublishesOffsetsEarly")]
+    public Task A_planted_fault_of_mirrors_is_found(string plant) => AssertFound(plant, first: 1, ["--mirror"]);
+
+    [Theory]
     [InlineData("RegistryLeaderUnconfirmed")]
     [InlineData("RegistryTopicUnconfirmed")]
     public Task A_planted_fault_of_the_schema_registry_is_found(string plant) => AssertFound(plant, first: 1, ["--registry"]);

@@ -82,6 +82,14 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task A_mirror_loses_nothing_despite_faults_on_both_sides()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "1..4", "--seconds", "20", "--mirror");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(4, run.Runs.Count());
+    }
+
+    [Fact, Long]
     public async Task No_registry_denies_an_acknowledged_schema_despite_faults()
     {
         var run = await SimulatorProgram.Run("--seeds", "2..3", "--seconds", "20", "--registry");

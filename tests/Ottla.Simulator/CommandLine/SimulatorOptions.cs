@@ -26,6 +26,7 @@ internal sealed record SimulatorOptions
           --tiered          adds a tiered topic and a faulty object store; some seeds change its configs or lose its metadata
           --health          demotes slow and silent brokers; even seeds have one such fault at a time, and check the reaction
           --compaction      lets tombstones and markers expire, and compares each replica with a model; even seeds have long outages
+          --mirror          runs two clusters with a mirror and a promotion, with workloads and faults of its own
           --registry        registers schemas on all nodes, and checks that every node knows what was acknowledged
           --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
           --plant FAULT     plants a fault in production code, to see whether it is found
@@ -67,7 +68,7 @@ internal sealed record SimulatorOptions
         for (var at = 0; at < args.Count; at++)
         {
             var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--tiered" or "--balancer"
-                or "--registry" or "--health" or "--compaction" or "--loud";
+                or "--mirror" or "--registry" or "--health" or "--compaction" or "--loud";
             if (!isFlag && at + 1 == args.Count) return null;
             var next = isFlag ? options.With(args[at]) : options.With(args[at], args[++at]);
             if (next is null) return null;
@@ -94,6 +95,7 @@ internal sealed record SimulatorOptions
         .. run.IsTiered ? ["--tiered"] : Array.Empty<string>(),
         .. run.Demotes ? ["--health"] : Array.Empty<string>(),
         .. run.ExpiresTombstones ? ["--compaction"] : Array.Empty<string>(),
+        .. run.HasMirror ? ["--mirror"] : Array.Empty<string>(),
         .. run.HasRegistry ? ["--registry"] : Array.Empty<string>(),
         .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
         .. run.Faults.Count == 0 ? Array.Empty<string>() : ["--faults", string.Join(',', run.Faults)],
@@ -107,6 +109,7 @@ internal sealed record SimulatorOptions
         "--tiered" => this with { Run = Run with { IsTiered = true } },
         "--health" => this with { Run = Run with { Demotes = true } },
         "--compaction" => this with { Run = Run with { ExpiresTombstones = true } },
+        "--mirror" => this with { Run = Run with { HasMirror = true } },
         "--registry" => this with { Run = Run with { HasRegistry = true } },
         "--balancer" => this with { Run = Run with { HasBalancer = true } },
         "--shrink" => this with { IsToShrink = true },

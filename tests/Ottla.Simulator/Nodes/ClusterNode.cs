@@ -66,7 +66,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
 
     public int Id => id;
 
-    public string Host => Layout.HostOf(id);
+    public string Host => layout.HostOf(id);
 
     public MemoryFileSystem Disk { get; private set; } = new(canCrash: true);
 

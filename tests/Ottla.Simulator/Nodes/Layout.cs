@@ -21,6 +21,9 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
     /// <summary>Whether all listeners require SASL and the nodes enforce ACLs.</summary>
     public bool IsSecured { get; init; }
 
+    /// <summary>Tells the machines of two clusters apart.</summary>
+    public string HostPrefix { get; init; } = "n";
+
     public bool IsDynamic => Directories.Count > 0;
 
     /// <summary>The property by which a node finds the quorum.</summary>
@@ -33,7 +36,7 @@ internal sealed record Layout(int Nodes, IReadOnlyList<Uuid> Directories, string
 
     public Layout With(IEnumerable<(string Name, string Value)> configs) => this with { Configs = [.. Configs, .. configs] };
 
-    public static string HostOf(int id) => $"n{id}";
+    public string HostOf(int id) => $"{HostPrefix}{id}";
 
     /// <summary>One of the kinds that there are.</summary>
     public static Layout Draw(Random chance, int nodes)

@@ -170,6 +170,21 @@ internal enum Plant
     /// <summary>The schema registry believes its own metadata that `_schemas` does not exist. This needs `--registry`.</summary>
     RegistryTopicUnconfirmed,
 
+    /// <summary>A new leader does not know the source's epoch of its last batch. This and the next four need `--mirror`.</summary>
+    MirrorForgetsSourceEpoch,
+
+    /// <summary>A mirror continues from any topic of the same name.</summary>
+    MirrorIgnoresTopicId,
+
+    /// <summary>A mirror skips what the source has deleted, without being asked to.</summary>
+    MirrorSkipsGaps,
+
+    /// <summary>Imported batches keep the source's producer IDs.</summary>
+    MirrorKeepsProducerIds,
+
+    /// <summary>Group offsets do not wait for the output of their transactions.</summary>
+    MirrorPublishesOffsetsEarly,
+
     /// <summary>Each replica removes tombstones and markers on its own, as in Apache Kafka. This needs `--compaction`.</summary>
     RemovalIgnoresReplicas,
 

@@ -70,6 +70,9 @@ internal sealed record RunOptions(int Seed)
     /// <summary>Whether <see cref="SickBrokers"/> replaces the usual faults.</summary>
     public bool HasSickBrokers => Demotes && Seed % 2 == 0;
 
+    /// <summary>Plays a <see cref="Mirrors.MirrorRun"/> instead.</summary>
+    public bool HasMirror { get; init; }
+
     public bool IsLoud { get; init; }
 }
 
@@ -157,6 +160,7 @@ internal sealed class Run : IDisposable
     /// <summary>Plays a seed; blocks the calling thread, which is not the pool's.</summary>
     public static RunOutcome Of(RunOptions options)
     {
+        if (options.HasMirror) return Mirrors.MirrorRun.Of(options);
         using var run = new Run(options);
         run._universe.Run(run.Story);
         var trace = run._universe.Trace;

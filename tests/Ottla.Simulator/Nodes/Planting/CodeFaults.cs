@@ -12,11 +12,15 @@ using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
 using Ottla.Log;
 using Ottla.Log.Compaction;
+using Ottla.Log.Importing;
 using Ottla.Log.Producers;
 using Ottla.Log.Reading;
 using Ottla.Log.Retention;
 using Ottla.Metadata.Control;
 using Ottla.Metadata.Snapshots;
+using Ottla.Mirroring.Copying;
+using Ottla.Mirroring.Model;
+using Ottla.Mirroring.Syncing;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Elections;
 using Ottla.Raft.Leading;
@@ -91,6 +95,13 @@ internal static class CodeFaults
         [Plant.StaleRemoteDeletion] = Patch.Before(typeof(DisabledTier), "Delete", typeof(TieringFaults), nameof(TieringFaults.DeleteUnfenced)),
         [Plant.LostMetadataMovesStart] =
             Patch.Behind(typeof(RemoteRetention), "FirstAvailable", typeof(TieringFaults), nameof(TieringFaults.SkipUnlisted)),
+        [Plant.MirrorForgetsSourceEpoch] =
+            Patch.Behind(typeof(ImportBatches), "SourceEpochOf", typeof(MirrorFaults), nameof(MirrorFaults.NoEpoch)),
+        [Plant.MirrorIgnoresTopicId] = Patch.Behind<MirroredTopic>("IsCopyOf", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
+        [Plant.MirrorSkipsGaps] = Patch.Behind<PartitionCopy>("IsAccepted", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
+        [Plant.MirrorKeepsProducerIds] =
+            Patch.Behind(typeof(ImportBatches), "MapProducerId", typeof(MirrorFaults), nameof(MirrorFaults.SameId)),
+        [Plant.MirrorPublishesOffsetsEarly] = Patch.Behind<Checkpoint>("HasPassed", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
         [Plant.RegistryLeaderUnconfirmed] =
             Patch.Before<SchemaTopic>("ConfirmLeadership", typeof(RegistryFaults), nameof(RegistryFaults.Skip)),
         [Plant.RegistryTopicUnconfirmed] = Patch.Before<SchemaTopic>("ConfirmMissing", typeof(RegistryFaults), nameof(RegistryFaults.Skip)),

@@ -21,9 +21,10 @@ internal sealed class Voters(Universe universe, AdminClient admin, Cluster clust
             var voter = quorum.Voters.FirstOrDefault(voter => voter.Id == id);
             var isVoter = voter is not null;
             if (isVoter && quorum.Voters.Count <= VotersMin) return;
-            universe.Trace.Add(universe.Now, isVoter ? "takes a vote from" : "gives a vote to", "operator", Layout.HostOf(id));
+            universe.Trace.Add(universe.Now, isVoter ? "takes a vote from" : "gives a vote to", "operator", cluster.Layout.HostOf(id));
             if (voter is not null) await admin.Quorum.RemoveVoter(id, voter.DirectoryId).ConfigureAwait(false);
-            else await admin.Quorum.AddVoter(id, cluster.Nodes[id - 1].DirectoryId, [new("CONTROLLER", Layout.HostOf(id), Layout.ControllerPort)]).ConfigureAwait(false);
+            else await admin.Quorum.AddVoter(id, cluster.Nodes[id - 1].DirectoryId,
+                [new("CONTROLLER", cluster.Layout.HostOf(id), Layout.ControllerPort)]).ConfigureAwait(false);
             universe.Trace.Add(universe.Now, "has changed the quorum", "operator");
         }
         catch (BrokerException refused)

@@ -1,0 +1,183 @@
+using System.Text;
+using Ottla.Client;
+using Ottla.Client.Consuming;
+using Ottla.Client.Producing;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+using Ottla.Simulator.Network;
+using Ottla.Simulator.Nodes;
+using Ottla.Simulator.World;
+
+namespace Ottla.Simulator.Runs.Mirrors;
+
+/// <summary>Two clusters and a mirror, with transactions at the source and faults on both sides, up to a promotion under faults.</summary>
+/// <remarks>
+/// Transaction N writes N to every output partition and commits N as a group's offset. Odd seeds lose the source under load.
+/// </remarks>
+internal sealed class MirrorRun : IDisposable
+{
+    private const string Name = "old";
+    private const string Group = "processors";
+    private const int Inputs = 2_000;
+
+    /// <summary>Writes to the input topic on both sides.</summary>
+    private const long SharedProducer = 1_000_000;
+
+    private static readonly TopicPartition _input = new("input", 0);
+    private static readonly TopicPartition[] _outputs = [new("output", 0), new("output", 1), new("output", 2)];
+
+    private readonly RunOptions _options;
+    private readonly Universe _universe;
+    private readonly MirrorSide _source;
+    private readonly MirrorSide _destination;
+    private readonly List<string> _committed = [];
+    private int _transactions;
+    private long _read;
+    private bool _isToStop;
+
+    private MirrorRun(RunOptions options)
+    {
+        _options = options;
+        _universe = new(options.Seed, TimeSpan.FromSeconds(options.FaultSeconds + 1_500));
+        _universe.Trace.IsLoud = options.IsLoud;
+        var network = new WorldNetwork(_universe);
+
+        // The usual checks watch the cluster that is created last. The source loses committed records on purpose.
+        _source = Side("s");
+        _destination = Side("n");
+
+        MirrorSide Side(string prefix) =>
+            new(_universe, new(_universe, network, Layout.Draw(_universe.Random, options.Nodes) with { HostPrefix = prefix },
+                options.Plant, Pace.Calm));
+    }
+
+    private bool IsForced => _options.Seed % 2 == 1;
+
+    /// <inheritdoc cref="Run.Of"/>
+    public static RunOutcome Of(RunOptions options)
+    {
+        using var run = new MirrorRun(options);
+        var universe = run._universe;
+        universe.Run(run.Story);
+        return new(
+            universe.Finding, universe.Trace.Hash, universe.Trace.Count, TimeSpan.FromTicks(universe.Now).TotalSeconds,
+                run._committed.Count,
+            Unknown: 0, run._read, run._transactions, Changes: 0, run._source.Faults + run._destination.Faults,
+            run._destination.Cluster.Elections, universe.HasHung, [.. universe.Trace.Last]);
+    }
+
+    public void Dispose()
+    {
+        _source.Dispose();
+        _destination.Dispose();
+    }
+
+    private async Task Story()
+    {
+        await Prepare().ConfigureAwait(false);
+        var accidents = new SourceAccidents(_source, _destination);
+        await accidents.Run().ConfigureAwait(false);
+        var creation = new MirrorRequest(MirrorAction.Create, Name) { Source = _source.Properties,
+            Topics = ".*put", SyncIntervalMs = 1_000 };
+        var processing = Process();
+        var copying = Task.WhenAll(_destination.Command(creation), _universe.Pass(_options.FaultSeconds * 1_000L));
+        await Task.WhenAll(_source.DisturbDuring(copying, _destination), _destination.DisturbDuring(copying, _source))
+            .ConfigureAwait(false);
+        await accidents.Check().ConfigureAwait(false);
+        await _destination.UntilStatus(Name, _input.Topic, status => status.EndOffset == Inputs, "copy the input").ConfigureAwait(false);
+        await (IsForced ? LoseSource() : Migrate(processing)).ConfigureAwait(false);
+        await processing.ConfigureAwait(false);
+        await _destination.KillAllDuring(() => Task.CompletedTask).ConfigureAwait(false);
+        foreach (var partition in _outputs) await Compare(partition).ConfigureAwait(false);
+        await _destination.Write(_input.Topic, SharedProducer, [.. Enumerable.Repeat("new", Inputs)]).ConfigureAwait(false);
+        var inputs = await _destination.Read(_input, IsolationLevel.ReadCommitted).ConfigureAwait(false);
+        if (inputs.Count != 2 * Inputs) _universe.Find("records of a producer with an ID of the source were acknowledged and not stored");
+    }
+
+    private async Task Prepare()
+    {
+        _source.Cluster.FormatAndStart(_options.Nodes);
+        _destination.Cluster.FormatAndStart(_options.Nodes);
+        await Task.WhenAll(_source.UntilUp(), _destination.UntilUp()).ConfigureAwait(false);
+        await _source.Create(new(_input.Topic) { Partitions = 1, ReplicationFactor = 3 }).ConfigureAwait(false);
+        await _source.Create(new(_outputs[0].Topic) { Partitions = _outputs.Length, ReplicationFactor = 3 }).ConfigureAwait(false);
+        await _source.Write(_input.Topic, SharedProducer, [.. Enumerable.Repeat("old", Inputs)]).ConfigureAwait(false);
+    }
+
+    private async Task Migrate(Task processing)
+    {
+        _isToStop = true;
+        await processing.ConfigureAwait(false);
+        await _source.DisturbDuring(Promote(), _destination).ConfigureAwait(false);
+    }
+
+    /// <summary>One node loses the source earlier, so its partitions lack markers of transactions that the others have.</summary>
+    private async Task LoseSource()
+    {
+        var (network, early) = (_source.Cluster.Network, _destination.Cluster.Pick(_universe.Random));
+        foreach (var node in _source.Cluster.Nodes) network.Cut(node.Host, early.Host);
+        await _universe.Pass(_universe.Random.Next(8_000)).ConfigureAwait(false);
+        _isToStop = true;
+        await _source.KillAllDuring(Promote).ConfigureAwait(false);
+        network.HealAll();
+    }
+
+    private Task Promote() =>
+        _destination.DisturbDuring(_destination.Command(new(MirrorAction.Promote, Name) { IsForced = IsForced }), _source);
+
+    /// <summary>After a failure, the next producer ends the transaction that was left open.</summary>
+    private async Task Process()
+    {
+        for (var isClean = false; !isClean;)
+        {
+            var (options, platform) = _source.Cluster.Client("processor");
+            var producer = new Producer(options, new() { TransactionalId = "processor" }, platform);
+            try
+            {
+                await producer.InitTransactions().ConfigureAwait(false);
+                while (!_isToStop && _transactions < Inputs) await Transact(producer, ++_transactions).ConfigureAwait(false);
+                isClean = true;
+            }
+            catch (BrokerException)
+            {
+                await _universe.Pass(200).ConfigureAwait(false);
+            }
+
+            await producer.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task Transact(Producer producer, int number)
+    {
+        producer.BeginTransaction();
+        var value = Encoding.UTF8.GetBytes($"{number}");
+        await Task.WhenAll(_outputs.Select(to => producer.Send(new(to.Topic) { Partition = to.Partition, Value = value })))
+            .ConfigureAwait(false);
+        await _universe.Pass(_universe.Random.Next(400)).ConfigureAwait(false);
+        await producer.SendOffsets(new Dictionary<TopicPartition, Offset> { [_input] = new(number) }, new(Group)).ConfigureAwait(false);
+        var commits = _universe.Random.Next(4) > 0;
+        await (commits ? producer.CommitTransaction() : producer.AbortTransaction()).ConfigureAwait(false);
+        if (commits) _committed.Add($"{number}");
+    }
+
+    private async Task Compare(TopicPartition partition)
+    {
+        List<string> values = [];
+        foreach (var isolation in new[] { IsolationLevel.ReadUncommitted, IsolationLevel.ReadCommitted })
+        {
+            var original = await _source.Read(partition, isolation).ConfigureAwait(false);
+            var copy = await _destination.Read(partition, isolation).ConfigureAwait(false);
+            if (!copy.SequenceEqual(IsForced ? original.Take(copy.Count) : original))
+                _universe.Find($"with {isolation}, the {copy.Count} records of {partition} differ from the source's {original.Count}");
+            _read += copy.Count;
+            values = copy.ConvertAll(record => record.Value);
+        }
+
+        var offset = (await _destination.Admin.Groups.Offsets(Group).ConfigureAwait(false)).GetValueOrDefault(_input).Offset;
+        if (offset.Value > 0 && !values.Contains($"{offset}"))
+            _universe.Find($"input {offset} counts as processed, but {partition} lacks its output");
+        if (IsForced) return;
+        if (_committed.Except(values).FirstOrDefault() is { } lost) _universe.Find($"{partition} lacks the committed transaction {lost}");
+        if (values.LastOrDefault("0") != $"{offset}") _universe.Find($"the group is at {offset}, but {partition} ends with {values[^1]}");
+    }
+}
