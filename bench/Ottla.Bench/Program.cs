@@ -12,6 +12,7 @@ else if (args is ["parallel", var broker]) await ParallelLoad.Run(broker);
 else if (args is ["failover", var address, var node, var process]) await Failover.Run(address, Number(node), Number(process));
 else if (args is ["backup", var executable]) await BackupSpeed.Run(executable);
 else if (args is ["balance"]) BalancePlanning.Run();
+else if (args is ["mirror", var mirroring]) await MirrorLoad.Run(mirroring);
 else if (args is ["registry", var program]) await RegistryLoad.Run(program);
 else if (args is ["tiered", var published]) await TieredRead.Run(published);
 else if (args is ["broker", var work, var at, var pid] && Works.All.TryGetValue(work, out var run)) await run(new BrokerUnderLoad(at, Number(pid)));
