@@ -13,7 +13,8 @@ internal sealed partial class Reader : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-docs").FullName;
-    private readonly Dictionary<string, string> _ports = ((string[])["9092", "9093", "8080", "8081"]).ToDictionary(port => port, _ => $"{FreePort.Next()}");
+    private readonly Dictionary<string, string> _ports = ((string[])["9092", "9093", "9192", "8080", "8081"]).ToDictionary(
+        port => port, _ => $"{FreePort.Next()}");
     private readonly List<(Process Process, StringBuilder Printed)> _up = [];
 
     /// <summary>Where he types.</summary>
