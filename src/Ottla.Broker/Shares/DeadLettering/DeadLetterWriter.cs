@@ -67,7 +67,9 @@ internal sealed partial class DeadLetterWriter(
             return through;
         }
 
-        if (!error.IsRetriable()) return Skip(key, source, name, ranges, through, $"it rejected them with {error.ProtocolName()}");
+        // A topic is read-only just until its import has finished.
+        if (!error.IsRetriable() && error != ErrorCode.PolicyViolation)
+            return Skip(key, source, name, ranges, through, $"it rejected them with {error.ProtocolName()}");
         if (_delays.MaySay(out var suppressed)) LogDelayed(log, Quote.Of(key.Group), source.Name, name, error.ProtocolName(), suppressed);
         return null;
     }
