@@ -72,9 +72,13 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     }
 
     /// <summary>Appends at most one chunk to each partition.</summary>
-    public Task<Dictionary<TopicPartition, ImportPosition>> Append(
-        IReadOnlyCollection<ImportChunk> chunks, CancellationToken cancellation) =>
-        Run(ImportStep.Append, chunks, cancellation);
+    public async Task<Dictionary<TopicPartition, ImportPosition>> Append(
+        IReadOnlyCollection<ImportChunk> chunks, CancellationToken cancellation)
+    {
+        var positions = await Run(ImportStep.Append, chunks, cancellation).ConfigureAwait(false);
+        if (chunks.Any(chunk => chunk.Start > Offset.Zero)) await StoreStarts(cancellation).ConfigureAwait(false);
+        return positions;
+    }
 
     /// <summary>Where an interrupted import continues.</summary>
     public Task<Dictionary<TopicPartition, ImportPosition>> Positions(
@@ -89,6 +93,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     public async Task<Dictionary<TopicPartition, ImportPosition>> Finish(IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
         var positions = await SealAnd(ImportStep.Abort, topics, cancellation).ConfigureAwait(false);
+        await StoreStarts(cancellation).ConfigureAwait(false);
         ConfigChange[] removal = [new(ImportState.OwnerName, ConfigOperation.Delete, null),
             new(ImportState.SealedName, ConfigOperation.Delete, null)];
         await Alter(positions.Keys.Select(partition => partition.Topic).Distinct(), removal, cancellation).ConfigureAwait(false);
@@ -119,6 +124,19 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         var chunks = from topic in own from partition in metadata.Topic(topic)!.Partitions select EmptyChunk(new(topic, partition.Index));
         return await Run(step, chunks, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>A follower otherwise writes a new start offset only with its next checkpoint, and forgets it if it is killed.</summary>
+    private Task<bool> StoreStarts(CancellationToken cancellation) => Cluster.Retry("import", Cluster.Options.ApiTimeoutMs, async token =>
+    {
+        var metadata = await Cluster.Refresh([], autoCreate: false, token).ConfigureAwait(false);
+        await Task.WhenAll(metadata.Brokers.Values.Select(async node =>
+        {
+            var broker = await Cluster.Node(node, Purpose.Control, token).ConfigureAwait(false);
+            var error = (await Send(broker, ImportStep.StoreStarts, [], token).ConfigureAwait(false))[0].Error;
+            BrokerException.ThrowIf(error, $"Broker {node.Id} cannot store its log start offsets: {error.ProtocolName()}");
+        })).ConfigureAwait(false);
+        return true;
+    }, cancellation);
 
     private async Task<ClusterMetadata> Refresh(string[] topics, CancellationToken cancellation)
     {

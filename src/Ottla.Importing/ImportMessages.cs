@@ -15,6 +15,9 @@ internal enum ImportStep : sbyte
 
     /// <summary>Succeeds once the leader accepts records from producers.</summary>
     ConfirmWritable,
+
+    /// <summary>Makes any replica write its log start offsets to disk. It has no chunks, and one result.</summary>
+    StoreStarts,
 }
 
 /// <summary>One step of an import, for partitions that one broker leads. A request that was read borrows its frame.</summary>
@@ -27,7 +30,7 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
     {
         var reader = new MessageReader(bytes);
         var step = (ImportStep)reader.ReadInt8();
-        if (step is < ImportStep.Append or > ImportStep.ConfirmWritable)
+        if (step is < ImportStep.Append or > ImportStep.StoreStarts)
             throw new MalformedMessageException($"an unknown import step {step}");
         var owner = reader.ReadString(flexible: true);
         var timeoutMs = reader.ReadInt32();

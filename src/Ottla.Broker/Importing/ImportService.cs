@@ -14,13 +14,9 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var request = ImportRequest.Read(message);
         using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.Ending);
+        if (request.Step == ImportStep.StoreStarts)
+            return ImportResult.Write([new(await deadline.Within(storeLogStarts()).ConfigureAwait(false))]);
         var results = await Task.WhenAll(request.Chunks.Select(chunk => Run(request, chunk, deadline))).ConfigureAwait(false);
-        if (request.Chunks.Any(chunk => chunk.Start > Offset.Zero))
-        {
-            var stored = await deadline.Within(storeLogStarts()).ConfigureAwait(false);
-            if (stored != ErrorCode.None) Array.Fill(results, new(stored));
-        }
-
         return ImportResult.Write(results);
     }
 
