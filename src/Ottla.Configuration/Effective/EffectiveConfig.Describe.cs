@@ -1,6 +1,5 @@
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Definitions;
-using Ottla.Configuration.Settings;
 
 namespace Ottla.Configuration.Effective;
 
@@ -41,7 +40,7 @@ public sealed partial class EffectiveConfig
 
     public IReadOnlyList<ConfigEntry> DescribeTopic(
         IReadOnlyDictionary<string, string> ofTopic, IReadOnlyCollection<string>? names = null) =>
-        DescribeAll(NamesOf(TopicConfigs.Catalog, ofTopic).Where(name => names is not null || name != ImportState.MirrorStateName),
+        DescribeAll(NamesOf(TopicConfigs.Catalog, ofTopic).Where(name => names is not null || name != TopicConfigs.MirrorStateName),
             names, name =>
         {
             var synonyms = new List<ConfigSynonym>();

@@ -1,3 +1,5 @@
+using Ottla.Configuration.Catalogs;
+
 namespace Ottla.Configuration.Settings;
 
 /// <summary>Whether a topic is being filled by a mirror or a restore. Such a topic is read-only for everyone else.</summary>
@@ -12,7 +14,7 @@ internal readonly record struct ImportState(string? Owner, bool IsSealed)
     public const string MirrorPrefix = "ottla.mirror.";
 
     /// <summary>A mirror's state for one topic: a version number, a colon and a text that only the mirror reads.</summary>
-    public const string MirrorStateName = "ottla.mirror.state";
+    public const string MirrorStateName = TopicConfigs.MirrorStateName;
 
     public const string MirrorOwnerPrefix = "mirror:";
 
