@@ -34,7 +34,8 @@ public sealed class LayerTests
         ["Ottla.Transfer"] = ["Ottla.Client", "Ottla.Configuration", "Ottla.Schemas"],
         ["Ottla.Balancing.Admin"] = ["Ottla.Balancing", "Ottla.Client", "Ottla.Configuration"],
         ["Ottla.Cli"] =
-            ["Ottla.Mirroring", "Ottla.Backup", "Ottla.Client", "Ottla.Metadata", "Ottla.Schemas", "Ottla.Balancing.Admin", "Ottla.Tiering"],
+            ["Ottla.Mirroring", "Ottla.Backup", "Ottla.Client", "Ottla.Metadata", "Ottla.Schemas",
+                "Ottla.Balancing.Admin", "Ottla.Tiering"],
         ["Ottla.Lab"] = ["Ottla.Cli"],
         ["Ottla.Backup"] = ["Ottla.Importing", "Ottla.Tiering", "Ottla.Transfer"],
         ["Ottla.Web"] = ["Ottla.Network"],

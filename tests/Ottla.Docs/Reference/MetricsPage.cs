@@ -46,5 +46,8 @@ internal static class MetricsPage
         await reader.Does($"ottla topics {Server} --create --topic orders");
         await reader.Does($"printf 'one\\ntwo\\n' | ottla console-producer {Server} --topic orders");
         await reader.Does($"ottla console-consumer {Server} --topic orders --group billing --from-beginning --max-messages 1");
+        await reader.Does("echo bootstrap.servers=127.0.0.1:9092 > source");
+        await reader.Does($"ottla mirror {Server} --create --name old --source source --topics none --sync-interval-ms 100");
+        Assert.Null(await reader.Type(new(0, $"ottla mirror {Server} --describe", ["…", "The copied group offsets are …"])));
     }
 }
