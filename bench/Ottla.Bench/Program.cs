@@ -2,11 +2,13 @@ using System.Globalization;
 using BenchmarkDotNet.Running;
 using Ottla.Bench;
 using Ottla.Bench.Brokers;
+using Ottla.Bench.Comparing;
 using Ottla.Bench.Consoles;
 
 // dotnet run -c Release --project bench/Ottla.Bench -- --filter '*Crc32C*' --job short --inProcess
 static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 if (args is ["transfer", var from, var to]) await FileTransfer.Run(from, to);
+else if (args is ["compare", .. var compared]) Environment.ExitCode = await Comparison.Run(compared);
 else if (args is ["client", var server, var records]) await ClientLoad.Run(server, Number(records));
 else if (args is ["parallel", var broker]) await ParallelLoad.Run(broker);
 else if (args is ["failover", var address, var node, var process]) await Failover.Run(address, Number(node), Number(process));

@@ -48,7 +48,6 @@ public sealed class AnswerMemoryTests
         while (!first.IsWhole) first.Filled(first.Room.Length);
         using var second = new AnswerFrame(2 * Large, memory);
         Assert.Equal(Large, second.Room.Length);
-        using var small = new AnswerFrame(4, memory);
         for (var count = 0; count < AnswerMemory.SmallAnswersMax; count++) memory.Came(10);
         using var third = new AnswerFrame(Large, memory);
         Assert.Equal(AnswerMemory.FirstBytes, third.Room.Length);

@@ -22,6 +22,8 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     public Process Process { get; }
 
+    public Stopwatch Age { get; } = Stopwatch.StartNew();
+
     public string Output => string.Join('\n', _output);
 
     /// <summary>Runs a program to its end, and throws if it fails.</summary>
@@ -34,7 +36,7 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     public async Task WaitForOutput(string text)
     {
-        for (var clock = Stopwatch.StartNew(); !_output.Any(line => line.Contains(text, StringComparison.Ordinal)); await Task.Delay(50))
+        for (var clock = Stopwatch.StartNew(); !_output.Any(line => line.Contains(text, StringComparison.Ordinal)); await Task.Delay(5))
         {
             if (Process.HasExited || clock.Elapsed > TimeSpan.FromMinutes(3))
                 throw new TimeoutException($"The process has not printed \"{text}\":\n{string.Join('\n', _output.TakeLast(40))}");

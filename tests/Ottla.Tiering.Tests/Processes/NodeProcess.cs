@@ -8,7 +8,7 @@ internal sealed class NodeProcess(string directory, IReadOnlyDictionary<string, 
     private ChildProcess? _running;
 
     /// <summary>`KAFKA_HOME`, or `../shared/peers/kafka` beside the checkout.</summary>
-    public static string KafkaHome { get; } = Environment.GetEnvironmentVariable("KAFKA_HOME")
+    public static string KafkaHome { get; set; } = Environment.GetEnvironmentVariable("KAFKA_HOME")
         ?? Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../../../shared/peers/kafka"));
 
     public ChildProcess Running => _running!;
@@ -32,11 +32,17 @@ internal sealed class NodeProcess(string directory, IReadOnlyDictionary<string, 
         var jars = Directory.GetFiles(KafkaHome, "*.jar", SearchOption.AllDirectories).OrderDescending(StringComparer.Ordinal);
         var source = Path.Combine(AppContext.BaseDirectory, "Processes", "FolderStorage.java");
         await ChildProcess.Run("javac", "-proc:none", "-cp", string.Join(Path.PathSeparator, jars), "-d", classes, source);
-        await Prepare(Script("kafka-storage.sh"),
+        await StartKafkaWith(
         [
             "remote.log.storage.manager.class.name=FolderStorage", $"remote.log.storage.manager.class.path={classes}",
             "remote.log.metadata.manager.listener.name=PLAINTEXT", "log.cleaner.dedupe.buffer.size=16777216",
-        ]);
+        ], environment);
+    }
+
+    /// <summary>Starts Apache Kafka without the plugin, unless these properties name it.</summary>
+    public async Task StartKafkaWith(string[] lines, params (string Name, string Value)[] environment)
+    {
+        await Prepare(Script("kafka-storage.sh"), lines);
         _running = new([.. Script("kafka-server-start.sh"), Properties], environment);
         await _running.WaitForOutput("Kafka Server started");
     }

@@ -1,0 +1,61 @@
+using System.Globalization;
+using Ottla.Tiering.Tests.Processes;
+
+namespace Ottla.Bench.Comparing;
+
+/// <summary>`compare`: measures Apache Kafka and Ottla alternately, and writes the tables and the chart of the performance page.</summary>
+internal static class Comparison
+{
+    private const string Usage = "usage, on Linux and in the repository's root: compare KAFKA_HOME OTTLA [ROUNDS [MINUTES]]";
+
+    /// <summary>Returns the exit status.</summary>
+    public static async Task<int> Run(string[] arguments)
+    {
+        var (rounds, minutes) = (Number(arguments, 2, otherwise: 3), Number(arguments, 3, otherwise: 30));
+        if ((rounds < 0 || minutes < 0 ? "ROUNDS and MINUTES must be whole numbers." : WhyNot(arguments)) is { } problem)
+        {
+            await Console.Error.WriteLineAsync($"{problem}\n{Usage}");
+            return 2;
+        }
+
+        NodeProcess.KafkaHome = arguments[0];
+        var ottla = Path.GetFullPath(arguments[1]);
+        if (rounds > 0) await Compare(ottla, rounds);
+        if (minutes > 0) PerformancePage.Replace("long run", await new LongRun(minutes).Run(ottla));
+        return 0;
+    }
+
+    private static int Number(string[] arguments, int index, int otherwise) => index >= arguments.Length ? otherwise
+        : int.TryParse(arguments[index], CultureInfo.InvariantCulture, out var number) ? number : -1;
+
+    private static string? WhyNot(string[] arguments)
+    {
+        if (arguments.Length is < 2 or > 4) return "It takes two to four arguments.";
+        string[] needed = ["/proc/stat", PerformancePage.PagePath, $"{arguments[0]}/bin/kafka-server-start.sh", arguments[1]];
+        return Array.Find(needed, path => !File.Exists(path)) is { } missing ? $"{missing} does not exist." : null;
+    }
+
+    private static async Task Compare(string ottla, int rounds)
+    {
+        var results = new Results();
+        List<double> fresh = [], recycled = [];
+        for (var round = 0; round < rounds; round++)
+        {
+            fresh.Add(WriteFloor.Measure(memory: null));
+            using (var memory = new RecycledMemory(1L << 30)) recycled.Add(WriteFloor.Measure(memory));
+            Broker[] order = round % 2 == 0 ? [Broker.Kafka, Broker.Ottla] : [Broker.Ottla, Broker.Kafka];
+            foreach (var broker in order) await new Round(broker, ottla, results).Run();
+        }
+
+        await File.WriteAllLinesAsync(PerformancePage.ChartPath, results.Chart());
+        PerformancePage.Replace("comparison",
+        [
+            $"These are the medians of {rounds} rounds on {PerformancePage.Machine}. The ratio is Ottla divided by Kafka.",
+            "",
+            .. results.Table(),
+            "",
+            $"**The floor** is {Results.Median(fresh):F2} s/GiB, or {Results.Median(recycled):F2} with recently used memory. "
+                + "That is a loop that only receives bytes and appends them to a file.",
+        ]);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Globalization;
+using Ottla.Bench.Brokers;
+using Ottla.Tiering.Tests.Processes;
+
+namespace Ottla.Bench.Comparing;
+
+/// <summary>What a piece of work cost, in seconds.</summary>
+/// <param name="MachineCpu">Of all processes and kernel threads, except the load generator.</param>
+internal readonly record struct Cost(double BrokerCpu, double MachineCpu);
+
+/// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
+internal sealed class MeasuredCluster : IAsyncDisposable
+{
+    private const int FirstPort = 19_610;
+    private const double ClockTicksPerSecond = 100;
+
+    /// <summary>User, nice, system, irq and softirq in /proc/stat.</summary>
+    private static readonly int[] _busyColumns = [1, 2, 3, 6, 7];
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("ottla-compare-");
+    private readonly List<NodeProcess> _nodes = [];
+
+    public string Servers => string.Join(',', Enumerable.Range(1, Count).Select(id => $"127.0.0.1:{PortOf(id)}"));
+
+    public int Count => _nodes.Count;
+
+    public double StartMs { get; private set; }
+
+    public long RssMib => Processes.Sum(process => process.RssMib);
+
+    public long DiskReadMib => _nodes.Sum(node =>
+        Number(File.ReadLines($"/proc/{node.Running.Process.Id}/io").First(IsReadBytes).Split(' ')[1])) >> 20;
+
+    private IEnumerable<BrokerUnderLoad> Processes => _nodes.Select(node => new BrokerUnderLoad(Servers, node.Running.Process.Id));
+
+    /// <param name="ottla">Its executable; null for Apache Kafka.</param>
+    public async Task Start(string? ottla, int count, params (string Name, string Value)[] overrides)
+    {
+        var ids = Enumerable.Range(1, count).ToList();
+        foreach (var id in ids)
+        {
+            var configs = new Dictionary<string, string>
+            {
+                ["node.id"] = $"{id}",
+                ["process.roles"] = "broker,controller",
+                ["listeners"] = $"PLAINTEXT://127.0.0.1:{PortOf(id)},CONTROLLER://127.0.0.1:{PortOf(id) + 1}",
+                ["controller.quorum.voters"] = string.Join(',', ids.Select(voter => $"{voter}@127.0.0.1:{PortOf(voter) + 1}")),
+                ["offsets.topic.replication.factor"] = $"{count}",
+                ["min.insync.replicas"] = $"{Math.Min(count, 2)}",
+            };
+            foreach (var (name, value) in overrides) configs[name] = value;
+            _nodes.Add(new(Path.Combine(_directory.FullName, $"{id}"), configs));
+        }
+
+        await Task.WhenAll(_nodes.Select(node => ottla is null ? node.StartKafkaWith([]) : node.StartOttla([ottla])));
+        StartMs = _nodes[0].Running.Age.Elapsed.TotalMilliseconds;
+    }
+
+    public ValueTask Kill(int id) => _nodes[id - 1].Kill();
+
+    /// <summary>The cost includes writing everything to the disk, which the kernel would otherwise do later.</summary>
+    public async Task<Cost> Measure(Action work)
+    {
+        await ChildProcess.Run("sync");
+        var before = Used();
+        work();
+        await ChildProcess.Run("sync");
+        var after = Used();
+        return new(after.BrokerCpu - before.BrokerCpu, after.MachineCpu - before.MachineCpu);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var node in _nodes) await node.DisposeAsync();
+        _directory.Delete(recursive: true);
+    }
+
+    private static int PortOf(int id) => FirstPort + (2 * id);
+
+    private static bool IsReadBytes(string line) => line.StartsWith("read_bytes", StringComparison.Ordinal);
+
+    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    private Cost Used()
+    {
+        var columns = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var machine = _busyColumns.Sum(column => Number(columns[column])) / ClockTicksPerSecond;
+        return new(Processes.Sum(process => process.Cpu.TotalSeconds), machine - Environment.CpuUsage.TotalTime.TotalSeconds);
+    }
+}

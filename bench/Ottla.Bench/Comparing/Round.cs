@@ -1,0 +1,95 @@
+using Confluent.Kafka;
+using static Ottla.Bench.Comparing.LoadGenerator;
+
+namespace Ottla.Bench.Comparing;
+
+/// <summary>Runs every workload once, on new processes of one of the two brokers.</summary>
+internal sealed class Round(Broker broker, string ottla, Results results)
+{
+    private const int Clients = 50;
+    private const int RequestsPerClient = 1_000;
+    private const int LatencyRecords = 3_000;
+    private const long RecycledBytes = 1_100L << 20;
+
+    private static readonly Measurement _withEviction = new("Produce 1 MiB batches, `ottla.log.cache=unread`: broker CPU", "s/GiB");
+
+    private string? Program => broker == Broker.Ottla ? ottla : null;
+
+    public async Task Run()
+    {
+        await OnOneNode();
+        if (broker == Broker.Ottla) await WithEviction();
+        await OnThreeNodes();
+    }
+
+    private static ProducerConfig SmallBatches() => new() { BatchSize = 16 << 10, Acks = Acks.Leader };
+
+    private static async Task<Cost> ProduceGib(
+        MeasuredCluster cluster, LoadGenerator load, ProducerConfig config, RecycledMemory? memory = null)
+    {
+        var topic = await load.CreateTopic();
+        return await cluster.Measure(() => load.Produce(topic, RecordsPerGib, config, memory));
+    }
+
+    private void Add(Measurement what, double value) => results.Add(broker, what, value);
+
+    private void Add(string work, Cost cost, string? label = null)
+    {
+        Add(new($"{work}: broker CPU", "s/GiB", label), cost.BrokerCpu);
+        Add(new($"{work}: machine CPU", "s/GiB"), cost.MachineCpu);
+    }
+
+    private async Task OnOneNode()
+    {
+        await using var node = new MeasuredCluster();
+        await node.Start(Program, 1);
+        Add(new("Startup", "ms", "Startup"), node.StartMs);
+        await Task.Delay(TimeSpan.FromSeconds(5));
+        Add(new("RSS when idle", "MiB"), node.RssMib);
+
+        var load = new LoadGenerator(node);
+        var warm = await load.CreateTopic();
+        load.Produce(warm, RecordsPerGib, new());
+        load.Produce(warm, RecordsPerGib / 2, SmallBatches());
+        load.ProduceSingly(warm, Clients, RequestsPerClient);
+        load.Consume(warm, RecordsPerGib);
+
+        var large = await ProduceGib(node, load, new());
+        Add("Produce 1 MiB batches", large, "CPU, large batches");
+        using (var memory = new RecycledMemory(RecycledBytes))
+            Add("The same into recently used memory", await ProduceGib(node, load, new(), memory));
+        if (broker == Broker.Kafka) Add(_withEviction, large.BrokerCpu);
+        Add(new("Produce 16 KiB batches: broker CPU", "s/GiB"), (await ProduceGib(node, load, SmallBatches())).BrokerCpu);
+        var zstd = new ProducerConfig { CompressionType = CompressionType.Zstd, CompressionLevel = 1, EnableIdempotence = true };
+        Add(new("Produce with zstd: broker CPU", "s/GiB"), (await ProduceGib(node, load, zstd)).BrokerCpu);
+        Add(new("Fetch: broker CPU", "s/GiB", "CPU, fetch"), (await node.Measure(() => load.Consume(warm, RecordsPerGib))).BrokerCpu);
+        var single = await node.Measure(() => load.ProduceSingly(warm, Clients, RequestsPerClient));
+        Add(new("One record per request: broker CPU", "µs", "CPU, small requests"), single.BrokerCpu * 1e6 / (Clients * RequestsPerClient));
+        Add(new("RSS after these workloads", "MiB", "Memory after load"), node.RssMib);
+    }
+
+    private async Task WithEviction()
+    {
+        await using var node = new MeasuredCluster();
+        await node.Start(Program, 1, ("ottla.log.cache", "unread"));
+        Add(_withEviction, (await ProduceGib(node, new(node), new())).BrokerCpu);
+    }
+
+    private async Task OnThreeNodes()
+    {
+        await using var cluster = new MeasuredCluster();
+        await cluster.Start(Program, 3);
+        var load = new LoadGenerator(cluster);
+        var topic = await load.CreateTopic();
+        load.Produce(topic, RecordsPerGib, new());
+        load.EndToEnd(await load.CreateTopic(), LatencyRecords);
+
+        var rate = 0.0;
+        Add("Three replicas", await cluster.Measure(() => rate = load.Produce(topic, RecordsPerGib, new())), "CPU, three replicas");
+        Add(new("Three replicas: throughput", "records/s"), rate);
+        Add(new("Three replicas: RSS of all nodes", "MiB"), cluster.RssMib);
+        var latencies = load.EndToEnd(await load.CreateTopic(), LatencyRecords);
+        Add(new("Three replicas: end-to-end p99", "ms", "End-to-end latency, p99"), Percentile(latencies, 0.99));
+        Add(new("Failover after `kill -9`", "s", "Failover after a crash"), await load.FailOver(topic));
+    }
+}
