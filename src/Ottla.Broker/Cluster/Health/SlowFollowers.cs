@@ -34,6 +34,8 @@ internal sealed class SlowFollowers(BrokerId self)
             var isLeftToSession = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
             if (isDemoted || isLeftToSession || !view.Image.Cluster.IsActive(follower.Group.Broker))
             {
+                // The controller's decision replaces this broker's own.
+                if (follower.Probation.IsActive && !isLeftToSession) follower.Probation.End(now);
                 follower.Tracker.Reset();
                 continue;
             }
@@ -54,7 +56,7 @@ internal sealed class SlowFollowers(BrokerId self)
         {
             if (!follower.Probation.IsActive || !follower.Probation.IsServed(now, isNeeded: outlier is not null)) continue;
             follower.Probation.End(now);
-            yield return new(HealthEventKind.Restored, $"Broker {follower.Id} is keeping up again, and may rejoin broker {self}'s ISRs.");
+            yield return new(HealthEventKind.Restored, $"Broker {follower.Id} is no longer demoted as a follower of broker {self}.");
         }
 
         if (outlier is null || _followers.Exists(other => other.Id != outlier.Id && other.Probation.IsActive)) yield break;
