@@ -11,7 +11,7 @@ namespace Ottla.Bench;
 /// <remarks>Nodes 1 and 2 are the source's leader and follower. Node 3 is the destination.</remarks>
 internal sealed class MirrorLoad(string program, string directory)
 {
-    private const int FirstPort = 19590;
+    private const int FirstPort = 19790;
     private const int Rounds = 3;
     private const int RecordsPerBatch = 64;
     private const int BatchCount = 32_768;
