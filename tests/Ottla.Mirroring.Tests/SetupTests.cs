@@ -80,6 +80,10 @@ public sealed class SetupTests
         shown.Add(JsonSerializer.Serialize(await pair.Describe()));
         Assert.DoesNotContain(shown.Concat(destination.Log), text => text.Contains(Password));
         await Patience.Until(() => destination.Log.Any(line => line.Contains("CreateMirror")));
+        Assert.DoesNotContain(destination.Log, line => line.Contains("ottla.mirror") && line.Contains("no effect"));
+
+        await source.Admin.Acls.Delete([new(new(AclResourceType.Topic, "t", AclPatternType.Literal), AclEntry.Any)]);
+        await pair.Reports("Group offsets are not copied: The source hides the topic t.");
     }
 
     [Fact]

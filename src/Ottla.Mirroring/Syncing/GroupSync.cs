@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Client.Clusters;
 using Ottla.Mirroring.Model;
 using Ottla.Protocol.Primitives;
 using Ottla.Transfer;
@@ -33,6 +34,8 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
 
         // The output of those commits can be in a topic that was created a moment ago.
         var wanted = TopicSync.Wanted(mirror, await source.Metadata(null, cancellation).ConfigureAwait(false), view);
+        var absent = copies.Select(copy => copy.Name).Except(wanted.Select(topic => topic.Name)).ToList();
+        if (absent.Count > 0) RequireDeleted(absent, await source.Metadata(absent, cancellation).ConfigureAwait(false));
         var ends = await source.Offsets(wanted.SelectMany(TopicSync.PartitionsOf), SourceCluster.Latest, cancellation)
             .ConfigureAwait(false);
         return new(begunMs, host.NowMs, groups, ends, copies.ToDictionary(copy => copy.Name, copy => copy.Id));
@@ -55,6 +58,13 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
         }
 
         return problems;
+    }
+
+    /// <summary>A topic that the source merely hides can have output that is not copied.</summary>
+    private static void RequireDeleted(List<string> topics, ClusterMetadata metadata)
+    {
+        if (topics.Find(topic => metadata.Topics.GetValueOrDefault(topic)?.Error != ErrorCode.UnknownTopicOrPartition) is { } hidden)
+            throw new BrokerException(ErrorCode.PolicyViolation, $"The source hides the topic {hidden}. Check the mirror's rights there.");
     }
 
     private static GroupProblem Unread(GroupPosition group) => new(group.Group, group.Error == ErrorCode.UnstableOffsetCommit
