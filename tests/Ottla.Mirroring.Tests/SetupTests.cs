@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Ottla.Cli.Tests;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Connections;
@@ -45,6 +46,20 @@ public sealed class SetupTests
         await pair.Send(MirrorAction.Delete, "t3");
         await pair.Send(MirrorAction.Promote);
         Assert.Equal("0=ours", await pair.Destination.Read("t3"));
+    }
+
+    [Fact]
+    public async Task Commas_separate_the_patterns_of_topics_and_groups()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.ProduceAsync("t", "a");
+        await pair.Source.Kafka.ProduceAsync("uu", "a");
+        await pair.Commit("billing", 1);
+        var tool = new ToolRunner().WithFile("/source.properties", $"bootstrap.servers={pair.Source.Kafka.BootstrapServers}");
+        var run = await tool.Run("mirror", "--bootstrap-server", pair.Destination.Kafka.BootstrapServers, "--create", "--name", "old",
+            "--source", "/source.properties", "--topics", "t,u{1,2}", "--groups", "audit, billing", "--sync-interval-ms", "100");
+        Assert.Contains("with 2 topic(s)", run.Out + run.Error);
+        await Patience.Until(() => pair.Committed("billing"), offset => offset == 1);
     }
 
     [Fact]

@@ -99,6 +99,9 @@ internal sealed class MirrorTool : OptionTool
         return properties;
     }
 
+    /// <summary>A comma separates alternatives, as in MirrorMaker's lists and in `ottla backup`.</summary>
+    private static string? PatternOf(string? list) => list is null ? null : string.Join('|', TopicFilter.SplitList(list));
+
     private void AddAction(MirrorAction action, string description) =>
         _actions[Parser.Flag(action.ToString().ToLowerInvariant(), description)] = action;
 
@@ -128,8 +131,8 @@ internal sealed class MirrorTool : OptionTool
         return new(action, options.Text(_name))
         {
             Source = options.Text(_source) is { } path ? ReadSource(path, context) : null,
-            Topics = options.Text(_topics),
-            Groups = options.Text(_groups),
+            Topics = PatternOf(options.Text(_topics)),
+            Groups = PatternOf(options.Text(_groups)),
             ThrottleBytesPerSecond = options.Long(_throttle),
             ReplicationFactor = options.Int(_replicas) is { } replicas ? short.CreateSaturating(replicas) : null,
             SyncIntervalMs = options.Int(_interval),
