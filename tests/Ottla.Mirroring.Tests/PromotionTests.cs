@@ -126,6 +126,18 @@ public sealed class PromotionTests
     }
 
     [Fact]
+    public async Task A_promotion_is_refused_without_topics_and_warns_without_groups()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.ProduceAsync("t", "a");
+        await pair.Commit("g", 1);
+        await pair.Send(pair.Creation with { Topics = "typo", Groups = "typo" });
+        Assert.Contains("copies no topic", await pair.Refused(MirrorAction.Promote));
+        await pair.Send(MirrorAction.Alter, "t");
+        Assert.StartsWith("No group offsets were found", Assert.Single((await pair.Send(MirrorAction.Promote)).Warnings!));
+    }
+
+    [Fact]
     public async Task Some_topics_are_promoted_while_the_others_continue()
     {
         await using var pair = await MirrorPair.Start();

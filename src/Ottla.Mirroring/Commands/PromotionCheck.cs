@@ -40,6 +40,8 @@ internal sealed class PromotionCheck(
         RefuseAny(problems.Where(problem => selection.Matches(problem.Topic)), $"Some topics are not mirrored. {Unchanged}");
         RefuseAny(selection.Filled().Where(topic => metadata.Topic(topic.Name) is null).Select(topic => topic.Name),
             $"The source no longer has these topics, or hides them. Delete them here, or promote them with --force --topics. {Unchanged}");
+        if (selection.Filled().Count == 0 && !mirror.Definition.CopiesSchemas)
+            throw Refusal($"The mirror copies no topic. Check its --topics and its rights at the source. {Unchanged}");
         var ends = await Ends(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
         await host.Delay(QuietMs, cancellation).ConfigureAwait(false);
         await RequireUnchanged(ends, cancellation).ConfigureAwait(false);
@@ -103,6 +105,8 @@ internal sealed class PromotionCheck(
         RefuseAny(problems.Where(problem => problem.Error != ErrorCode.None),
             $"Some groups would be skipped. Stop their members, or leave the groups out with --alter --groups. {Unchanged}");
         Warnings.AddRange(problems.Select(problem => problem.ToString()));
+        if (!checkpoint.Groups.Any(ReadsSelection))
+            Warnings.Add("No group offsets were found. If these topics have consumers, check --groups and the rights at the source.");
         var listed = await FromSource(Source.Admin.Groups.List([], [], cancellation), IfLost).ConfigureAwait(false);
         var active = await FromSource(GroupOffsetCopy.WithMembers(Source.Admin, cancellation), IfLost).ConfigureAwait(false);
         foreach (var group in checkpoint.Groups.Where(group => active.Contains(group.Group) && ReadsSelection(group)))
