@@ -138,6 +138,21 @@ public sealed class PromotionTests
     }
 
     [Fact]
+    public async Task A_promotion_commits_an_unchanged_offset_again_with_its_latest_metadata()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.ProduceAsync("t", "a");
+        await pair.Commit("g", 1);
+        await pair.Create();
+        await Patience.Until(() => pair.Committed("g"), offset => offset == 1);
+        var latest = new GroupOffset(MirrorPair.First, 1, "stream time");
+        await GroupOffsetCopy.Commit(pair.Source.Admin, "g", [latest], default);
+        await pair.Send(MirrorAction.Promote);
+        var copied = await GroupOffsetCopy.Read(pair.Destination.Admin, _ => true, [MirrorPair.First], 60_000, default);
+        Assert.Equal(latest, copied.Single().Offsets.Single());
+    }
+
+    [Fact]
     public async Task Some_topics_are_promoted_while_the_others_continue()
     {
         await using var pair = await MirrorPair.Start();

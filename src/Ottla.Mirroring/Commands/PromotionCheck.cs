@@ -101,7 +101,7 @@ internal sealed class PromotionCheck(
     private async Task CopyGroups(Checkpoint checkpoint, CancellationToken cancellation)
     {
         session.Sync.DropCheckpoint();
-        var problems = await session.Sync.Groups.Publish(checkpoint, selection.Matches, cancellation).ConfigureAwait(false);
+        var problems = await session.Sync.Groups.Publish(checkpoint, selection.Matches, isFinal: true, cancellation).ConfigureAwait(false);
         RefuseAny(problems.Where(problem => problem.Error != ErrorCode.None),
             $"Some groups would be skipped. Stop their members, or leave the groups out with --alter --groups. {Unchanged}");
         Warnings.AddRange(problems.Select(problem => problem.ToString()));

@@ -42,7 +42,9 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
     }
 
     /// <summary>Commits the offsets for some topics. The checkpoint must have passed.</summary>
-    public async Task<List<GroupProblem>> Publish(Checkpoint checkpoint, Func<string, bool> includesTopic, CancellationToken cancellation)
+    /// <remarks>The final sync also commits unchanged offsets, which could otherwise expire before their consumers have moved.</remarks>
+    public async Task<List<GroupProblem>> Publish(
+        Checkpoint checkpoint, Func<string, bool> includesTopic, bool isFinal, CancellationToken cancellation)
     {
         List<GroupProblem> problems = [];
         foreach (var gone in _copied.Keys.Except(checkpoint.Groups.Select(group => group.Group)).ToList()) _copied.Remove(gone);
@@ -54,7 +56,7 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
             if (group.Error != ErrorCode.None) problems.Add(Unread(group));
             else if (offsets.Count == 0) continue;
             else if (active.Contains(group.Group)) problems.Add(Unwritten(group.Group, ErrorCode.UnknownMemberId));
-            else if (await Commit(group.Group, offsets, cancellation).ConfigureAwait(false) is { } problem) problems.Add(problem);
+            else if (await Commit(group.Group, offsets, isFinal, cancellation).ConfigureAwait(false) is { } problem) problems.Add(problem);
         }
 
         return problems;
@@ -75,7 +77,7 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
         ? "has members at the destination, so its offsets are not copied"
         : $"cannot be written at the destination: {error.ProtocolName()}", error);
 
-    private async Task<GroupProblem?> Commit(string group, List<GroupOffset> offsets, CancellationToken cancellation)
+    private async Task<GroupProblem?> Commit(string group, List<GroupOffset> offsets, bool isFinal, CancellationToken cancellation)
     {
         Dictionary<TopicPartition, long> current;
         try
@@ -93,7 +95,7 @@ internal sealed class GroupSync(SourceCluster source, Destination destination, M
         // Consumers that have moved here and are restarting must not be sent back.
         var ahead = offsets.RemoveAll(offset =>
             current.TryGetValue(offset.Partition, out var own) && own > offset.Offset && own != copied.GetValueOrDefault(offset.Partition));
-        var changed = offsets.FindAll(offset => current.GetValueOrDefault(offset.Partition, -1) != offset.Offset);
+        var changed = offsets.FindAll(offset => isFinal || current.GetValueOrDefault(offset.Partition, -1) != offset.Offset);
         var error = await GroupOffsetCopy.Commit(destination.Admin, group, changed, cancellation).ConfigureAwait(false);
         if (error != ErrorCode.None) return Unwritten(group, error);
         foreach (var offset in offsets) copied[offset.Partition] = offset.Offset;

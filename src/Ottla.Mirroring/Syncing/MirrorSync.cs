@@ -99,7 +99,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         }
         else if (_pending is not null)
         {
-            _groupProblems = await Groups.Publish(_pending, wanted.Contains, cancellation).ConfigureAwait(false);
+            _groupProblems = await Groups.Publish(_pending, wanted.Contains, isFinal: false, cancellation).ConfigureAwait(false);
             (GroupsCopiedMs, _pending) = (_pending.BegunMs, null);
         }
 
