@@ -153,6 +153,21 @@ public sealed class PromotionTests
     }
 
     [Fact]
+    public async Task Topics_that_are_created_at_the_source_after_the_promotion_are_reported()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.CreateTopicAsync("t");
+        await pair.Create();
+        await pair.Send(MirrorAction.Delete, "t-removed");
+        await pair.Send(MirrorAction.Promote, isForced: true);
+        await pair.Source.Admin.DeleteTopics(["t"]);
+        foreach (var topic in (string[])["other", "t-removed", "t2", "t"]) await pair.Source.Kafka.CreateTopicAsync(topic);
+        await pair.Reports("Topic t: it was created again");
+        await pair.Reports("Topic t2: it exists at the source");
+        Assert.Equal(2, (await pair.Describe()).Problems.Count);
+    }
+
+    [Fact]
     public async Task Some_topics_are_promoted_while_the_others_continue()
     {
         await using var pair = await MirrorPair.Start();

@@ -40,7 +40,8 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
 {
     private readonly JavaPattern _topics = new(definition.Topics);
     private readonly JavaPattern _groups = new(definition.Groups);
-    private readonly JavaPattern[] _excluded = Array.ConvertAll(definition.Excluded, pattern => new JavaPattern(pattern));
+    private readonly JavaPattern[] _excluded =
+        [.. definition.Excluded.Where(pattern => pattern != MirrorDefinition.All).Select(pattern => new JavaPattern(pattern))];
 
     public string Name => name;
 
@@ -64,8 +65,10 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
         }
     }
 
-    /// <summary>A cluster's own topics never match: the destination has them too.</summary>
-    public bool Includes(string topic) => !topic.StartsWith("__", StringComparison.Ordinal) && topic != "_schemas"
+    public bool Includes(string topic) => !definition.IsPromoted && Selects(topic);
+
+    /// <summary>Also after the whole mirror was promoted. A cluster's own topics never match: the destination has them too.</summary>
+    public bool Selects(string topic) => !topic.StartsWith("__", StringComparison.Ordinal) && topic != "_schemas"
         && _topics.Matches(topic) && !Array.Exists(_excluded, pattern => pattern.Matches(topic));
 
     public bool IncludesGroup(string group) => _groups.Matches(group);

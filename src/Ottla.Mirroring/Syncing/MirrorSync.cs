@@ -44,6 +44,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         {
             var metadata = await source.Metadata(null, cancellation).ConfigureAwait(false);
             await ReadPromoted(mirror, metadata, cancellation).ConfigureAwait(false);
+            problems.AddRange(LeftBehind(mirror, metadata, host.View()).Select(problem => problem.ToString()));
             if (mirror.Definition.IsPromoted) return;
             await Attempt("Topics and configs are not copied", () => SyncTopics(mirror, metadata, problems, cancellation))
                 .ConfigureAwait(false);
@@ -73,6 +74,20 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             {
                 problems.Add($"{effect}: {failure.Message}");
             }
+        }
+    }
+
+    /// <summary>The source's topics whose late records no comparison of end offsets can find.</summary>
+    private static IEnumerable<TopicProblem> LeftBehind(Mirror mirror, ClusterMetadata metadata, MirrorView view)
+    {
+        var copies = view.TopicsOf(mirror.Name).ToDictionary(copy => copy.Name);
+        foreach (var topic in metadata.Topics.Values.Where(topic => topic is { IsInternal: false, Partitions.Count: > 0 }))
+        {
+            var copy = copies.GetValueOrDefault(topic.Name);
+            if (copy is null && mirror.Definition.IsPromoted && mirror.Selects(topic.Name))
+                yield return new(topic.Name, "it exists at the source, but the promoted mirror has no copy of it.");
+            else if (copy is { Import.IsImporting: false } && !copy.IsCopyOf(topic.Id))
+                yield return new(topic.Name, "it was created again at the source, and the promoted copy has none of its new records.");
         }
     }
 
