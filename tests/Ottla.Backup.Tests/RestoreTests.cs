@@ -40,6 +40,25 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public async Task The_newest_backup_is_not_silently_taken_for_other_topics_or_another_cluster()
+    {
+        await using var source = await Start();
+        await using var target = await Start();
+        await source.Write("first", "a");
+        await source.Write("second", "b");
+        await _store.Backup(source, "--topics", "first");
+        var older = (await _store.Newest()).Id;
+        await _store.Backup(source, "--topics", "second");
+        Assert.Contains($"Not restored: Topic first, which this backup lacks. Use --backup {older}", await _store.Restore(target));
+
+        var ofSource = (await _store.Newest()).Id;
+        await _store.Backup(target);
+        await source.Delete("second");
+        Assert.Contains($"or --backup {ofSource} for cluster", Fails(await _store.TryRestore(source)));
+        Assert.DoesNotContain("Not restored: Topic", await _store.Restore(source, "--backup", ofSource));
+    }
+
+    [Fact]
     public async Task Nothing_is_written_if_one_topic_cannot_be_restored()
     {
         await using var cluster = await Start();

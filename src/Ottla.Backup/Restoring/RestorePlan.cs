@@ -21,12 +21,14 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
 {
     public IEnumerable<PlannedPartition> Partitions => Topics.SelectMany(topic => topic.Partitions);
 
-    public static async Task<RestorePlan> Make(BackupStore store, RestoreOptions options, CancellationToken cancellation)
+    public static async Task<RestorePlan> Make(BackupStore store, RestoreOptions options, List<Note> notes, CancellationToken cancellation)
     {
         var manifest = await store.ReadManifest((await store.Select(options.BackupId, cancellation))[0], cancellation);
         var selected = Select(manifest, options);
         if (selected.Count == 0) throw new BackupException(await WhyNoTopic(manifest, store, options, cancellation));
         BackupException.ThrowIfAny([.. NameProblems(selected, options)]);
+        if (options.BackupId is null)
+            notes.AddRange(await OlderBackups.Compare(manifest, store, older => Select(older, options), cancellation));
         var listing = await DataListing.Read(store, cancellation);
         var buffer = new FileBuffer(store);
         var topics = new List<PlannedTopic>();

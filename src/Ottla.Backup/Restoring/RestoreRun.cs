@@ -32,7 +32,7 @@ internal sealed class RestoreRun(AdminClient admin, BackupStore store, RestoreOp
     {
         try
         {
-            return await Restore(await RestorePlan.Make(store, options, cancellation));
+            return await Restore(await RestorePlan.Make(store, options, _notes, cancellation));
         }
         catch (Exception failure) when (failure is BackupException or BrokerException or RegistryException or MalformedMessageException)
         {
