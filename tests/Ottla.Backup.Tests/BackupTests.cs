@@ -122,6 +122,20 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task A_misspelled_topic_and_one_that_has_vanished_since_the_last_run_are_named()
+    {
+        await using var cluster = await Start();
+        await cluster.Write("orders", "a");
+        await cluster.Write("payments", "b");
+        Assert.Contains("Not saved: Topic paymnts,", await _store.Backup(cluster, "--topics", "orders,paymnts"));
+        Assert.DoesNotContain("Not saved: Topic", await _store.Backup(cluster, "--topics", "ord(a|ers|b)"));
+        await _store.Backup(cluster);
+        await cluster.Delete("payments");
+        Assert.Contains("Not saved: Topic payments,", await _store.Backup(cluster));
+        Assert.Contains("--topics names paymnts,", await _store.Restore(cluster, "--topics", "orders|paymnts", "--rename", "orders=copy"));
+    }
+
+    [Fact]
     public async Task A_topic_that_was_created_again_keeps_both_histories()
     {
         await using var cluster = await Start();

@@ -29,6 +29,8 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
         BackupException.ThrowIfAny([.. NameProblems(selected, options)]);
         if (options.BackupId is null)
             notes.AddRange(await OlderBackups.Compare(manifest, store, older => Select(older, options), cancellation));
+        foreach (var name in (options.Topics?.Names ?? []).Except(manifest.Topics.Select(topic => topic.Name)))
+            notes.Add(new(Note.NotRestored, $"--topics names {name}, which is not in this backup."));
         var listing = await DataListing.Read(store, cancellation);
         var buffer = new FileBuffer(store);
         var topics = new List<PlannedTopic>();

@@ -94,6 +94,9 @@ internal sealed class BackupRun(AdminClient admin, BackupStore store, BackupOpti
         List<SavedTopic> topics, ClusterMetadata metadata, Series series, SourceState state, Random random)
     {
         var earlier = await EarlierRuns.Read(store, series, _notes, cancellation);
+        var expected = (earlier.Previous?.Topics ?? []).Select(topic => topic.Name).Union(options.Topics?.Names ?? []);
+        foreach (var name in expected.Where(name => metadata.Topic(name) is null))
+            _notes.Add(new(Note.NotSaved, $"Topic {name}, which does not exist now, or which this user may not describe."));
         List<TopicPartition> partitions = [.. topics.SelectMany(PartitionsOf)];
         var groups = await state.Groups(partitions, _offsets, [.. earlier.Previous?.GroupsFor(topics) ?? []]);
         var ranges = await _offsets.Ranges(partitions);
