@@ -187,12 +187,34 @@ public sealed class RestoreTests
 
         static Acl Allow(string topic, AclOperation operation) =>
             new(new(AclResourceType.Topic, topic, AclPatternType.Literal), new("User:alice", "*", operation, AclPermission.Allow));
+    }
 
-        static void WithAcls(EmbeddedKafkaOptions options)
+    [Fact, Long]
+    public async Task Missing_rights_on_groups_are_found_before_the_first_write()
+    {
+        await using var source = await Start();
+        await using var target = await Start(WithAcls);
+        await source.Write("orders", "a");
+        await source.Admin.Groups.AlterOffsets("hidden", At("orders", 1));
+        await source.Admin.Groups.AlterOffsets("visible", At("orders", 1));
+        await _store.Backup(source);
+        await Allow(AclResourceType.Cluster, "kafka-cluster", AclOperation.All);
+        await Allow(AclResourceType.Topic, "orders", AclOperation.All);
+        await Allow(AclResourceType.Group, "visible", AclOperation.Describe);
+        var alice = _store.Config(PropertiesOf(target.Kafka, "alice").Select(one => $"{one.Key}={one.Value}"));
+
+        var refusal = Fails(await _store.TryRestore(target, alice));
+        Assert.Contains("needs Read on group hidden", refusal);
+        Assert.Contains("needs Read on group visible", refusal);
+        Assert.Empty(await target.Topics());
+        await Allow(AclResourceType.Group, "*", AclOperation.Read);
+        Assert.Contains("2 groups", await _store.Restore(target, alice));
+
+        async Task Allow(AclResourceType type, string name, AclOperation operation)
         {
-            options.Security = EmbeddedSecurity.SaslPlaintext;
-            options.EnforceAcls = true;
-            options.Users["alice"] = "alice-secret";
+            var acl = new Acl(new(type, name, AclPatternType.Literal), new("User:alice", "*", operation, AclPermission.Allow));
+            await target.Admin.Acls.Create([acl]);
+            await Patience.Until(() => AclCopy.Read(target.Admin, default), acls => acls!.Contains(acl));
         }
     }
 
@@ -222,5 +244,12 @@ public sealed class RestoreTests
         Assert.Equal("0=a", await cluster.Read("orders"));
         await cluster.Configure("orders", "ottla.deletion.protection", "false");
         await cluster.Delete("orders");
+    }
+
+    private static void WithAcls(EmbeddedKafkaOptions options)
+    {
+        options.Security = EmbeddedSecurity.SaslPlaintext;
+        options.EnforceAcls = true;
+        options.Users["alice"] = "alice-secret";
     }
 }

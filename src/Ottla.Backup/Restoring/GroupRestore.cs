@@ -1,6 +1,10 @@
 using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
+using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Client.Consuming.Groups;
+using Ottla.Network.Connections;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Transfer;
 
@@ -11,6 +15,9 @@ internal sealed record PlannedGroup(string Id, bool IsShareGroup, IReadOnlyList<
 /// <summary>Chooses and commits the group offsets for the restored topics.</summary>
 internal sealed class GroupRestore(AdminClient admin, RestorePlan plan, List<Note> notes, CancellationToken cancellation)
 {
+    /// <summary>Later versions do not return the rights on a group that does not exist.</summary>
+    private static readonly Api<DescribeGroupsRequest, DescribeGroupsResponse> _describeRights = new(max: 5, min: 3);
+
     public List<PlannedGroup> Groups { get; } = [];
 
     /// <summary>Only reads. Returns the reasons to refuse the restore.</summary>
@@ -39,7 +46,14 @@ internal sealed class GroupRestore(AdminClient admin, RestorePlan plan, List<Not
         }
 
         var active = await GroupOffsetCopy.WithMembers(admin, cancellation);
-        return Groups.Select(group => group.Id).Where(active.Contains).Select(HasMembers);
+        var problems = new List<string>();
+        foreach (var (id, _, _) in Groups)
+        {
+            if (active.Contains(id)) problems.Add(HasMembers(id));
+            else if (!await MayCommit(id)) problems.Add($"This user needs Read on group {id}. Grant it, or use --skip groups.");
+        }
+
+        return problems;
     }
 
     public async Task Apply()
@@ -63,6 +77,22 @@ internal sealed class GroupRestore(AdminClient admin, RestorePlan plan, List<Not
 
     private static string HasMembers(string group) =>
         $"Group {group} has members, so its offsets cannot be restored. Stop its consumers, or use --skip groups.";
+
+    private async Task<bool> MayCommit(string group)
+    {
+        var request = new DescribeGroupsRequest { Groups = [group], IncludeAuthorizedOperations = true };
+        try
+        {
+            var response = await admin.Calls.Ask("describeConsumerGroups", _describeRights, request,
+                answer => answer.Groups[0].ErrorCode, new Coordinator(admin.Calls.Cluster, group), cancellation);
+            BrokerException.ThrowIf(response.Groups[0].ErrorCode);
+            return (response.Groups[0].AuthorizedOperations & (1 << (int)AclOperation.Read)) != 0;
+        }
+        catch (BrokerException denied) when (denied.Code == ErrorCode.GroupAuthorizationFailed)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Whether a backup has transactions that end beyond the cut. Its group offsets may have been committed with them.</summary>
     private bool LosesTransactions(Manifest backup) => plan.Topics
