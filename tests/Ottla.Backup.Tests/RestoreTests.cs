@@ -37,6 +37,8 @@ public sealed class RestoreTests
 
         await _store.Restore(cluster, "--topics", "orders", "--rename", "orders=none", "--until", "1970-01-01T00:00:00Z");
         Assert.Equal("0-0", await cluster.Range("none"));
+        var late = await _store.Restore(cluster, "--topics", "other", "--rename", "other=all", "--until", "2999-01-01T00:00:00Z");
+        Assert.Contains("between this backup and --until", late);
     }
 
     [Fact]
@@ -68,6 +70,7 @@ public sealed class RestoreTests
         await cluster.Delete("first");
 
         await Refused("Topic second already exists");
+        await Refused("Use --rename first=NEW", "--topics", "first", "--rename", "first=second");
         await Refused("2 topics would be restored as first", "--rename", "second=first");
         await Refused("not among the topics", "--rename", "third=fourth");
         await Refused("internal topic", "--rename", "second=__consumer_offsets");

@@ -17,7 +17,7 @@ internal static class BackupId
 
     public static bool IsValid(string id) => TimeOf(id) is not null;
 
-    private static DateTimeOffset? TimeOf(string? id)
+    public static DateTimeOffset? TimeOf(string? id)
     {
         if (id?.Split('-') is not [var text, { Length: 8 } number] || !number.All(char.IsAsciiHexDigitLower)) return null;
         var isTime = DateTimeOffset.TryParseExact(text, TimeFormat, CultureInfo.InvariantCulture,

@@ -31,6 +31,8 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
             notes.AddRange(await OlderBackups.Compare(manifest, store, older => Select(older, options), cancellation));
         foreach (var name in (options.Topics?.Names ?? []).Except(manifest.Topics.Select(topic => topic.Name)))
             notes.Add(new(Note.NotRestored, $"--topics names {name}, which is not in this backup."));
+        if (options.UntilMs > BackupId.TimeOf(manifest.Id)?.ToUnixTimeMilliseconds())
+            notes.Add(new(Note.NotRestored, "Any records that were written between this backup and --until, which is later."));
         var listing = await DataListing.Read(store, cancellation);
         var buffer = new FileBuffer(store);
         var topics = new List<PlannedTopic>();

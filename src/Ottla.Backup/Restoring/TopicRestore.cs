@@ -34,7 +34,7 @@ internal sealed class TopicRestore(
         {
             var wanted = Describe(topic, replicationFactor ?? (short)Math.Min(topic.Saved.ReplicationFactor, brokers));
             if (!states.TryGetValue(topic.Name, out var state)) _missing.Add(import.Importing(wanted));
-            else if (state.Owner != plan.Owner && (state.IsImporting || !IsSealed)) problems.Add(WhyTaken(topic.Name, state));
+            else if (state.Owner != plan.Owner && (state.IsImporting || !IsSealed)) problems.Add(WhyTaken(topic, state));
         }
 
         if (IsSealed && _missing.Count > 0)
@@ -57,10 +57,10 @@ internal sealed class TopicRestore(
         }
     }
 
-    private static string WhyTaken(string topic, ImportState state) => state.IsRestoring
-        ? $"Topic {topic} is left from an unfinished restore of another backup or selection. Repeat that command with "
+    private static string WhyTaken(PlannedTopic topic, ImportState state) => state.IsRestoring
+        ? $"Topic {topic.Name} is left from an unfinished restore of another backup or selection. Repeat that command with "
             + $"--backup {state.Owner!.Split(':')[1]}, or delete the topic."
-        : $"Topic {topic} already exists. Use --rename {topic}=NEW, or leave it out with --topics.";
+        : $"Topic {topic.Name} already exists. Use --rename {topic.Saved.Name}=NEW, or leave it out with --topics.";
 
     private static string Assignments(IEnumerable<KeyValuePair<string, string>> configs) =>
         string.Join(',', configs.Select(config => $"{config.Key}={config.Value}"));
