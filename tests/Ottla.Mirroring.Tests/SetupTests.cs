@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Ottla.Cli.Tests;
@@ -60,6 +62,22 @@ public sealed class SetupTests
             "--source", "/source.properties", "--topics", "t,u{1,2}", "--groups", "audit, billing", "--sync-interval-ms", "100");
         Assert.Contains("with 2 topic(s)", run.Out + run.Error);
         await Patience.Until(() => pair.Committed("billing"), offset => offset == 1);
+    }
+
+    [Fact]
+    public async Task An_interrupted_command_says_that_it_may_still_complete()
+    {
+        await using var destination = await TestCluster.Start();
+        using var source = new TcpListener(IPAddress.Loopback, 0);
+        using var interrupt = new CancellationTokenSource(Patience.Long);
+        source.Start();
+        var tool = new ToolRunner { Interrupt = interrupt.Token }.WithFile("/source", $"bootstrap.servers={source.LocalEndpoint}");
+        var running = tool.Run("mirror", "--bootstrap-server", destination.Kafka.BootstrapServers, "--create", "--name", "old",
+            "--source", "/source", "--topics", "t");
+        using var connection = await source.AcceptSocketAsync(interrupt.Token);
+        await interrupt.CancelAsync();
+        var run = await running;
+        Assert.Contains("may still complete it", run.Out + run.Error);
     }
 
     [Fact]

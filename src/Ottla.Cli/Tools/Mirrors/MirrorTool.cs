@@ -71,8 +71,8 @@ internal sealed class MirrorTool : OptionTool
         // A command takes seconds, which the usual client would report as a broker that does not respond.
         using var patient = new AdminClient(admin.Calls.Options with { Waiting = null }, Clients.Platform(context));
         var client = new MirrorClient(patient);
-        var response = await client.Send(request, context.Cancelled);
-        for (; response.IsPending; response = await client.Send(request, context.Cancelled))
+        var response = await Send(client, request, context);
+        for (; response.IsPending; response = await Send(client, request, context))
         {
             if (deadline.Passed) throw new ToolException($"Timed out: {response.Message} Nothing was promoted, and the mirror continues.");
             context.Notify($"ottla: {response.Message}");
@@ -82,6 +82,18 @@ internal sealed class MirrorTool : OptionTool
         else context.Out.WriteLine(response.Message);
         foreach (var warning in response.Warnings ?? []) context.Out.WriteLine($"Warning: {warning}");
         return 0;
+    }
+
+    private static async Task<MirrorResponse> Send(MirrorClient client, MirrorRequest request, CliContext context)
+    {
+        try
+        {
+            return await client.Send(request, context.Cancelled);
+        }
+        catch (OperationCanceledException) when (context.Cancelled.IsCancellationRequested && request.Action != MirrorAction.Describe)
+        {
+            throw new ToolException("The command was interrupted, but the brokers may still complete it. Check with --describe.");
+        }
     }
 
     private static Dictionary<string, string> ReadSource(string path, CliContext context)
