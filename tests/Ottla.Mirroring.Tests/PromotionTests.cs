@@ -168,6 +168,20 @@ public sealed class PromotionTests
     }
 
     [Fact]
+    public async Task A_promotion_warns_of_deleted_records_and_added_partitions_in_the_copy()
+    {
+        await using var pair = await MirrorPair.Start();
+        await pair.Source.Kafka.ProduceAsync("t", ["a", "b"]);
+        await pair.Create();
+        await pair.Copied(2);
+        await pair.Destination.Admin.DeleteRecords(_consumed);
+        (await pair.Destination.Admin.CreatePartitions("t", 2, null, default)).ThrowIfFailed();
+        var warnings = string.Join('\n', (await pair.Send(MirrorAction.Promote)).Warnings!);
+        Assert.Contains("t-0: only the source has the offsets 0 to 0", warnings);
+        Assert.Contains("Topic t has more partitions", warnings);
+    }
+
+    [Fact]
     public async Task Some_topics_are_promoted_while_the_others_continue()
     {
         await using var pair = await MirrorPair.Start();

@@ -54,6 +54,7 @@ internal sealed class PromotionCheck(
         if (mirror.Definition.CopiesSchemas) await session.Sync.Schemas.Run(trustsLastRun: false, cancellation).ConfigureAwait(false);
         if (mirror.Definition.CopiesAcls)
             await AclSync.Run(mirror, checkpoint, Source.Admin, destination.Admin, cancellation).ConfigureAwait(false);
+        await WarnOfLocalChanges(checkpoint, cancellation).ConfigureAwait(false);
         await CopyGroups(checkpoint, cancellation).ConfigureAwait(false);
         await RequireUnchanged(ends, cancellation).ConfigureAwait(false);
         return null;
@@ -94,6 +95,21 @@ internal sealed class PromotionCheck(
             return $"{left} offsets in {partitions.Count} partition(s) are not copied yet, such as {partitions[0]}. "
                 + $"{awaited[0].Reason}".TrimEnd();
         }
+    }
+
+    /// <summary>Users can add partitions to a copy and delete its records, and its lag shows neither.</summary>
+    private async Task WarnOfLocalChanges(Checkpoint checkpoint, CancellationToken cancellation)
+    {
+        foreach (var topic in selection.Filled().Where(topic => topic.PartitionCount > topic.State.Partitions))
+            Warnings.Add($"Topic {topic.Name} has more partitions than at the source, so keys go to other partitions.");
+        var earliest = checkpoint.Ends.Keys.Where(partition => selection.Matches(partition.Topic))
+            .ToDictionary(partition => partition, _ => SourceCluster.Earliest);
+
+        // The copy is read first, because its start offsets follow the source's.
+        var own = await destination.Admin.ListOffsets(earliest, cancellation: cancellation).ConfigureAwait(false);
+        var starts = await FromSource(Source.Offsets(earliest.Keys, SourceCluster.Earliest, cancellation), IfLost).ConfigureAwait(false);
+        foreach (var (partition, start) in own.Where(one => one.Value.Offset.Value > starts[one.Key]))
+            Warnings.Add($"{partition}: only the source has the offsets {starts[partition]} to {start.Offset.Value - 1}.");
     }
 
     private bool ReadsSelection(GroupPosition group) => group.Offsets.Any(offset => selection.Matches(offset.Partition.Topic));
