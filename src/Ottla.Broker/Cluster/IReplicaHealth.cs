@@ -14,4 +14,7 @@ internal interface IReplicaHealth
 
     /// <summary>Stops leading the partitions that have a later leader, ahead of the metadata.</summary>
     void Supersede(LeaderUpdate update);
+
+    /// <summary>Stops leading all partitions, ahead of the metadata. The broker is fenced, which has raised their leader epochs.</summary>
+    void SupersedeAll();
 }

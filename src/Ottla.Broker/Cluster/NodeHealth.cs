@@ -89,9 +89,10 @@ internal sealed partial class NodeHealth : IDisposable
 
     public void Dispose() => _monitor.Dispose();
 
-    private void TakeResponse(LeaderUpdate? update) => _monitor.Post((detector, now) =>
+    private void TakeResponse(LeaderUpdate? update, bool isFenced) => _monitor.Post((detector, now) =>
     {
         detector.ControllerResponded(update, now);
+        if (isFenced && _report is { WantsFence: true }) Replicas?.SupersedeAll();
         if (update is not { Partitions.Count: > 0 }) return;
         _published.Anticipate(update);
         Replicas?.Supersede(update);
@@ -152,6 +153,9 @@ internal sealed partial class NodeHealth : IDisposable
                 break;
             case HealthAction.EndControllerSearch:
                 _search.End();
+                break;
+            case HealthAction.MarkMetadata(var isStale):
+                _published.IsStale = isStale;
                 break;
             case HealthAction.PublishStandings(var standings):
                 _standings = standings;

@@ -20,6 +20,15 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
 
     public MetadataImage Image => _image;
 
+    /// <summary>A bad disk keeps the image from being updated.</summary>
+    public bool IsStale { get; set; }
+
+    /// <summary>Closes the caller's connection if the image is stale, because only that makes every client ask another broker.</summary>
+    public void ThrowIfStale()
+    {
+        if (IsStale) throw new IOException("This broker's metadata are out of date");
+    }
+
     /// <summary>Called by the one who has applied the image's partitions.</summary>
     public void Publish(MetadataImage image)
     {

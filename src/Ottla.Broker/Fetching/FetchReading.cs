@@ -233,7 +233,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     private bool IsQuiet(FetchEntry entry, Partition partition)
     {
         if (!plan.TellsNewsOnly || entry.Quiet.Registration is null || entry.Quiet != QuietState.Of(partition)) return false;
-        if (!source.IsFollower) return true;
+        if (!source.IsFollower) return !partition.IsCutOff;
         return NoteFollower(entry, partition) == ErrorCode.None && entry.Quiet == QuietState.Of(partition);
     }
 
@@ -245,6 +245,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     {
         var refusal = source.MayReadFollowers ? partition.CheckReplica(entry.CurrentLeaderEpoch) : partition.CheckLeader(entry.CurrentLeaderEpoch);
         if (refusal != ErrorCode.None) return Failed(refusal);
+        if (partition.IsCutOff) return Failed(ErrorCode.NotLeaderOrFollower);
         if (!source.IsFollower && partition.Topic.Policy.Import.IsRestoring) return Failed(ErrorCode.ReplicaNotAvailable);
         if (partition.Log is not { } log) return Failed(ErrorCode.KafkaStorageError);
         var answer = new FetchResponse.PartitionData

@@ -275,6 +275,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
             return Refused(denial);
         }
 
+        if (context.IsInterrupted) return Refused(ErrorCode.NotLeaderOrFollower);
         if (acks is not (NoAcks or LeaderAcks or AllAcks)) return Refused(ErrorCode.InvalidRequiredAcks);
         if (partition is null) return Refused(finder.WhyNot(topic.Name, topic.TopicId, IsById(context), produced.Index));
         var policy = hosted!.Policy;

@@ -24,6 +24,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
 
     public ValueTask<MetadataResponse?> Handle(MetadataRequest request, RequestContext context)
     {
+        cluster.ThrowIfStale();
         var image = cluster.Image;
         var response = new MetadataResponse { ClusterId = cluster.ClusterId, ControllerId = cluster.Self.Value };
         foreach (var (broker, endpoint) in cluster.Brokers(context.ListenerName))

@@ -28,6 +28,7 @@ internal sealed class FindCoordinator(PublishedMetadata cluster, GroupCoordinato
 
     public async ValueTask<FindCoordinatorResponse?> Handle(FindCoordinatorRequest request, RequestContext context)
     {
+        cluster.ThrowIfStale();
         if (TopicOf(request.KeyType) is { } topic && cluster.Image.Topics.Find(topic) is null)
             await creation.EnsureInternal(topic).ConfigureAwait(false);
         var response = new FindCoordinatorResponse();

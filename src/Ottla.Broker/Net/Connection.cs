@@ -87,6 +87,7 @@ internal sealed partial class Connection(
     /// </remarks>
     public void Interrupt(IMessage request, ErrorCode error) => _early.Begin(request, async () =>
     {
+        context.IsInterrupted = true;
         try
         {
             if (endpoints.Find(_header.ApiKey)!.Refuse(context, error) is { } refusal) Add(_answers!, _header, refusal);

@@ -87,6 +87,13 @@ internal sealed class RequestContext : IDisposable
     /// <summary>The request at work; nothing between requests, for it may be large.</summary>
     public IMessage? Request { get; set; }
 
+    /// <summary>The client has been told to send the request again, so its handler must not start another write. Any thread.</summary>
+    public bool IsInterrupted
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Cancelled when the node stops or the client has gone: whoever waits for more answers with what there is. Whatever waits for
     /// longer than for the disk has to wait for this, too.</summary>
     public CancellationToken Ending => (_ending ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerClosed ?? default)).Token;

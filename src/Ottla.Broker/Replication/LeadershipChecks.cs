@@ -16,6 +16,7 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
     public Task<ErrorCode> Confirm(LeaderEpoch believed)
     {
         if (partition.Hosted is not { } hosted) return OffsetWaits.NotLeader;
+        if (partition.CheckLeader(believed) is not ErrorCode.None and var early) return Task.FromResult(early);
         Task<ErrorCode> confirmed;
         lock (hosted.Writer)
         {

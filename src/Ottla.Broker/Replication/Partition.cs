@@ -94,6 +94,12 @@ internal sealed class Partition : IRangeOwner
 
     public bool IsLeader => _registration is { } registration && LeadsIn(registration);
 
+    /// <summary>The registration is known to be out of date.</summary>
+    public bool IsSuperseded => LeaderEpoch.Value < _supersededBy;
+
+    /// <summary>This replica gets no new records, so its consumers should go to the leader.</summary>
+    public bool IsCutOff => !IsLeader && (IsSuperseded || Stalls.IsStuck);
+
     /// <summary>Its topic was deleted.</summary>
     public bool IsDeleted => _isClosed && _closedWith == ErrorCode.UnknownTopicOrPartition;
 
@@ -145,7 +151,7 @@ internal sealed class Partition : IRangeOwner
         if (leads) Leader.CompleteCommittedWaits();
         else FailWaitingRequests();
         Fetches.Wake(FetchSignal.Both);
-        if (losesLeadership && (isStalled || Stalls.IsSlow)) _context.Abandoned(this);
+        if (losesLeadership && (hosted.Directory.Writes.IsBlocked || hosted.Directory.Flushes.IsBlocked)) _context.Abandoned(this);
     }
 
     /// <summary>Another broker leads in this epoch, although this broker's metadata do not show it yet. It waits for no lock.</summary>
@@ -356,7 +362,13 @@ internal sealed class Partition : IRangeOwner
     public void EndVerification(TransactionVerification verification)
     {
         if (_hosted is not { } hosted) return;
-        lock (hosted.Writer) Log?.EndVerification(verification);
+        if (!IsLeader && Stalls.IsSlow) Stalls.PostToDisk(End);
+        else End();
+
+        void End()
+        {
+            lock (hosted.Writer) Log?.EndVerification(verification);
+        }
     }
 
     public void Await(FetchWatch watch, FetchEntry entry, FetchSignal signals) => Fetches.Add(watch, entry, signals);

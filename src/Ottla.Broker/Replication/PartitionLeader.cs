@@ -301,6 +301,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public Task<ErrorCode> WhenCommitted(LeaderEpoch believed)
     {
         if (partition.Hosted is not { } hosted) return Task.FromResult(partition.ClosedOr(ErrorCode.NotLeaderOrFollower));
+        if (partition.CheckLeader(believed) is not ErrorCode.None and var early) return Task.FromResult(early);
         Task<ErrorCode> committed;
         lock (hosted.Writer)
         {
@@ -328,7 +329,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
 
     public async Task<ErrorCode> FlushBefore(HostedLog hosted, Task<ErrorCode> committed)
     {
-        var flushed = await context.Flushes.Flush(hosted.Place).ConfigureAwait(false);
+        // The failure detector compares brokers, so it gets only the flushes that other replicas make too.
+        ErrorCode flushed;
+        using (IsSoleReplica ? default : hosted.Directory.Flushes.Begin())
+            flushed = await context.Flushes.Flush(hosted.Place).ConfigureAwait(false);
         Interlocked.Decrement(ref _flushesOwed);
         CheckIsr();
         return flushed == ErrorCode.None ? await committed.ConfigureAwait(false) : flushed;

@@ -28,7 +28,8 @@ internal sealed class RemovalGuard(Partition partition, BrokerId self)
     /// <summary>If true, every replica has what was below this one's high watermark before the call.</summary>
     public bool AreAllReplicasInSync => partition.Registration is { } registration
         && registration.Isr.Length == registration.Replicas.Length
-        && registration.PartitionEpoch >= Math.Max(_partitionEpochMin, LeaderNotice().PartitionEpochMin);
+        && registration.PartitionEpoch >= Math.Max(_partitionEpochMin, LeaderNotice().PartitionEpochMin)
+        && !partition.IsSuperseded;
 
     /// <summary>A leader reads this before the records that it sends.</summary>
     public static int VersionOf(PartitionLog log) => log.State.KnownRemovals?.Version ?? 0;

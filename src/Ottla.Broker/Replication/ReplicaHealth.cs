@@ -10,6 +10,9 @@ namespace Ottla.Broker.Replication;
 internal sealed class ReplicaHealth(Partitions partitions, LogDirectories logs, IsrChecks isrChecks, ReplicaContext context)
     : IReplicaHealth
 {
+    /// <summary>A replica outside the ISR that stands still for longer has failed, and says nothing about its broker's others.</summary>
+    private const int FailedAfterMs = 30_000;
+
     private readonly Dictionary<(ReplicaGroup Group, bool IsInSync), LatencySample> _merged = [];
 
     public IReadOnlyList<DirectorySample> SampleDirectories() =>
@@ -40,6 +43,14 @@ internal sealed class ReplicaHealth(Partitions partitions, LogDirectories logs, 
             partitions.Find(record.TopicId)?.Find(record.PartitionId)?.Supersede(new(record.LeaderEpoch));
     }
 
+    public void SupersedeAll()
+    {
+        foreach (var partition in partitions.All)
+        {
+            if (partition.Leader.InSync is { } replicas) partition.Supersede(new(replicas.LeaderEpoch.Value + 1));
+        }
+    }
+
     private void Sample(Partition partition, InSyncReplicas replicas, long nowMs)
     {
         if (partition.Registration is not { } registration) return;
@@ -47,7 +58,7 @@ internal sealed class ReplicaHealth(Partitions partitions, LogDirectories logs, 
         foreach (var (broker, sample) in replicas.TakeFetchSamples(nowMs))
         {
             var isInSync = replicas.Isr.Contains(broker);
-            var isEvidence = canShrink && !IsThrottled(partition, broker);
+            var isEvidence = canShrink && !IsThrottled(partition, broker) && (isInSync || sample.LongestMs < FailedAfterMs);
             var key = (new ReplicaGroup(broker, registration.DirectoryOf(broker)), isInSync);
             ref var merged = ref CollectionsMarshal.GetValueRefOrAddDefault(_merged, key, out _);
             merged = merged.Merge(isEvidence ? sample : new(null, 0, sample.Bytes));

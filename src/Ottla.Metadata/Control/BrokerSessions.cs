@@ -79,6 +79,8 @@ internal sealed class BrokerSessions(ControlState state)
         var told = Of(broker).ShutdownOffset;
         foreach (var other in state.Image.Cluster.Brokers.Values)
         {
+            // A broker with a bad disk may be unable to store the metadata.
+            if (state.Demotions.Of(other.Id.Value) is { IsSick: true }) continue;
             if (other.IsActive && Of(other).MetadataOffset < told) return false;
         }
 

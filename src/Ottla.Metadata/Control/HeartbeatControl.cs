@@ -56,7 +56,7 @@ public sealed class HeartbeatControl
         if (next == Wanted.ControlledShutdown && now != next)
             _state.Sessions.BeginShutdown(broker, _state.NextOffset + (records.Count - 1));
         // it was let go, so its next run is not one that has to wait for the end of this one's session
-        if (next == Wanted.ShutdownNow) _state.Sessions.End(broker);
+        if (next == Wanted.ShutdownNow) EndSession(broker, records);
         // whoever gave everything away has nothing more to give away with a directory
         _directories.AddReported(broker, lost, request.CordonedLogDirs, next == now || next == Wanted.Unfenced, records);
         return MetadataDecision.InParts(records, new BrokerHeartbeatResponse
@@ -90,11 +90,9 @@ public sealed class HeartbeatControl
     {
         if (_state.Image.Cluster.Broker(id) is not { } broker || broker.Epoch != epoch)
             return MetadataDecision.Nothing(new Done(ErrorCode.StaleBrokerEpoch));
-        _state.Sessions.End(broker);
         var records = new List<VersionedRecord>();
         if (!broker.Fenced) AddFencing(broker, records);
-        if (_state.Demotions.Of(id.Value) is { } demotion)
-            records.Add(DemotionControl.RecordOf(demotion with { State = DemotionState.Ended }));
+        EndSession(broker, records);
         return MetadataDecision.InParts(records, Done.Instance);
     }
 
@@ -139,6 +137,13 @@ public sealed class HeartbeatControl
                 if (!broker.Fenced) AddFencing(broker, records);
                 break;
         }
+    }
+
+    private void EndSession(BrokerRegistration broker, List<VersionedRecord> records)
+    {
+        _state.Sessions.End(broker);
+        if (_state.Demotions.Of(broker.Id.Value) is { } demotion)
+            records.Add(DemotionControl.RecordOf(demotion with { State = DemotionState.Ended }));
     }
 
     private void AddFencing(BrokerRegistration broker, List<VersionedRecord> records)

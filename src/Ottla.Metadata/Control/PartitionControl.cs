@@ -80,7 +80,7 @@ public sealed class PartitionControl
         placed = [];
         if (request.Assignments is not { } assignments)
         {
-            var why = ReplicaPlacement.Place(_state.Image.Cluster, additional, factor, _state.Random, out placed);
+            var why = ReplicaPlacement.Place(_state.Image.Cluster, _state.Demotions, additional, factor, _state.Random, out placed);
             return why is null
                 ? Verdict.Ok
                 : new(ErrorCode.InvalidReplicationFactor, $"Unable to replicate the partition {factor} time(s): {why}");

@@ -7,7 +7,8 @@ namespace Ottla.Metadata.Control;
 internal static class ReplicaPlacement
 {
     /// <returns>Why it can't be done; null where it was.</returns>
-    public static string? Place(ClusterImage cluster, int partitions, int factor, Random random, out IReadOnlyList<int[]> replicas)
+    public static string? Place(
+        ClusterImage cluster, Demotions demotions, int partitions, int factor, Random random, out IReadOnlyList<int[]> replicas)
     {
         replicas = [];
         var open = cluster.Brokers.Values
@@ -19,7 +20,14 @@ internal static class ReplicaPlacement
         }
 
         if (!open.Exists(broker => broker.IsActive)) return "All brokers are currently fenced.";
-        replicas = ReplicaAssignor.Assign(open.Select(broker => new PlacementBroker(broker.Id.Value, broker.Rack, broker.IsActive)), partitions, factor, random);
+
+        // Like a fenced broker, a sick one gets a replica only if there are too few others.
+        var hasHealthy = open.Exists(IsHealthy);
+        var brokers = open.Select(broker =>
+            new PlacementBroker(broker.Id.Value, broker.Rack, hasHealthy ? IsHealthy(broker) : broker.IsActive));
+        replicas = ReplicaAssignor.Assign(brokers, partitions, factor, random);
         return null;
+
+        bool IsHealthy(BrokerRegistration broker) => broker.IsActive && demotions.Of(broker.Id.Value) is not { IsSick: true };
     }
 }

@@ -101,7 +101,7 @@ public sealed class TopicControl
             return new(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
         var count = topic.NumPartitions == -1 ? creation.DefaultPartitions : topic.NumPartitions;
         var factor = topic.ReplicationFactor == -1 ? creation.DefaultReplicationFactor : topic.ReplicationFactor;
-        var why = ReplicaPlacement.Place(_state.Image.Cluster, count, factor, _state.Random, out partitions);
+        var why = ReplicaPlacement.Place(_state.Image.Cluster, _state.Demotions, count, factor, _state.Random, out partitions);
         return why is null
             ? Verdict.Ok
             : new(ErrorCode.InvalidReplicationFactor, $"Unable to replicate the partition {factor} time(s): {why}");

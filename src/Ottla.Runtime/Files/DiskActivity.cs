@@ -53,7 +53,10 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     public bool HasStalled => IsWithin(Volatile.Read(ref _lastStall), TimeSpan.FromSeconds(1));
 
     /// <summary>A slow operation is in progress, or ended within the last minute.</summary>
-    public bool IsSlow => IsWithin(Volatile.Read(ref _lastSlow), TimeSpan.FromMinutes(1)) || CountOlderThan(Slow) > 0;
+    public bool IsSlow => IsWithin(Volatile.Read(ref _lastSlow), TimeSpan.FromMinutes(1)) || IsBlocked;
+
+    /// <summary>A slow operation is in progress.</summary>
+    public bool IsBlocked => CountOlderThan(Slow) > 0;
 
     /// <summary>Whether a write took longer than its size explains. On a busy machine, copying a MiB into the page cache alone can take a <see cref="Stall"/>.</summary>
     public static bool IsStall(TimeSpan duration, long bytes) => duration >= Slow || duration.Ticks >= Stall.Ticks * (1 + (bytes / BytesPerStall));

@@ -24,7 +24,7 @@ internal static partial class PageCacheCalls
         while (SyncFileRange(file, position, length, waits ? WaitBefore : Write) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
-            if (error is NotPermitted or InvalidArgument or NotSeekable or NotImplemented or NotSupported) return false;
+            if (!waits && error is NotPermitted or InvalidArgument or NotSeekable or NotImplemented or NotSupported) return false;
             if (error != Interrupted) throw DiskFault.FromErrno(error, "sync_file_range");
         }
 

@@ -28,6 +28,8 @@ public sealed class SickBrokerTests : IDisposable
         await _disk.WhenBlocked(folder == "/data/" ? 2 : 1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await queued.Produce(topic, Batch.From(7, 2, "next"))).ErrorCode);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await hung).ErrorCode);
+        using (var consumer = await cluster.Connect(2))
+            Assert.Contains(await FetchError(consumer, topic), (ErrorCode[])[ErrorCode.NotLeaderOrFollower, ErrorCode.FencedLeaderEpoch]);
 
         // This request would get the memory of the hung one if that had been released.
         using var fresh = await cluster.Connect(2);
@@ -70,6 +72,28 @@ public sealed class SickBrokerTests : IDisposable
         await Patience.Until(() => served.Produce(byDirectory[false], Batch.OfBytes(200)), r => r.ErrorCode == ErrorCode.MessageTooLarge);
     }
 
+    [Fact]
+    public async Task A_request_that_got_an_early_response_does_not_write_its_other_partitions_later()
+    {
+        await using var cluster = await Start();
+        using var releasing = _disk;
+        using WireClient stuck = await cluster.Connect(2), retrying = await cluster.Connect(2);
+        Topic[] topics = [await Create(stuck, "sick"), await Create(stuck, "alone", [2])];
+        foreach (var topic in topics) await Patience.Until(() => stuck.Produce(topic, Batch.Of("a")), r => r.ErrorCode == ErrorCode.None);
+
+        _disk.Block(FileOperation.Write, "/sick-0/", ".log");
+        var request = new ProduceRequest { Acks = 1, TimeoutMs = 20_000 };
+        foreach (var topic in topics)
+            request.TopicData.Add(new() { Name = topic.Name, PartitionData = [new() { Records = Batch.Of("old") }] });
+        await stuck.Ask<ProduceResponse>(request, 9);
+        Assert.Equal(ErrorCode.None, (await retrying.Produce(topics[1], Batch.Of("new"))).ErrorCode);
+
+        _disk.Release();
+        await retrying.SetConfig(4, "", "ottla.health.enable", "false");
+        await Patience.Until(() => Describe(retrying, "sick"), partition => partition.IsrNodes.Count == 3);
+        Assert.Equal("new", (await retrying.Values(topics[1]))[^1]);
+    }
+
     [Theory]
     [InlineData("/__consumer_offsets-0/")]
     [InlineData("/data/")]
@@ -87,6 +111,15 @@ public sealed class SickBrokerTests : IDisposable
         Assert.Equal(ErrorCode.NotCoordinator, await Commit(fresh));
         Assert.Equal(3, (await fresh.Ask<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "g" }, 3)).NodeId);
         await Patience.Until(() => Commit(successor), error => error == ErrorCode.None);
+    }
+
+    private static async Task<ErrorCode> FetchError(WireClient client, Topic topic)
+    {
+        var request = new FetchRequest
+        {
+            Topics = [new() { Topic = topic.Name, Partitions = [new() { CurrentLeaderEpoch = 0, PartitionMaxBytes = 1 }] }],
+        };
+        return (await client.Ask<FetchResponse>(request, 12)).Responses[0].Partitions[0].ErrorCode;
     }
 
     private static async Task<ErrorCode> Commit(WireClient client)
@@ -108,11 +141,12 @@ public sealed class SickBrokerTests : IDisposable
     private static async Task<MetadataResponse.MetadataResponsePartition> Describe(WireClient client, string topic) =>
         (await client.Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)).Topics[0].Partitions[0];
 
-    private static async Task<Topic> Create(WireClient client, string name)
+    private static async Task<Topic> Create(WireClient client, string name, List<int>? replicas = null)
     {
+        replicas ??= [2, 3, 1];
         var request = new CreateTopicsRequest
         {
-            Topics = [new() { Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [2, 3, 1] }] }],
+            Topics = [new() { Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = replicas }] }],
             TimeoutMs = 20_000,
         };
         return new(name, (await client.Ask<CreateTopicsResponse>(request, 7)).Topics[0].TopicId);

@@ -98,6 +98,10 @@ internal sealed class BalancedCluster
     /// <summary>The broker sends no more heartbeats.</summary>
     public void Freeze(int id) => _running.Remove(id);
 
+    /// <summary>Returns whether the broker may stop.</summary>
+    public bool AskToStop(int id) => _brain.Do(Controller.Heartbeats.BrokerHeartbeat(
+        new() { BrokerId = id, BrokerEpoch = Image.Cluster.Brokers[id].Epoch.Value, WantShutDown = true })).ShouldShutDown;
+
     public void ElectPreferred() => _brain.Do(Controller.Elections.ElectLeaders(new() { TopicPartitions = null }));
 
     public void Unregister(int id) => _brain.Do(Controller.Brokers.UnregisterBroker(new() { BrokerId = id }));

@@ -1,3 +1,4 @@
+using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
@@ -79,6 +80,28 @@ public sealed class DemotionTests
         cluster.Demote(4, DemotionState.Ended);
         cluster.Run();
         Assert.Equal([2, 2, 2, 2], cluster.ReplicaCounts(4));
+    }
+
+    [Fact]
+    public void A_shutdown_does_not_wait_for_a_sick_broker_and_ends_its_own_demotion()
+    {
+        _cluster.CreateTopic(1, _ => [3, 1, 2]);
+        _cluster.Demote(2, DemotionState.SlowDisk);
+        _cluster.Freeze(2);
+        _cluster.Freeze(3);
+        Assert.False(_cluster.AskToStop(3));
+        _cluster.Run(1_000, catchesUp: false);
+        Assert.True(_cluster.AskToStop(3));
+        Assert.True(_cluster.AskToStop(2));
+        Assert.Empty(Demotions.None.In(_cluster.Image).InEffect);
+    }
+
+    [Fact]
+    public void New_partitions_avoid_a_sick_broker()
+    {
+        _cluster.Demote(2, DemotionState.SlowDisk);
+        ReplicaPlacement.Place(_cluster.Image.Cluster, Demotions.None.In(_cluster.Image), 6, 2, new Random(1), out var placed);
+        Assert.Equal([1, 3], placed.SelectMany(replicas => replicas).Distinct().Order());
     }
 
     private IEnumerable<string> States() => _cluster.Partitions.Select(found => $"{found.Leader} of {string.Join(',', found.Isr)}");

@@ -41,6 +41,7 @@ internal sealed class FailureDetector
     private bool _isDemotionPending;
     private bool _controllerDemotes = true;
     private bool _mayResign;
+    private bool _isMetadataStale;
     private long _trustedFromMs;
 
     public FailureDetector(BrokerId self, StaticConfig file, int heartbeatIntervalMs)
@@ -231,6 +232,8 @@ internal sealed class FailureDetector
         var mayFenceItself = !_controllerDemotes && settings.FencesEarly && settings.ShrinksIsrEarly;
         var fencingChange = _fencing.Decide(_disks.Reports, mayFenceItself, _view, now);
         if (fencingChange is not null) _actions.Add(new HealthAction.Log(fencingChange));
+        var isStale = _stall.IsStale(isFencedByKafka: _fencing.Alert is not null, now);
+        if (isStale != _isMetadataStale) _actions.Add(new HealthAction.MarkMetadata(_isMetadataStale = isStale));
 
         var silences =
             from peer in peers

@@ -53,6 +53,9 @@ internal abstract record HealthAction
     /// <summary>The metadata log works again, and knows the active controller.</summary>
     public sealed record EndControllerSearch : HealthAction;
 
+    /// <summary>See <see cref="PublishedMetadata.IsStale"/>.</summary>
+    public sealed record MarkMetadata(bool IsStale) : HealthAction;
+
     public sealed record PublishStandings(ReplicaStandings Standings) : HealthAction;
 
     public sealed record Log(HealthEvent Event) : HealthAction;

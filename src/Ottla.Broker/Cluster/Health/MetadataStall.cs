@@ -14,14 +14,23 @@ internal sealed class MetadataStall
     /// <summary>The time that each controller has to respond.</summary>
     private const int AttemptMs = 450;
 
+    /// <summary>Until then, the new leaders from the heartbeat responses are all that clients need.</summary>
+    private const int StaleAfterMs = 15_000;
+
     private Offset _applied;
     private Offset _updated;
     private long _progressMs;
     private long _attemptMs;
+    private long _stalledSinceMs;
     private bool _isSearching;
 
     /// <inheritdoc cref="HealthReport.NeedsLeadersAfter"/>
     public Offset? NeedsLeadersAfter { get; private set; }
+
+    /// <summary>Whether clients should get their metadata from other brokers.</summary>
+    /// <param name="isFencedByKafka">Such a controller does not send the new leaders.</param>
+    public bool IsStale(bool isFencedByKafka, long now) =>
+        NeedsLeadersAfter is not null && (isFencedByKafka || now - _stalledSinceMs >= StaleAfterMs);
 
     public void ControllerResponded(LeaderUpdate? update, long now)
     {
@@ -35,7 +44,7 @@ internal sealed class MetadataStall
         if (samples.AppliedOffset != _applied || samples.AppliedOffset >= committed) _progressMs = now;
         _applied = samples.AppliedOffset;
         var isStalled = hasSickDisk && Math.Max(samples.MetadataLog.PendingMs, now - _progressMs) >= StallMs;
-        if (NeedsLeadersAfter is null) _attemptMs = now;
+        if (NeedsLeadersAfter is null) _attemptMs = _stalledSinceMs = now;
         NeedsLeadersAfter = isStalled ? Offset.Max(_applied, _updated) : null;
 
         if (!isStalled || samples.MetadataLog.PendingMs < SearchAfterMs) return EndSearch();

@@ -57,8 +57,8 @@ internal sealed partial class BrokerMembership : IDisposable
         active.Changed += TellChange;
     }
 
-    /// <summary>Raised on any thread with what the response carries for the failure detector.</summary>
-    public event Action<LeaderUpdate?>? HeartbeatSucceeded;
+    /// <summary>Raised on any thread with what the response carries for the failure detector, and whether the broker is fenced.</summary>
+    public event Action<LeaderUpdate?, bool>? HeartbeatSucceeded;
 
     /// <summary>The epoch of the registration; none before. Any thread.</summary>
     public BrokerEpoch Epoch => new(Interlocked.Read(ref _epoch));
@@ -172,7 +172,8 @@ internal sealed partial class BrokerMembership : IDisposable
     {
         try
         {
-            if (response.ErrorCode == ErrorCode.None) HeartbeatSucceeded?.Invoke(LeaderUpdate.Read(response.UnknownTags));
+            if (response.ErrorCode == ErrorCode.None)
+                HeartbeatSucceeded?.Invoke(LeaderUpdate.Read(response.UnknownTags), response.IsFenced);
             return new LifecycleInput.HeartbeatAnswered(response.ErrorCode, response.IsFenced, response.ShouldShutDown);
         }
         catch (MalformedMessageException malformed)

@@ -44,6 +44,8 @@ internal sealed class DetectorScene
 
     public HashSet<int> WantFence { get; } = [];
 
+    public HashSet<int> Stale { get; } = [];
+
     public List<string> Events { get; } = [];
 
     /// <summary>Of node 1.</summary>
@@ -107,6 +109,7 @@ internal sealed class DetectorScene
             case HealthAction.SendReport report: Heartbeat(id, report); break;
             case HealthAction.StoreDemotion store: Store(DemotionControl.RecordOf(store.Demotion).Record, store.Event); break;
             case HealthAction.DeleteDemotion delete: Store(DemotionControl.Delete(delete.Broker).Records[0].Record, delete.Event); break;
+            case HealthAction.MarkMetadata mark: _ = mark.IsStale ? Stale.Add(id) : Stale.Remove(id); break;
             case HealthAction.Log log: Events.Add(log.Event.Text); break;
             case HealthAction.ResignFromQuorum resign: Events.Add(resign.Event.Text); break;
             case HealthAction.PublishStandings published when id == 1: Standings = published.Standings; break;

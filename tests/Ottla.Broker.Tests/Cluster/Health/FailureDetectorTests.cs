@@ -218,6 +218,23 @@ public sealed class FailureDetectorTests
         Assert.Empty(_scene.WantFence);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_broker_that_cannot_store_metadata_stops_serving_them(bool hasKafkaController)
+    {
+        _scene.HasKafkaController = hasKafkaController;
+        _scene.Run(4);
+        _scene.Disks[2] = _scene.MetadataLogs[2] = Hung;
+        _scene.Run(5);
+        Assert.Equal(hasKafkaController, _scene.Stale.Contains(2));
+        _scene.Run(15);
+        Assert.Equal([2], _scene.Stale);
+        _scene.Disks[2] = _scene.MetadataLogs[2] = Fast;
+        _scene.Run(0.5);
+        Assert.Empty(_scene.Stale);
+    }
+
     [Fact]
     public void A_demotion_that_a_Kafka_controller_has_inherited_has_no_effect()
     {
