@@ -14,7 +14,7 @@ public sealed class ReplicaPlacementTests
     {
         var cluster = Cluster(racks.Split(' '));
         var brokers = cluster.Brokers.Count;
-        var placed = Place(cluster, Demotions.None, partitions: 10 * brokers, factor);
+        var placed = Place(cluster, partitions: 10 * brokers, factor);
         Assert.All(placed, replicas => Assert.Equal(factor, replicas.Select(id => cluster.Brokers[id].Rack).Distinct().Count()));
         Assert.All(placed.GroupBy(replicas => replicas[0]), led => Assert.Equal(10, led.Count()));
     }
@@ -41,7 +41,7 @@ public sealed class ReplicaPlacementTests
     public void With_fewer_racks_than_replicas_every_rack_has_one_and_no_broker_two()
     {
         var cluster = Cluster(["A", "A", "A", "B"]);
-        Assert.All(Place(cluster, Demotions.None, 20, 3), replicas =>
+        Assert.All(Place(cluster, 20, 3), replicas =>
         {
             Assert.Equal(3, replicas.Distinct().Count());
             Assert.Contains(4, replicas);
@@ -65,8 +65,8 @@ public sealed class ReplicaPlacementTests
             Brokers = cluster.Brokers.SetItem(2, cluster.Brokers[2] with { Fenced = true })
                 .SetItem(3, cluster.Brokers[3] with { Directories = [directory], CordonedDirectories = [directory] }),
         };
-        Assert.All(Place(cluster, Demotions.None, 8, 2), replicas => Assert.Equal([1, 4], replicas.Order()));
-        Assert.All(Place(cluster, Demotions.None, 8, 3), replicas => Assert.Equal(2, replicas[2]));
+        Assert.All(Place(cluster, 8, 2), replicas => Assert.Equal([1, 4], replicas.Order()));
+        Assert.All(Place(cluster, 8, 3), replicas => Assert.Equal(2, replicas[2]));
         Assert.Contains("only 3 broker(s)", ReplicaPlacement.Place(cluster, Demotions.None, 1, 4, new Random(1), out _));
     }
 
