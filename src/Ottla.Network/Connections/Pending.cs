@@ -91,7 +91,7 @@ internal sealed class Pending<TRequest, TResponse>(
     private void SetResultLater(Answer<TResponse> outcome, bool isSmall)
     {
         if (isSmall) Turn.ResumeSoon(() => SetResult(outcome));
-        else ThreadPool.UnsafeQueueUserWorkItem(SetResult, outcome, preferLocal: false);
+        else Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(() => SetResult(outcome));
     }
 
     private void SetResult(Answer<TResponse> outcome)

@@ -55,7 +55,7 @@ public sealed class Turn
     public static void ResumeSoon(Action continuation)
     {
         if (_current is { } turn) turn.Resume(continuation);
-        else ThreadPool.UnsafeQueueUserWorkItem(static run => run(), continuation, preferLocal: false);
+        else Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(continuation);
     }
 
     public void End() => End(beforeEach: null);
