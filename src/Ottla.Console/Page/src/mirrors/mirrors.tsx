@@ -9,7 +9,9 @@ export function MirrorsPage() {
   const [isSupported, setSupported] = useState(true);
   const mirrors = useData<Mirrors>(url('mirrors'), isSupported ? 2000 : 600_000);
   const unsupported = mirrors.data?.unsupported;
-  useEffect(() => { if (unsupported) setSupported(false); }, [unsupported]);
+  useEffect(() => {
+    if (unsupported) setSupported(false);
+  }, [unsupported]);
   return <>
     <h1>Mirrors</h1>
     <Shown from={mirrors}>{data => <>
