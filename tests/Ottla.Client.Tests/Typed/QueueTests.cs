@@ -53,6 +53,9 @@ public sealed class QueueTests : OwnClusterTests
         await using var jobs = Kafka.CreateShareConsumer<string, string>("g").ConsumeAsync("jobs", Stop.Token).GetAsyncEnumerator();
         Assert.True(await jobs.MoveNextAsync() && await jobs.MoveNextAsync());
         await Logs.WaitFor("share.record.lock.duration.ms");
+
+        // On a busy machine, the warning can be about the first record, which has a lock of its own.
+        await Task.Delay(1_000);
         var fetch = Broker.Faults.DelayNext("ShareFetch", TimeSpan.FromMilliseconds(1));
         Assert.True(await jobs.MoveNextAsync());
         Assert.Equal(1, fetch.Hits);
