@@ -21,6 +21,9 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private const int Slots = 64;
     private const int SlotStride = 9;
 
+    /// <summary>For this long after a slow operation, a fast one that wrote nothing is no sign of recovery.</summary>
+    private static readonly TimeSpan _doubt = TimeSpan.FromSeconds(5);
+
     private readonly long[] _started = new long[Slots];
     private readonly long _stallTicks = (long)(Stall.TotalSeconds * time.TimestampFrequency);
     private long _lastStall;
@@ -77,7 +80,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     public Operation Begin(long bytes)
     {
         if (bytes >= CountedBytesMin) Interlocked.Add(ref _bytes, bytes);
-        return Begin();
+        return Begin() with { IsEmpty = bytes == 0 };
     }
 
     /// <summary>Returns what happened since the previous call. There can be only one caller.</summary>
@@ -96,10 +99,11 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     private long ToMs(long ticks) => (long)time.GetElapsedTime(0, ticks).TotalMilliseconds;
 
-    private void End(int slot, long started)
+    private void End(int slot, long started, bool isEmpty)
     {
         if (slot >= 0) Volatile.Write(ref _started[slot], 0);
         var now = time.GetTimestamp();
+        if (isEmpty && now - started < _stallTicks && IsWithin(Volatile.Read(ref _lastSlow), _doubt)) return;
         if (now - started > Volatile.Read(ref _longestTicks)) Volatile.Write(ref _longestTicks, now - started);
         if (now - started < _stallTicks) return;
         Volatile.Write(ref _lastStall, now);
@@ -123,6 +127,8 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         /// <summary>A timestamp above zero.</summary>
         public long Started => started;
 
-        public void Dispose() => activity?.End(slot, started);
+        internal bool IsEmpty { get; init; }
+
+        public void Dispose() => activity?.End(slot, started, IsEmpty);
     }
 }

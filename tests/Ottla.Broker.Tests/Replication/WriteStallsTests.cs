@@ -7,6 +7,20 @@ public sealed class WriteStallsTests
     private readonly ReplicaScene _scene = new(new MemoryFileSystem());
 
     [Fact]
+    public void A_fetch_response_without_records_does_not_make_a_slow_disk_look_fast()
+    {
+        var partition = _scene.Host("t", [1]);
+        var writes = partition.Directory!.Writes;
+        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1)) _scene.Time.Advance(TimeSpan.FromMilliseconds(300));
+        Assert.Equal(300, writes.TakeSample().CompletedMs);
+
+        partition.Stalls.BeginWrite(partition.Hosted!, bytes: 0).Dispose();
+        Assert.Null(writes.TakeSample().CompletedMs);
+        partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1).Dispose();
+        Assert.Equal(0, writes.TakeSample().CompletedMs);
+    }
+
+    [Fact]
     public void A_stalled_write_makes_only_its_partition_slow_for_a_hundred_times_its_length()
     {
         var (partition, other) = (_scene.Host("slow", [1]), _scene.Host("other", [1]));
