@@ -52,7 +52,8 @@ public sealed class NodeMetrics
         await _turn.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            foreach (var source in sources) await source.Refresh(cancellation).ConfigureAwait(false);
+            // They run at once, so that their timeouts do not add up.
+            await Task.WhenAll(sources.Select(source => source.Refresh(cancellation).AsTask())).ConfigureAwait(false);
             await read().ConfigureAwait(false);
         }
         finally

@@ -105,12 +105,14 @@ public sealed class SickBrokerTests : IDisposable
         await Create(successor, "__consumer_offsets");
         await Create(successor, "t");
         await Patience.Until(() => Commit(stuck), error => error == ErrorCode.None);
+        await Patience.Until(() => cluster.Metrics(2), metrics => metrics["kafka_server_replicamanager_partitioncount"] == 2);
 
         _disk.Block(FileOperation.Write, folder, ".log");
         Assert.Equal(ErrorCode.NotCoordinator, await Commit(stuck));
         Assert.Equal(ErrorCode.NotCoordinator, await Commit(fresh));
         Assert.Equal(3, (await fresh.Ask<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "g" }, 3)).NodeId);
         await Patience.Until(() => Commit(successor), error => error == ErrorCode.None);
+        Assert.Equal(2, (await cluster.Metrics(2).WaitAsync(Patience.Long))["kafka_server_replicamanager_partitioncount"]);
     }
 
     private static async Task<ErrorCode> FetchError(WireClient client, Topic topic)

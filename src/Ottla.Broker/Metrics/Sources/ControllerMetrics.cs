@@ -15,13 +15,11 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
 
     private readonly ControllerService _controller;
     private readonly Func<bool> _isActive;
+    private readonly BoundedReading<LoopCounts> _counts;
     private long _unclean;
     private long _eligible;
     private MetadataImage _image = MetadataImage.Empty;
     private PartitionCounts _partitions;
-    private IReadOnlyDictionary<int, long> _silences = new Dictionary<int, long>();
-    private int _timedOut;
-    private int _elections;
 
     /// <param name="controller">This node's.</param>
     /// <param name="isActive">It leads the quorum.</param>
@@ -29,20 +27,22 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
     public ControllerMetrics(ControllerService controller, Func<bool> isActive, TimeProvider time)
     {
         (_controller, _isActive) = (controller, isActive);
+        _counts = new(new(new Dictionary<int, long>(), TimedOut: 0, Elections: 0), Collect, time);
         Metrics =
         [
             Metric.Gauge(Prefix + "activecontrollercount", "1 if this node is the active controller, otherwise 0.", () => isActive() ? 1 : 0),
             Metric.Counter(Prefix + "newactivecontrollerscount", "Controller elections that this node has observed, including re-elections of the same controller.",
-                () => _elections),
+                () => _counts.Value.Elections),
             Metric.Gauge(Prefix + "activebrokercount", "Number of active (unfenced) brokers.", () => CountBrokers(Active)),
             Metric.Gauge(Prefix + "fencedbrokercount", "Number of registered brokers that are fenced.", () => CountBrokers(Fenced)),
             Metric.Gauge(Prefix + "controlledshutdownbrokercount", "Number of brokers in controlled shutdown.", () => CountBrokers(ControlledShutdown)),
             Metric.Gauge(Prefix + "brokerregistrationstate", "Registration state of each broker: 10 fenced, 20 in controlled shutdown, 30 active.", Registrations),
             Metric.Gauge(Prefix + "timesincelastheartbeatreceivedms", "Time since the active controller received each broker's last heartbeat, in ms.", samples =>
             {
-                foreach (var (broker, ms) in _silences) samples.Add(Math.Max(0, ms), new Label("broker", broker));
+                foreach (var (broker, ms) in _counts.Value.Silences) samples.Add(Math.Max(0, ms), new Label("broker", broker));
             }),
-            Metric.Counter(Prefix + "timedoutbrokerheartbeatcount", "Brokers that this controller fenced after a session timeout.", () => _timedOut),
+            Metric.Counter(Prefix + "timedoutbrokerheartbeatcount", "Brokers that this controller fenced after a session timeout.",
+                () => _counts.Value.TimedOut),
             Metric.Gauge(Prefix + "globaltopiccount", "Number of topics in the cluster.", () => _image.Topics.Count),
             Metric.Gauge(Prefix + "globalpartitioncount", "Number of partitions in the cluster.", () => _partitions.All),
             Metric.Gauge(Prefix + "offlinepartitionscount", "Number of offline partitions (partitions without a leader).", () => _partitions.Offline),
@@ -62,12 +62,11 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
 
     public IReadOnlyList<Metric> Metrics { get; }
 
-    public async ValueTask Refresh(CancellationToken cancellation)
+    public ValueTask Refresh(CancellationToken cancellation)
     {
         _image = _controller.Image;
         _partitions = PartitionCounts.Of(_image);
-        (_silences, _timedOut) = await _controller.Heartbeats().ConfigureAwait(false);
-        _elections = (await _controller.Figures().ConfigureAwait(false)).LeadersSeen;
+        return _counts.Refresh(cancellation);
     }
 
     /// <summary>On the metadata loop.</summary>
@@ -92,6 +91,14 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
     {
         foreach (var broker in _image.Cluster.Brokers.Values) samples.Add(StateOf(broker), new Label("broker", broker.Id.Value));
     }
+
+    private async Task<LoopCounts> Collect()
+    {
+        var (silences, timedOut) = await _controller.Heartbeats().ConfigureAwait(false);
+        return new(silences, timedOut, (await _controller.Figures().ConfigureAwait(false)).LeadersSeen);
+    }
+
+    private sealed record LoopCounts(IReadOnlyDictionary<int, long> Silences, int TimedOut, int Elections);
 
     private readonly record struct PartitionCounts(int All, int Offline, int Imbalanced)
     {

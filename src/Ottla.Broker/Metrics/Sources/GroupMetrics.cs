@@ -12,14 +12,15 @@ internal sealed class GroupMetrics : IMetricSource
     private const string OfManager = "kafka_coordinator_group_groupmetadatamanager_";
     private const string OfCoordinator = "kafka_server_group_coordinator_metrics_";
 
-    private readonly GroupCoordinator _groups;
+    private readonly BoundedReading<GroupFigures> _reading;
     private readonly EndOffsets _ends;
     private readonly int _max;
     private GroupFigures _figures = new(new Dictionary<(GroupKind, string), int>(), 0, 0, 0, []);
 
-    public GroupMetrics(GroupCoordinator groups, EndOffsets ends, int max)
+    public GroupMetrics(GroupCoordinator groups, EndOffsets ends, int max, TimeProvider time)
     {
-        (_groups, _ends, _max) = (groups, ends, max);
+        (_ends, _max) = (ends, max);
+        _reading = new(_figures, () => groups.Figures(_max), time);
         Metrics =
         [
             Metric.Gauge(OfManager + "numgroups", "Number of classic groups.", () => Classic(null)),
@@ -60,7 +61,8 @@ internal sealed class GroupMetrics : IMetricSource
 
     public async ValueTask Refresh(CancellationToken cancellation)
     {
-        _figures = await _groups.Figures(_max).ConfigureAwait(false);
+        await _reading.Refresh(cancellation).ConfigureAwait(false);
+        _figures = _reading.Value;
         await _ends.Refresh(_figures.Committed, cancellation).ConfigureAwait(false);
     }
 

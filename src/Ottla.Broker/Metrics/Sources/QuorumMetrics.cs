@@ -19,6 +19,7 @@ internal sealed class QuorumMetrics : IMetricSource
     private readonly ControllerService _metadata;
     private readonly Func<MetadataImage> _applied;
     private readonly bool _namesVoters;
+    private readonly BoundedReading<(QuorumPosition, MetadataFigures)> _reading;
     private QuorumPosition _position = new(QuorumRole.Unattached, default, BrokerId.None, Offset.None, Offset.Zero, 0, 0, BrokerId.None, HasDynamicVoters: false);
     private MetadataFigures _figures = MetadataFigures.None;
 
@@ -29,6 +30,7 @@ internal sealed class QuorumMetrics : IMetricSource
     public QuorumMetrics(ControllerService metadata, bool namesVoters, Func<MetadataImage> applied, TimeProvider time)
     {
         (_metadata, _namesVoters, _applied) = (metadata, namesVoters, applied);
+        _reading = new((_position, _figures), Collect, time);
         Metrics =
         [
             Metric.Gauge(OfRaft + "current_state_info", "Always 1. The label holds this node's state in the quorum.", samples =>
@@ -74,9 +76,12 @@ internal sealed class QuorumMetrics : IMetricSource
 
     public async ValueTask Refresh(CancellationToken cancellation)
     {
-        _position = await _metadata.Position().ConfigureAwait(false);
-        _figures = await _metadata.Figures().ConfigureAwait(false);
+        await _reading.Refresh(cancellation).ConfigureAwait(false);
+        (_position, _figures) = _reading.Value;
     }
+
+    private async Task<(QuorumPosition, MetadataFigures)> Collect() =>
+        (await _metadata.Position().ConfigureAwait(false), await _metadata.Figures().ConfigureAwait(false));
 
     private static void Supported(ISamples samples, Func<VersionRange, short> level)
     {

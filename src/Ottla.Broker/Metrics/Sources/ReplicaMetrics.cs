@@ -92,10 +92,20 @@ internal sealed class ReplicaMetrics : IMetricSource
         return ValueTask.CompletedTask;
     }
 
+    /// <summary>A partition whose write is stalled is not counted, because its lock may never be released.</summary>
     private bool HasLateTransaction(Partition partition)
     {
         var lateFromMs = _time.GetUtcNow().ToUnixTimeMilliseconds() - _transactionMsMax - LateMs;
-        return partition.ActiveProducers().Any(producer => producer.TransactionStartOffset >= Offset.Zero && producer.LastTimestamp < lateFromMs);
+        if (partition.Hosted is not { } hosted || !partition.Stalls.TryEnterWriter(hosted)) return false;
+        try
+        {
+            return partition.ActiveProducers()
+                .Any(producer => producer.TransactionStartOffset >= Offset.Zero && producer.LastTimestamp < lateFromMs);
+        }
+        finally
+        {
+            hosted.Writer.Exit();
+        }
     }
 
     private struct Counts

@@ -25,13 +25,13 @@ internal sealed class ShareGroupMetrics : IMetricSource
     private readonly PartitionLookups _lookups;
     private readonly int _seriesMax;
     private readonly TimeProvider _time;
-    private Task<Dictionary<SharePartitionKey, Reading>>? _collecting;
-    private Dictionary<SharePartitionKey, Reading> _readings = [];
+    private readonly BoundedReading<Dictionary<SharePartitionKey, Reading>> _readings;
 
     public ShareGroupMetrics(
         GroupCoordinator groups, SharePartitions partitions, ShareProgress progress, PartitionLookups lookups, int seriesMax, TimeProvider time)
     {
         (_groups, _partitions, _progress, _lookups, _seriesMax, _time) = (groups, partitions, progress, lookups, seriesMax, time);
+        _readings = new([], Collect, time) { Timeout = _patience };
         Metrics =
         [
             Metric.Gauge(Prefix + "lag", "Records that a share group has not yet acknowledged or archived.",
@@ -48,20 +48,14 @@ internal sealed class ShareGroupMetrics : IMetricSource
 
     public IReadOnlyList<Metric> Metrics { get; }
 
-    public async ValueTask Refresh(CancellationToken cancellation)
-    {
-        // A collection that outlasted the last reading is shown now, if the new one is slow too.
-        if (_collecting is { IsCompleted: true }) _readings = await _collecting.ConfigureAwait(false);
-        if (_collecting is null or { IsCompleted: true }) _collecting = Collect(_readings);
-        await ((Task)_collecting).WaitAsync(_patience, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_collecting.IsCompleted) _readings = await _collecting.ConfigureAwait(false);
-    }
+    public ValueTask Refresh(CancellationToken cancellation) => _readings.Refresh(cancellation);
 
     private static void Add(ISamples samples, double value, string group, TopicPartition partition) =>
         samples.Add(value, new("group", group), new("topic", partition.Topic), new("partition", partition.Partition));
 
-    private async Task<Dictionary<SharePartitionKey, Reading>> Collect(Dictionary<SharePartitionKey, Reading> previous)
+    private async Task<Dictionary<SharePartitionKey, Reading>> Collect()
     {
+        var previous = _readings.Value;
         Dictionary<SharePartitionKey, Reading> readings = [];
         var keys = await _groups.AllSharePartitions(_seriesMax).ConfigureAwait(false);
         foreach (var backlog in await _progress.Backlogs(keys).ConfigureAwait(false))
@@ -78,13 +72,13 @@ internal sealed class ShareGroupMetrics : IMetricSource
 
     private void Backlogs(ISamples samples, Func<Backlog, long> value)
     {
-        foreach (var (backlog, _) in _readings.Values) Add(samples, value(backlog), backlog.Key.Group, backlog.Partition);
+        foreach (var (backlog, _) in _readings.Value.Values) Add(samples, value(backlog), backlog.Key.Group, backlog.Partition);
     }
 
     private void Age(ISamples samples)
     {
         var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var (backlog, oldestMs) in _readings.Values)
+        foreach (var (backlog, oldestMs) in _readings.Value.Values)
         {
             if (backlog.Lag == 0 || oldestMs is not null)
                 Add(samples, Math.Max(0, nowMs - (oldestMs ?? nowMs)) / 1000d, backlog.Key.Group, backlog.Partition);
@@ -95,7 +89,7 @@ internal sealed class ShareGroupMetrics : IMetricSource
     {
         var loaded = _partitions.All.Take(_seriesMax).ToDictionary(static partition => partition.Key);
         foreach (var (key, partition) in loaded) Add(samples, value(partition.Counts), key.Group, partition.Partition.Name);
-        foreach (var (key, reading) in _readings)
+        foreach (var (key, reading) in _readings.Value)
         {
             if (!loaded.ContainsKey(key)) Add(samples, 0, key.Group, reading.Backlog.Partition);
         }

@@ -14,13 +14,12 @@ internal sealed class ShareMetrics : IMetricSource
     private const string OfSessions = "kafka_server_sharesessioncache_";
     private const string OfCoordinator = "kafka_server_share_coordinator_metrics_";
 
-    private readonly ShareCoordinator _coordinator;
     private readonly RecentSummary _loadTimes = new(unit: 1000);
-    private (int Active, int Loading) _shards;
+    private readonly BoundedReading<(int Active, int Loading)> _shards;
 
     public ShareMetrics(ShareCoordinator coordinator, ShareSessions sessions, ShareCounters counters, TimeProvider time)
     {
-        _coordinator = coordinator;
+        _shards = new(default, coordinator.CountShards, time);
         Metrics =
         [
             Metric.Counter(OfGroups + "recordacknowledgements_total", "Records acknowledged by share consumers, by type.", samples =>
@@ -42,8 +41,8 @@ internal sealed class ShareMetrics : IMetricSource
             Metric.Counter(OfCoordinator + "write_total", "Writes of share partition state at this coordinator.", () => coordinator.Writes),
             Metric.Gauge(OfCoordinator + "num_partitions", "Number of __share_group_state partitions that this node coordinates.", samples =>
             {
-                samples.Add(_shards.Active, new Label("state", "active"));
-                samples.Add(_shards.Loading, new Label("state", "loading"));
+                samples.Add(_shards.Value.Active, new Label("state", "active"));
+                samples.Add(_shards.Value.Loading, new Label("state", "loading"));
             }),
             Metric.Counter("ottla_sharegroup_expired_locks_total", "Records whose lock expired before they were acknowledged.", () => counters.ExpiredLocks),
             Metric.Counter("ottla_sharegroup_dead_letters_total", "Records written to dead-letter topics.", () => counters.DeadLetters),
@@ -54,5 +53,5 @@ internal sealed class ShareMetrics : IMetricSource
 
     public IReadOnlyList<Metric> Metrics { get; }
 
-    public async ValueTask Refresh(CancellationToken cancellation) => _shards = await _coordinator.CountShards().ConfigureAwait(false);
+    public ValueTask Refresh(CancellationToken cancellation) => _shards.Refresh(cancellation);
 }

@@ -59,7 +59,8 @@ internal sealed class GroupFeature : BrokerFeature
         Serve.With<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupDescribe>(new(Coordinator)),
     ];
 
-    public override IEnumerable<IMetricSource> MetricSources() => [new GroupMetrics(Coordinator, _endOffsets, _node.Settings.Node.Metrics.GroupOffsetsMax)];
+    public override IEnumerable<IMetricSource> MetricSources() =>
+        [new GroupMetrics(Coordinator, _endOffsets, _node.Settings.Node.Metrics.GroupOffsetsMax, _node.Host.Time)];
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
