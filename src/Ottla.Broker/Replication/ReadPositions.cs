@@ -22,12 +22,13 @@ internal sealed class ReadPositions
         _current = Offset.Min(_current, from);
     }
 
-    /// <summary>The largest possible offset if nobody has read.</summary>
-    public Offset Lowest(long nowMs)
+    /// <summary>Null if nobody has read.</summary>
+    public Offset? Lowest(long nowMs)
     {
         using var locked = _gate.EnterScope();
         Rotate(nowMs);
-        return Offset.Min(_current, _previous);
+        var lowest = Offset.Min(_current, _previous);
+        return lowest == _nobody ? null : lowest;
     }
 
     private void Rotate(long nowMs)
