@@ -44,11 +44,11 @@ internal sealed class MirrorLoad(string program, string directory)
         var leader = await Start(first, 1);
         var source = await leader.Connect();
         await source.CreateTopic("history");
-        await source.CreateTopic("live");
-        await Fill(source);
         var (follower, destination) = (await Start(second, 2), await Start(third, 3));
         var copy = await destination.Connect();
         await File.WriteAllTextAsync(Path.Combine(directory, "source"), $"bootstrap.servers={Address(1)}");
+        await MeasureLag("steady", source, copy);
+        await Fill(source);
         List<double> replicated = [], mirrored = [];
         for (var round = 0; round < Rounds; round++)
         {
@@ -59,14 +59,13 @@ internal sealed class MirrorLoad(string program, string directory)
                 await Mirror("history");
                 while (await copy.Ends("history") < Records) await Task.Delay(100);
             }));
-            await ChildProcess.Run(program, "mirror", "--bootstrap-server", Address(3), "--delete", "--name", "history");
+            await DeleteMirror("history");
             await ChildProcess.Run(program, "topics", "--bootstrap-server", Address(3), "--delete", "--topic", "history");
         }
 
         var ratio = mirrored.Order().ElementAt(Rounds / 2) / replicated.Order().ElementAt(Rounds / 2);
         BrokerUnderLoad.Say($"CPU of the mirror / the follower, medians of {Rounds}: {ratio:F2}");
-        await Mirror("live");
-        await MeasureLag(source, copy);
+        await MeasureLag("during-deletion", source, copy);
     }
 
     private static async Task<double> Cpu(string name, BrokerUnderLoad receiver, BrokerUnderLoad sender, Func<Task> copy)
@@ -103,33 +102,45 @@ internal sealed class MirrorLoad(string program, string directory)
     }
 
     /// <summary>From the time at which a batch is due at the source until a consumer of the destination has it.</summary>
-    private static async Task MeasureLag(Connection source, Connection copy)
+    private async Task MeasureLag(string topic, Connection source, Connection copy)
     {
+        await source.CreateTopic(topic);
+        await Mirror(topic);
         await Task.Delay(1_000);
         var clock = Stopwatch.StartNew();
+        List<double> acknowledgements = [];
         var writing = Task.Run(async () =>
         {
             using var builder = new BatchBuilder(new BatchOptions());
             for (var batch = 0; batch < SteadyBatches; batch++)
             {
                 while (clock.ElapsedMilliseconds < batch * SteadyIntervalMs) await Task.Delay(1);
-                await source.Write("live", Batch(builder, batch, SteadyRecords, 1_000));
+                await source.Write(topic, Batch(builder, batch, SteadyRecords, 1_000));
+                acknowledgements.Add(clock.Elapsed.TotalMilliseconds - (batch * SteadyIntervalMs));
             }
         });
         List<double> lags = [];
         while (lags.Count < SteadyBatches && !writing.IsFaulted)
         {
             using var response = await copy.Send(Asking.Fetch,
-                Asking.FetchOf("live", lags.Count * SteadyRecords, isCommitted: false, waitMs: 500));
+                Asking.FetchOf(topic, lags.Count * SteadyRecords, isCommitted: false, waitMs: 500));
             var batches = new BatchReader(response.Message.Responses[0].Partitions[0].Records.Memory.Span);
             while (batches.Next()) lags.Add(clock.Elapsed.TotalMilliseconds - (lags.Count * SteadyIntervalMs));
         }
 
         await writing;
-        lags.Sort();
-        BrokerUnderLoad.Say(
-            $"Lag at 10 MB/s: p50 {lags[lags.Count / 2]:F1} ms, p99 {lags[lags.Count * 99 / 100]:F1} ms, max {lags[^1]:F1} ms");
+        await DeleteMirror(topic);
+        BrokerUnderLoad.Say($"Lag at 10 MB/s, {topic}: {Summary(lags)}. The source alone: {Summary(acknowledgements)}.");
     }
+
+    private static string Summary(List<double> times)
+    {
+        times.Sort();
+        return $"p50 {times[times.Count / 2]:F1} ms, p99 {times[times.Count * 99 / 100]:F1} ms, max {times[^1]:F1} ms";
+    }
+
+    private Task DeleteMirror(string name) =>
+        ChildProcess.Run(program, "mirror", "--bootstrap-server", Address(3), "--delete", "--name", name);
 
     private Task Mirror(string topic) => ChildProcess.Run(
         program, "mirror", "--bootstrap-server", Address(3), "--create", "--name", topic, "--topics", topic,
