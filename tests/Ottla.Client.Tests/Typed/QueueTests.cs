@@ -52,7 +52,9 @@ public sealed class QueueTests : OwnClusterTests
         await Fill(4, ("share.record.lock.duration.ms", "1000"), ("share.renew.acknowledge.enable", "false"));
         await using var jobs = Kafka.CreateShareConsumer<string, string>("g").ConsumeAsync("jobs", Stop.Token).GetAsyncEnumerator();
         Assert.True(await jobs.MoveNextAsync() && await jobs.MoveNextAsync());
-        await Logs.WaitFor("share.record.lock.duration.ms");
+
+        // If the lock expires while the waiting records are being released, the release fails and no renewal follows.
+        await Patience.Until(() => Logs.Text.Contains("share.record.lock.duration.ms") || Logs.Text.Contains(": INVALID_RECORD_STATE"));
 
         // On a busy machine, the warning can be about the first record, which has a lock of its own.
         await Task.Delay(1_000);
