@@ -13,13 +13,18 @@ public sealed class MetricsPushTests(TestNode node) : IClassFixture<TestNode>
     public async Task Clients_send_what_the_node_wants_and_a_last_time_when_they_close()
     {
         await Want("org.apache.kafka.producer.,org.apache.kafka.consumer.fetch");
-        await using (var silent = Producer("silent", ("enable.metrics.push", "false")))
-        await using (var producer = Producer("writer"))
+
+        // A closing client gives up its last push after a second, which a busy machine can exceed.
+        var isClosing = false;
+        var time = new HeldTimers(due => isClosing && due == TimeSpan.FromSeconds(1));
+        await using (var silent = Producer("silent", TimeProvider.System, ("enable.metrics.push", "false")))
+        await using (var producer = Producer("writer", time))
         {
             await silent.Send(new("pushed"));
             await producer.Send(new("pushed") { Value = new byte[100] });
             await Until("writer", "producer.topic.record.send.total", 1);
             await producer.Send(new("pushed") { Value = new byte[100] });
+            isClosing = true;
         }
 
         await Until("writer", "producer.topic.record.send.total", 2);
@@ -45,8 +50,8 @@ public sealed class MetricsPushTests(TestNode node) : IClassFixture<TestNode>
         foreach (var result in await admin.AlterConfigs(changes)) result.ThrowIfFailed();
     }
 
-    private Producer Producer(string client, params (string Name, string Value)[] more) =>
-        new(node.Options([("client.id", client), .. more]), new ProducerOptions { LingerMs = 0 }, node.Platform);
+    private Producer Producer(string client, TimeProvider time, params (string Name, string Value)[] more) =>
+        new(node.Options([("client.id", client), .. more]), new ProducerOptions { LingerMs = 0 }, node.Platform with { Time = time });
 
     private Task<double?> Until(string client, string metric, double value) => Patience.Until(() => Find(client, metric), found => found == value);
 
