@@ -53,6 +53,11 @@ for (const [name, link] of links) {
 }
 
 await page.goto(`${home}/index.html`, { waitUntil: 'networkidle' })
+const listed = await page.locator('.VPSidebar a[href]').evaluateAll((all) => all.map((link) => link.pathname))
+for (const name of pages) {
+  if (!name.endsWith('index.html') && !listed.includes(`/${name}`)) faults.add(`${name} is missing from the sidebar`)
+}
+
 await page.locator('.VPNavBarSearch button').click()
 await page.locator('.VPLocalSearchBox input').fill('NOT_ENOUGH_REPLICAS')
 const results = page.locator('.VPLocalSearchBox .result')

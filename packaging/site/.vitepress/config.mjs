@@ -2,7 +2,10 @@
 import { defineConfig } from 'vitepress'
 
 const course = ['1-messages', '2-groups', '3-replicas', '4-retention', '5-guarantees', '6-queues']
-const internals = ['runtime', 'network', 'storage', 'replication', 'quorum', 'failure-detection', 'coordinators', 'share-groups', 'console', 'testing']
+const internals = [
+  'runtime', 'network', 'storage', 'replication', 'quorum', 'failure-detection', 'coordinators', 'share-groups',
+  'tiered-storage', 'mirroring', 'backup', 'security', 'isolation', 'console', 'testing', 'benchmarks',
+]
 
 export default defineConfig({
   title: 'Ottla',
@@ -37,6 +40,7 @@ export default defineConfig({
           { text: 'Connecting a client', link: '/docs/connecting' },
           { text: 'Migrating from Apache Kafka', link: '/docs/coming-from-kafka' },
           { text: 'Compatibility and limits', link: '/docs/compatibility' },
+          { text: 'Changelog', link: '/CHANGELOG' },
         ],
       },
       { text: 'Course', items: course.map((page) => ({ text: page.replace(/^(\d)-(.)/, (_, number, letter) => `${number}. ${letter.toUpperCase()}`), link: `/docs/course/${page}` })) },
@@ -54,6 +58,8 @@ export default defineConfig({
           { text: 'Input files', link: '/docs/input-files' },
           { text: 'Kafka in a .NET test', link: '/docs/testing' },
           { text: 'The .NET client', link: '/docs/client' },
+          { text: 'Serializers for .NET', link: '/docs/client-serializers' },
+          { text: 'Coming from Confluent.Kafka', link: '/docs/client-migration' },
           { text: 'Hosting and Aspire', link: '/docs/hosting' },
           { text: 'The low-level client', link: '/docs/client-low-level' },
           { text: 'Questions and answers', link: '/docs/questions' },
@@ -63,12 +69,17 @@ export default defineConfig({
         text: 'Running a cluster',
         items: [
           { text: 'A three-node cluster', link: '/docs/cluster' },
+          { text: 'Security', link: '/docs/security' },
+          { text: 'Audit log', link: '/docs/audit' },
           { text: 'Kubernetes', link: '/docs/kubernetes' },
           { text: 'Operations', link: '/docs/operation' },
+          { text: 'Backup and restore', link: '/docs/backup' },
+          { text: 'Mirroring', link: '/docs/mirroring' },
           { text: 'Monitoring', link: '/docs/monitoring' },
           { text: 'Limits', link: '/docs/limits' },
           { text: 'Durability', link: '/docs/durability' },
           { text: 'Performance', link: '/docs/performance' },
+          { text: 'Measuring a cluster', link: '/docs/bench' },
           { text: 'Troubleshooting', link: '/docs/troubleshooting' },
         ],
       },
