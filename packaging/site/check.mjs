@@ -21,7 +21,7 @@ await new Promise((listening) => server.listen(0, '127.0.0.1', listening))
 const home = `http://127.0.0.1:${server.address().port}`
 const faults = new Set()
 const program = execFileSync('sh', ['-c', 'command -v chromium || command -v google-chrome'], { encoding: 'utf8' }).trim()
-const browser = await chromium.launch({ executablePath: program })
+const browser = await chromium.launch({ executablePath: program, args: ['--disable-background-networking'] })
 const page = await (await browser.newContext({ viewport: { width: 360, height: 740 } })).newPage()
 page.on('request', (request) => {
   if (!request.url().startsWith(home) && !request.url().startsWith('data:')) faults.add(`${page.url()} asks ${request.url()}`)
@@ -35,6 +35,8 @@ const anchors = new Map()
 const links = []
 for (const name of pages) {
   await page.goto(`${home}/${name}`, { waitUntil: 'networkidle' })
+  // On a busy machine, the network can be idle before the page is parsed.
+  await page.waitForLoadState('load')
   const seen = await page.evaluate(() => ({
     width: document.documentElement.scrollWidth,
     ids: [...document.querySelectorAll('[id]')].map((element) => element.id),
