@@ -6,7 +6,7 @@ namespace Ottla.Balancing.Admin;
 /// <summary>What `ottla rebalance` and the controller's balancer know of each other, through cluster-wide configs.</summary>
 /// <param name="IsMoving">The balancer is carrying out a plan.</param>
 /// <param name="Drained">The brokers that have one of the <see cref="DrainMarks"/>.</param>
-public sealed record BalancerStatus(bool IsMoving, IReadOnlyList<int> Drained)
+internal sealed record BalancerStatus(bool IsMoving, IReadOnlyList<int> Drained)
 {
     private static readonly ConfigResource _cluster = new(ConfigResourceType.Broker, "");
 

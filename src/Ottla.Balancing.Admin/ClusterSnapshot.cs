@@ -43,9 +43,9 @@ public sealed class ClusterSnapshot
     }
 
     /// <summary>The topics that are missing from <see cref="Metadata"/> and <see cref="Layout"/>.</summary>
-    public HiddenTopics Hidden { get; }
+    internal HiddenTopics Hidden { get; }
 
-    public InternalTopics InternalTopics { get; }
+    internal InternalTopics InternalTopics { get; }
 
     /// <summary>Replicas that are offline although their broker is online, because their log directory has failed.</summary>
     public IReadOnlyList<PlacedReplica> FailedReplicas { get; }

@@ -5,11 +5,11 @@ using InternalTopicTarget = Ottla.Configuration.Effective.InternalTopicTarget;
 namespace Ottla.Balancing.Admin;
 
 /// <summary>An internal topic that has fewer replicas than a rebalance would give it.</summary>
-public readonly record struct LowReplicationFactor(string Topic, int Current, int Wanted);
+internal readonly record struct LowReplicationFactor(string Topic, int Current, int Wanted);
 
 /// <summary>The replication that the brokers want for the internal topics. If they disagree, the highest values apply.</summary>
 /// <remarks>Apache Kafka's brokers report no targets, and no broker does to a user who may not describe its configs. Immutable.</remarks>
-public sealed class InternalTopics
+internal sealed class InternalTopics
 {
     private const string MinIsrName = Configuration.Changes.MinInsyncReplicas.Name;
     private const string CordonedName = "cordoned.log.dirs";

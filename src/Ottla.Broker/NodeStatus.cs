@@ -29,7 +29,7 @@ public sealed class NodeStatus
     public async Task<TlsContext> TlsOf(string listener) => (await _tls.Task.ConfigureAwait(false))(listener);
 
     /// <summary>Writes an event to the node's audit log, if it has one.</summary>
-    public void Audit(AuditEvent audited) => AuditSink?.Invoke(audited);
+    internal void Audit(AuditEvent audited) => AuditSink?.Invoke(audited);
 
     internal Action<AuditEvent>? AuditSink { get; set; }
 

@@ -40,7 +40,7 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
     public KafkaLogin? KafkaLogin { get; init; }
 
     /// <summary>Lets users log in at an identity provider, and then a login is always required; null if they cannot.</summary>
-    public OidcLogin? OidcLogin { get; init; }
+    internal OidcLogin? OidcLogin { get; init; }
 
     /// <summary>Whether <see cref="BootstrapServers"/> and <see cref="Connection"/> lead into the cluster. If not, every user needs a Kafka login.</summary>
     public bool HasOwnIdentity { get; init; } = true;
@@ -58,7 +58,7 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
     public ConsoleRegistry? Registry { get; init; }
 
     /// <summary>Receives logins and changes for the audit log. Any thread.</summary>
-    public Action<AuditEvent>? Audit { get; init; }
+    internal Action<AuditEvent>? Audit { get; init; }
 
     /// <summary>Null where the cluster is no lab.</summary>
     public LabControls? Lab { get; init; }

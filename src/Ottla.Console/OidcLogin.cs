@@ -5,7 +5,7 @@ namespace Ottla.Console;
 
 /// <summary>Single sign-on with OpenID Connect. The console logs in to an OAUTHBEARER listener with each user's token.</summary>
 /// <remarks>This is not a record, whose text would show the secret.</remarks>
-public sealed class OidcLogin
+internal sealed class OidcLogin
 {
     /// <summary>The provider's issuer URL.</summary>
     public required string Issuer { get; init; }

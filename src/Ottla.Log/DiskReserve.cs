@@ -12,7 +12,7 @@ namespace Ottla.Log;
 /// <param name="files">The disk.</param>
 /// <param name="directory">The log directory.</param>
 /// <param name="bytesMax">Its size, unless the volume is small.</param>
-public sealed class DiskReserve(IFileSystem files, string directory, int bytesMax = DiskReserve.BytesMin)
+internal sealed class DiskReserve(IFileSystem files, string directory, int bytesMax = DiskReserve.BytesMin)
 {
     /// <summary>Enough for a start, some config changes and a few segment rolls.</summary>
     public const int BytesMin = 256 << 10;

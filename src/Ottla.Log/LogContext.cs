@@ -27,10 +27,10 @@ public sealed record LogContext(IFileSystem Files, TimeProvider Time, FileCache 
     public Action<PartitionLog>? Truncated { get; init; }
 
     /// <summary>The reserve of the log directory; null if it has none.</summary>
-    public DiskReserve? Reserve { get; init; }
+    internal DiskReserve? Reserve { get; init; }
 
     /// <summary>Counts each producer once for each log that knows it. Null if there is no limit.</summary>
-    public StateLimit? ProducerLimit { get; init; }
+    internal StateLimit? ProducerLimit { get; init; }
 
     /// <summary>How long a producer must be idle before it may be evicted to make room.</summary>
     public int ProducerIdleMs { get; init; } = int.MaxValue;

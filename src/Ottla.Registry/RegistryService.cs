@@ -26,10 +26,10 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     private readonly SemaphoreSlim _writing = new(1);
     private readonly DecisionSlots _slots = new();
 
-    public ServerMetadata Metadata { get; init; } = new("", "");
+    internal ServerMetadata Metadata { get; init; } = new("", "");
 
     /// <summary>The limit on schema versions; null if there is none.</summary>
-    public StateLimit? Limit
+    internal StateLimit? Limit
     {
         get => _reader.Limit;
         init => _reader.Limit = value;

@@ -1,7 +1,7 @@
 namespace Ottla.Runtime;
 
 /// <summary>A delay that doubles with each failed attempt, up to a maximum. It has no jitter, so a state machine can use it.</summary>
-public static class ExponentialDelay
+internal static class ExponentialDelay
 {
     /// <param name="failures">The attempts that have failed so far, from 1.</param>
     /// <param name="first">The delay after the first of them.</param>

@@ -1,7 +1,7 @@
 namespace Ottla.Security;
 
 /// <summary>What an audit line records.</summary>
-public enum AuditKind
+internal enum AuditKind
 {
     /// <summary>A request to change something that the authorizer allowed.</summary>
     Change,
@@ -18,7 +18,7 @@ public enum AuditKind
 /// <param name="Address">The client's IP address.</param>
 /// <param name="Listener">The name of the Kafka listener, or the config of the HTTP listener.</param>
 /// <param name="ClientId">The Kafka client ID or the HTTP user agent.</param>
-public sealed record AuditSource(string? Principal, string Address, string Listener, string? ClientId)
+internal sealed record AuditSource(string? Principal, string Address, string Listener, string? ClientId)
 {
     /// <summary>A broker forwarded the request to this controller.</summary>
     public bool IsForwarded { get; init; }
@@ -31,7 +31,7 @@ public sealed record AuditSource(string? Principal, string Address, string Liste
 /// <param name="Resource">Such as <c>Topic:orders</c>; null for a login.</param>
 /// <param name="Outcome"><see cref="Success"/>, <see cref="Unknown"/>, or why it failed.</param>
 /// <param name="Detail">What was requested, or the reason for the outcome.</param>
-public sealed record AuditEvent(AuditKind Kind, AuditSource Source, string Action, string? Resource, string Outcome, string? Detail)
+internal sealed record AuditEvent(AuditKind Kind, AuditSource Source, string Action, string? Resource, string Outcome, string? Detail)
 {
     /// <summary>The outcome of a completed change or login.</summary>
     public const string Success = "success";

@@ -5,7 +5,7 @@ namespace Ottla.Configuration.Effective;
 /// The controller refuses to change them. A topic can still have other values: from its creator, from the brokers' defaults, or from Apache
 /// Kafka's controller. Brokers then use the required values in their place.
 /// </remarks>
-public static class InternalTopicConfigs
+internal static class InternalTopicConfigs
 {
     private static readonly Requirement _notTiered = new("remote.storage.enable", "false");
     private static readonly Requirement _cleanElections = new("unclean.leader.election.enable", "false");

@@ -7,7 +7,7 @@ namespace Ottla.Configuration.Effective;
 /// <remarks>
 /// A value that the operator configured is the target. Otherwise it is Kafka's default, even if the node uses a lower built-in value.
 /// </remarks>
-public sealed record InternalTopicTarget(string Topic, int ReplicationFactor, int MinIsr)
+internal sealed record InternalTopicTarget(string Topic, int ReplicationFactor, int MinIsr)
 {
     /// <summary>A read-only entry of DescribeConfigs with a broker's targets. It is returned only when requested by name.</summary>
     /// <remarks>Kafka's entries do not distinguish a built-in value from a configured one, and hide the `rlmm.config.*` values.</remarks>

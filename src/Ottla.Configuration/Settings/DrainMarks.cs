@@ -7,7 +7,7 @@ namespace Ottla.Configuration.Settings;
 /// Cordoning would not do: it needs the broker to be online and a recent metadata version, and makes the balancer compete with the tool.
 /// The broker ID is part of the name, because DescribeConfigs hides the values of unknown configs.
 /// </remarks>
-public static class DrainMarks
+internal static class DrainMarks
 {
     private const string Prefix = BalancerSettings.StatePrefix + "drained.";
 

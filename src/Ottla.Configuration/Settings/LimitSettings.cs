@@ -5,7 +5,7 @@ using Ottla.Runtime.Capacity;
 namespace Ottla.Configuration.Settings;
 
 /// <summary>The configs that override the limits on state that clients create.</summary>
-public sealed class LimitSettings
+internal sealed class LimitSettings
 {
     public const string ProducerIdleName = "ottla.limits.producer.idle.ms";
 

@@ -62,7 +62,7 @@ public sealed record NodeSettings
 
     public MetricsSettings Metrics { get; init; } = new();
 
-    public LimitSettings Limits { get; init; } = new();
+    internal LimitSettings Limits { get; init; } = new();
 
     public ConsoleSettings Console { get; init; } = new();
 

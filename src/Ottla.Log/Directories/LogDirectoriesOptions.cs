@@ -34,7 +34,7 @@ public sealed record LogDirectoriesOptions
     public long InitialDelayMs { get; init; } = 30_000;
 
     /// <summary>The reserve of a log directory, by its path; null if it has none.</summary>
-    public Func<string, DiskReserve?> ReserveOf { get; init; } = static _ => null;
+    internal Func<string, DiskReserve?> ReserveOf { get; init; } = static _ => null;
 
     /// <summary>Where the loops of the directories run, and where logs are opened and closed.</summary>
     public ILoopScheduler Loops { get; init; } = PoolScheduler.Shared;

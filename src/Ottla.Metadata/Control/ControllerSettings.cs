@@ -15,7 +15,7 @@ public sealed record ControllerSettings
     public required string ClusterId { get; init; }
 
     /// <summary>The limits on metadata that clients create; null if there are none.</summary>
-    public StateLimits? Limits { get; init; }
+    internal StateLimits? Limits { get; init; }
 
     /// <summary>Silence after which a broker is fenced (`broker.session.timeout.ms`).</summary>
     public long SessionTimeoutMs { get; init; } = 9_000;

@@ -4,7 +4,7 @@ using Ottla.Runtime.Capacity;
 namespace Ottla.Metadata.Service;
 
 /// <summary>Reports the size of the committed metadata to a node's limits. Runs on the metadata loop.</summary>
-public sealed class UsageReporter(StateLimits limits) : IMetadataSubscriber
+internal sealed class UsageReporter(StateLimits limits) : IMetadataSubscriber
 {
     private MetadataUsage? _usage;
 

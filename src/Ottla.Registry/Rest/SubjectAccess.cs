@@ -19,7 +19,7 @@ internal sealed class SubjectAccess(AccessCheck? check)
     public static SubjectAccess Unrestricted { get; } = new(null);
 
     /// <summary>The client, for the warnings of the limit on schemas.</summary>
-    public Creator? Creator { get; init; }
+    internal Creator? Creator { get; init; }
 
     /// <summary>Gets the request with the subject that is authorized, which differs from the given one for an alias.</summary>
     public Action<RestRequest>? OnResolved { get; init; }

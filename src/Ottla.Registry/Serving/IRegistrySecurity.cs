@@ -13,7 +13,7 @@ public sealed record RegistryLogin(AccessCheck? Access, TimeSpan Lifetime)
     public string User { get; init; } = "";
 
     /// <summary>Null if the node has no audit log.</summary>
-    public RegistryAudit? Audit { get; init; }
+    internal RegistryAudit? Audit { get; init; }
 }
 
 /// <summary>The node's TLS, logins and ACLs, for the registry's listener. Any thread that does not poll sockets.</summary>

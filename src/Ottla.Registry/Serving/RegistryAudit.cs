@@ -6,7 +6,7 @@ using Ottla.Security;
 namespace Ottla.Registry.Serving;
 
 /// <summary>Writes an audit line for each request of one client that changes the registry.</summary>
-public sealed class RegistryAudit(AuditSource source, Action<AuditEvent> write)
+internal sealed class RegistryAudit(AuditSource source, Action<AuditEvent> write)
 {
     /// <summary>The members of a response that say what was stored. Others, such as the parameters of rules, can hold secrets.</summary>
     private static readonly string[] _shown = ["id", "version", "compatibility", "mode", "alias"];

@@ -5,7 +5,7 @@ namespace Ottla.Runtime.Capacity;
 /// <summary>Runs a limited number of jobs at a time, and lets holders, such as users, take turns. Any thread.</summary>
 /// <remarks>A holder's jobs beyond its own limit wait behind each other, not ahead of other holders. Connections bound the queue.</remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores hold no system resources.")]
-public sealed class FairQueue(int runningMax, int perHolderMax)
+internal sealed class FairQueue(int runningMax, int perHolderMax)
 {
     private readonly SemaphoreSlim _slots = new(runningMax);
     private readonly Dictionary<string, HolderQueue> _holders = [];

@@ -7,7 +7,7 @@ namespace Ottla.Runtime.Capacity;
 /// A holder gets more only while it would hold at most three times what remains free. Alone, it therefore gets three quarters, and each
 /// further holder still finds room. Its first request needs only to fit.
 /// </remarks>
-public sealed class FairShare(long limit)
+internal sealed class FairShare(long limit)
 {
     private const int HeldPerFreeMax = 3;
 

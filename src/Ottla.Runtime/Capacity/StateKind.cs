@@ -2,7 +2,7 @@ namespace Ottla.Runtime.Capacity;
 
 /// <summary>A kind of state that clients can create, with its estimated size and its share of the heap.</summary>
 /// <remarks>The shares add up to about half of the heap. The rest is for buffers, snapshots and garbage.</remarks>
-public sealed class StateKind
+internal sealed class StateKind
 {
     private readonly int _heapPercent;
 

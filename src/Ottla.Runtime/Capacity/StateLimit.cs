@@ -10,7 +10,7 @@ namespace Ottla.Runtime.Capacity;
 /// Sizes are estimates and not measurements of the heap, so decisions do not depend on garbage and are the same after a restart.
 /// Checking and adding are separate steps: each thread can exceed the limit by one request.
 /// </remarks>
-public sealed partial class StateLimit
+internal sealed partial class StateLimit
 {
     private const int WarningPercent = 80;
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Ottla.Runtime.Capacity;
 
 /// <summary>The limits of one node on the state that clients create. Any thread.</summary>
-public sealed class StateLimits
+internal sealed class StateLimits
 {
     private readonly Dictionary<StateKind, StateLimit> _limits = [];
 

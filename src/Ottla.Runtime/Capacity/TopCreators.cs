@@ -3,7 +3,7 @@ namespace Ottla.Runtime.Capacity;
 /// <summary>The client whose request creates state.</summary>
 /// <param name="User">The name of its principal.</param>
 /// <param name="ClientId">Its client ID; null or empty if it has none.</param>
-public readonly record struct Creator(string User, string? ClientId);
+internal readonly record struct Creator(string User, string? ClientId);
 
 /// <summary>Estimates which clients have recently created the most state, in constant memory. Any thread.</summary>
 /// <remarks>

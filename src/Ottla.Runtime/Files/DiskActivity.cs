@@ -84,7 +84,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     }
 
     /// <summary>Returns what happened since the previous call. There can be only one caller.</summary>
-    public LatencySample TakeSample()
+    internal LatencySample TakeSample()
     {
         var now = time.GetTimestamp();
         var oldest = now;

@@ -8,7 +8,7 @@ namespace Ottla.Runtime.Network;
 /// therefore displaces only itself, and a client that does its work promptly is done before it is the oldest.
 /// At most three quarters of the budget are protected from this, so there is always room for a new connection.
 /// </remarks>
-public sealed class ConnectionBudget(long limit)
+internal sealed class ConnectionBudget(long limit)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, AddressUsage> _addresses = [];

@@ -1,7 +1,7 @@
 namespace Ottla.Runtime.Network;
 
 /// <summary>What one connection holds of a <see cref="ConnectionBudget"/>, whose lock guards its state.</summary>
-public sealed class ConnectionLease : IDisposable
+internal sealed class ConnectionLease : IDisposable
 {
     private readonly ConnectionBudget _budget;
 

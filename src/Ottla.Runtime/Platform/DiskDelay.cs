@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Ottla.Runtime.Platform;
 
 /// <summary>Makes a disk slow or hung on purpose, for labs and tests. Any thread.</summary>
-public sealed class DiskDelay
+internal sealed class DiskDelay
 {
     private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(5);
 

@@ -18,7 +18,7 @@ public sealed partial class OsFileSystem : IFileSystem
     private const int InUsePauseMs = 10;
 
     /// <summary>Delays every write. Null outside a lab.</summary>
-    public DiskDelay? Delay { get; init; }
+    internal DiskDelay? Delay { get; init; }
 
     public IStorageFile Open(string path, OpenFor mode)
     {

@@ -6,7 +6,7 @@ using Ottla.Metadata.Image;
 namespace Ottla.Metadata.Control.Balancer;
 
 /// <summary>Compares the internal topics in a metadata image with the targets in a node's config.</summary>
-public static class InternalTopicReplicas
+internal static class InternalTopicReplicas
 {
     /// <summary>The number of replicas that a rebalance would add or is still copying.</summary>
     public static int Missing(MetadataImage image, StaticConfig config)
