@@ -10,7 +10,7 @@ internal static class OptionTable
     private static readonly string[] _actions =
     [
         "add", "alter", "cancel", "create", "delete", "delete-offsets", "describe", "execute", "expire", "generate", "list", "remove", "renew", "reset-offsets", "validate-regex",
-        "verify",
+        "verify", "pause", "resume", "promote", "prune",
     ];
 
     private static readonly string[] _connections =
