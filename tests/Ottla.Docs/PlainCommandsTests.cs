@@ -4,7 +4,6 @@ using Ottla.Docs.Compose;
 namespace Ottla.Docs;
 
 /// <summary>Commands that pages show without what they print are typed as well, and have to do what they are there for.</summary>
-[Long]
 public sealed partial class PlainCommandsTests
 {
     /// <summary>What no test types: it changes the machine, needs a registry, or is Kafka's own.</summary>
@@ -13,6 +12,8 @@ public sealed partial class PlainCommandsTests
         "apt install ./artifacts/packages/ottla_*_amd64.deb",
         "dotnet tool install ottla --global --source artifacts/packages",
         "dotnet run -c Release --project bench/Ottla.Bench -- ARGUMENTS",
+        "dotnet run -c Release --project bench/Ottla.Bench -- compare KAFKA_HOME out/ottla",
+        "dotnet tool uninstall ottla --global",
         "dotnet nuget add source \"$PWD/artifacts/packages\" --name ottla",
         "dotnet add package Ottla.Testing",
         "ottla NAME",
@@ -35,6 +36,7 @@ public sealed partial class PlainCommandsTests
     public static TheoryData<string> OfContainers => [.. Texts(RunsContainer())];
 
     [Theory]
+    [Long]
     [MemberData(nameof(OfProgram))]
     public async Task The_program_does_it(string command)
     {
@@ -70,6 +72,7 @@ public sealed partial class PlainCommandsTests
     }
 
     [Fact]
+    [Long]
     public async Task The_README_produces_and_consumes_a_message()
     {
         using var reader = new Reader();
@@ -82,6 +85,7 @@ public sealed partial class PlainCommandsTests
 
     /// <summary>The engine is ours: a compose file with the values of the command line.</summary>
     [Theory]
+    [Long]
     [MemberData(nameof(OfContainers))]
     public async Task A_container_serves(string command)
     {
