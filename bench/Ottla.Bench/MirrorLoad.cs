@@ -43,7 +43,9 @@ internal sealed class MirrorLoad(string program, string directory)
         await using NodeProcess first = Node(1, controller: 1), second = Node(2, controller: 1), third = Node(3, controller: 3);
         var leader = await Start(first, 1);
         var source = await leader.Connect();
-        await source.CreateTopic("history");
+
+        // Node 1 is still alone, so it leads them all.
+        foreach (var topic in (string[])["history", "steady", "during-deletion"]) await source.CreateTopic(topic);
         var (follower, destination) = (await Start(second, 2), await Start(third, 3));
         var copy = await destination.Connect();
         await File.WriteAllTextAsync(Path.Combine(directory, "source"), $"bootstrap.servers={Address(1)}");
@@ -104,7 +106,6 @@ internal sealed class MirrorLoad(string program, string directory)
     /// <summary>From the time at which a batch is due at the source until a consumer of the destination has it.</summary>
     private async Task MeasureLag(string topic, Connection source, Connection copy)
     {
-        await source.CreateTopic(topic);
         await Mirror(topic);
         await Task.Delay(1_000);
         var clock = Stopwatch.StartNew();
