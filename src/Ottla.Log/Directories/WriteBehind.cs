@@ -99,7 +99,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         return end with { Position = (int)Math.Clamp(read, end.Position - UnreadBytesMax, end.Position) };
     }
 
-    /// <summary>Null if the offset is none.</summary>
+    /// <summary>Returns null for <see cref="Offset.None"/>.</summary>
     private static Cursor? Locate(Segment[] segments, Offset offset)
     {
         if (offset == Offset.None) return null;
