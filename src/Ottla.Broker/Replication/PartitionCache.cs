@@ -10,10 +10,7 @@ internal sealed class PartitionCache(Partition partition, ReplicaContext context
 {
     private WriteBehind? _writeBehind;
     private ReadPositions? _readers;
-    private ReadPositions? _laggingReaders;
     private long _bytesSinceStep;
-    private long _endAtStep;
-    private long _endAtEarlierStep;
 
     /// <summary>The caller must hold the writer lock.</summary>
     public void NoteWritten(LogPlace place, long bytes)
@@ -21,10 +18,7 @@ internal sealed class PartitionCache(Partition partition, ReplicaContext context
         _bytesSinceStep += bytes;
         if (_bytesSinceStep < WriteBehind.StepBytes || context.CachePolicy == CachePolicy.Kernel) return;
         _bytesSinceStep %= WriteBehind.StepBytes;
-        Volatile.Write(ref _endAtEarlierStep, _endAtStep);
-        _endAtStep = place.Log.LogEndOffset.Value;
-        if (_writeBehind?.Place != place)
-            _writeBehind = new(place, context.Threads.WriteBehindLoop(place.Directory), FirstNeeded, FirstUnread);
+        if (_writeBehind?.Place != place) _writeBehind = new(place, context.Threads.WriteBehindLoop(place.Directory), FirstNeeded);
         _writeBehind.Wake();
     }
 
@@ -32,13 +26,7 @@ internal sealed class PartitionCache(Partition partition, ReplicaContext context
     public void NoteRead(Offset from)
     {
         if (context.CachePolicy == CachePolicy.Unread) LazyInitializer.EnsureInitialized(ref _readers).Note(from, context.NowMs);
-
-        // A reader within a step of the end must not delay the writeback.
-        if (from.Value < Volatile.Read(ref _endAtEarlierStep))
-            LazyInitializer.EnsureInitialized(ref _laggingReaders).Note(from, context.NowMs);
     }
-
-    private Offset FirstUnread() => _laggingReaders?.Lowest(context.NowMs) ?? Offset.None;
 
     private Offset FirstNeeded()
     {

@@ -22,13 +22,12 @@ internal sealed class ReadPositions
         _current = Offset.Min(_current, from);
     }
 
-    /// <summary>Null if nobody has read.</summary>
-    public Offset? Lowest(long nowMs)
+    /// <summary>The largest possible offset if nobody has read.</summary>
+    public Offset Lowest(long nowMs)
     {
         using var locked = _gate.EnterScope();
         Rotate(nowMs);
-        var lowest = Offset.Min(_current, _previous);
-        return lowest == _nobody ? null : lowest;
+        return Offset.Min(_current, _previous);
     }
 
     private void Rotate(long nowMs)

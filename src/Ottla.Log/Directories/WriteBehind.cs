@@ -12,14 +12,10 @@ namespace Ottla.Log.Directories;
 /// An I/O error takes the directory offline, as a failed flush does.
 /// </remarks>
 /// <param name="firstNeeded">The first offset that should stay cached, or none to keep everything. It is called on the loop.</param>
-/// <param name="firstUnread">The position of the slowest active reader, or none. It is called on the loop.</param>
-internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> firstNeeded, Func<Offset> firstUnread)
+internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> firstNeeded)
 {
     /// <summary>A multiple of the largest folio, so that the page at the log's end is not written twice.</summary>
     public const int StepBytes = 8 << 20;
-
-    /// <summary>A reader that is further behind does not delay the writeback any more. It is half of a default segment.</summary>
-    private const int UnreadBytesMax = 64 * StepBytes;
 
     private Cursor _written = Cursor.AtStartOf(place.Log.State.Active);
     private Cursor _evicted = Cursor.AtStartOf(place.Log.State.Active);
@@ -68,7 +64,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
     /// <summary>After a truncation, the cursors move back to the new end.</summary>
     private void Advance(Segment[] segments)
     {
-        var end = WritebackEnd(segments);
+        var end = Cursor.At(segments[^1], segments[^1].Bytes);
         ForEachRange(segments, _written, end, (file, position, length) => _isSupported &= file.TryStartWriteback(position, length));
 
         // Only the ranges of earlier steps are evicted, because their writes have had time to complete.
@@ -85,18 +81,6 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         evictable = Cursor.Min(evictable, needed);
         ForEachRange(segments, _evicted, evictable, static (file, position, length) => file.Evict(position, length));
         _evicted = evictable;
-    }
-
-    /// <summary>The kernel reclaims clean pages first, so it is left to write what an active reader is about to fetch.</summary>
-    /// <remarks>The writeback advances by at most two steps while it follows a reader, whose position is known only in jumps.</remarks>
-    private Cursor WritebackEnd(Segment[] segments)
-    {
-        var active = segments[^1];
-        var end = Cursor.At(active, active.Bytes);
-        var written = _written.PositionIn(active);
-        if (written >= end.Position || Locate(segments, firstUnread()) is not { } reader) return end;
-        var read = Math.Clamp(reader.PositionIn(active), written, (long)written + (2 * StepBytes));
-        return end with { Position = (int)Math.Clamp(read, end.Position - UnreadBytesMax, end.Position) };
     }
 
     /// <summary>Returns null for <see cref="Offset.None"/>.</summary>
@@ -117,8 +101,5 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
 
         public static Cursor Min(Cursor first, Cursor second) =>
             (first.BaseOffset, first.Position).CompareTo((second.BaseOffset, second.Position)) <= 0 ? first : second;
-
-        /// <summary>Zero if the cursor is in another segment.</summary>
-        public int PositionIn(Segment segment) => BaseOffset == segment.BaseOffset ? Position : 0;
     }
 }

@@ -49,30 +49,6 @@ public sealed class PartitionCacheTests : ILoopScheduler
         Assert.Equal(24, Reached(FileOperation.Evict));
     }
 
-    [Fact]
-    public void The_writeback_follows_a_lagging_reader_and_ignores_one_at_the_tail()
-    {
-        var scene = Scene(CachePolicy.Leaders);
-        var partition = scene.Host("t", [1]);
-        Append(partition, 8);
-        partition.Cache.NoteRead(new Offset(7));
-        Append(partition, 8);
-        Assert.Equal(16, Reached(FileOperation.Writeback));
-
-        partition.Cache.NoteRead(new Offset(1));
-        Append(partition, 24);
-        Assert.Equal(16, Reached(FileOperation.Writeback));
-
-        scene.Time.Advance(TimeSpan.FromMilliseconds(2 * ReadPositions.PeriodMs));
-        partition.Cache.NoteRead(new Offset(26));
-        Append(partition, 8);
-        Assert.Equal(24, Reached(FileOperation.Writeback));
-
-        scene.Time.Advance(TimeSpan.FromMilliseconds(2 * ReadPositions.PeriodMs));
-        Append(partition, 8);
-        Assert.Equal(56, Reached(FileOperation.Writeback));
-    }
-
     [Theory]
     [InlineData(FileOperation.Writeback)]
     [InlineData(FileOperation.Evict)]
