@@ -91,7 +91,7 @@ internal sealed class Pending<TRequest, TResponse>(
     private void SetResultLater(Answer<TResponse> outcome, bool isSmall)
     {
         if (isSmall) Turn.ResumeSoon(() => SetResult(outcome));
-        else Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(() => SetResult(outcome));
+        else Turn.ResumeOnPool(() => SetResult(outcome));
     }
 
     private void SetResult(Answer<TResponse> outcome)

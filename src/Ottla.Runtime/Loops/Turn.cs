@@ -55,8 +55,12 @@ public sealed class Turn
     public static void ResumeSoon(Action continuation)
     {
         if (_current is { } turn) turn.Resume(continuation);
-        else Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(continuation);
+        else ResumeOnPool(continuation);
     }
+
+    /// <summary>Runs a continuation on the thread pool, also if the calling thread is in a turn.</summary>
+    public static void ResumeOnPool(Action continuation) =>
+        Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(continuation);
 
     public void End() => End(beforeEach: null);
 

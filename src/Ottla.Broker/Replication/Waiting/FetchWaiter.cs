@@ -32,7 +32,7 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
         Action? continuation;
         lock (_gate) (continuation, _continuation, _isSignalled) = (_continuation, null, true);
         if (continuation is null) return;
-        if (turn is null) RunOnPool(continuation);
+        if (turn is null) Turn.ResumeOnPool(continuation);
         else turn.Resume(continuation);
     }
 
@@ -60,7 +60,7 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
             }
         }
 
-        RunOnPool(continuation);
+        Turn.ResumeOnPool(continuation);
     }
 
     public void Dispose()
@@ -68,9 +68,6 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
         _timer.Dispose();
         _stop.Dispose();
     }
-
-    private static void RunOnPool(Action continuation) =>
-        Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding).GetAwaiter().UnsafeOnCompleted(continuation);
 
     private void End()
     {
