@@ -29,6 +29,7 @@ internal sealed class Partition : IRangeOwner
     private volatile HostedLog? _hosted;
     private AppendQueue? _appends;
     private RefusedBatches? _refused;
+    private volatile bool _lastAppendWasSmall;
     private RemoteReplica? _remote;
     private ErrorCode _closedWith = ErrorCode.UnknownTopicOrPartition;
     private volatile bool _isClosed;
@@ -279,6 +280,7 @@ internal sealed class Partition : IRangeOwner
             if (wantsAllReplicas && Leader.IsUnderMinIsr) return Refuse(batches, ErrorCode.NotEnoughReplicas);
             if (logEnd is { } expected && expected != log.LogEndOffset) return PartitionAppend.Refused(ErrorCode.OffsetOutOfRange);
             _refused?.Mark(batches, _context.NowMs);
+            _lastAppendWasSmall = bytes <= ResumeBytesMax;
             try
             {
                 log.Append(batches, epoch, origin);
@@ -296,14 +298,14 @@ internal sealed class Partition : IRangeOwner
             flushes = log.IsFlushDue;
             if (flushes) Leader.OweFlush();
             isHigher = Leader.AdvanceHighWatermark(hosted, log);
-            var resumesInTurn = origin == AppendOrigin.Client && TurnForFetches(hosted, bytes) is not null;
+            var resumesInTurn = origin == AppendOrigin.Client && TurnForFetches(hosted) is not null;
             // under the lock: waits stand in the order of their records
             if (wantsAllReplicas && EndOf(batches) is var end && end > hosted.HighWatermark)
                 committed = Leader.AddCommitWait(end, resumesInTurn);
         }
 
         if (flushes) committed = Leader.FlushBefore(hosted, committed);
-        Fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted, bytes));
+        Fetches.Wake(isHigher ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted));
         if (isHigher || !committed.IsCompleted) Leader.CompleteCommittedWaits();
         return new(ErrorCode.None, committed);
     }
@@ -377,6 +379,9 @@ internal sealed class Partition : IRangeOwner
 
     public void WakeFetches() => Fetches.Wake(FetchSignal.HighWatermark);
 
+    /// <summary>The calling thread's turn if reading the newest records costs less than waking another thread; otherwise null.</summary>
+    public Turn? TurnForFetches(HostedLog hosted) => _lastAppendWasSmall && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
+
     /// <summary>A disk that is merely full refuses appends until there is room; any other fault takes the directory offline.</summary>
     /// <remarks>A log that was deleted or moved while it was read has other names on the disk: not finding them is no fault of the
     /// disk.</remarks>
@@ -397,8 +402,6 @@ internal sealed class Partition : IRangeOwner
         foreach (ref readonly var batch in batches) bytes += batch.Bytes.Length;
         return bytes;
     }
-
-    private static Turn? TurnForFetches(HostedLog hosted, long bytes) => bytes <= ResumeBytesMax && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
 
     private PartitionAppend Refuse(ReadOnlySpan<PendingBatch> batches, ErrorCode why)
     {

@@ -81,7 +81,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
 
         if (proposal is not null) context.Changes.Propose(partition, proposal);
-        if (isHigher) Risen();
+        if (isHigher) Risen(hosted);
         CompleteDeletionWaits();
         return ErrorCode.None;
     }
@@ -119,7 +119,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
 
         if (proposal is not null) context.Changes.Propose(partition, proposal);
-        if (isHigher) Risen();
+        if (isHigher) Risen(hosted);
         CompleteDeletionWaits();
     }
 
@@ -137,7 +137,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
 
         if (isToBeSentAgain) context.Changes.Propose(partition, proposal);
-        if (isHigher) Risen();
+        if (isHigher) Risen(hosted);
     }
 
     /// <summary>Followers that a consumer may be sent to: in sync, and with the offset in their logs.</summary>
@@ -291,10 +291,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             ? BrokerEpoch.None
             : context.RegisteredEpoch(broker);
 
-    private void Risen()
+    private void Risen(HostedLog hosted)
     {
         CompleteCommittedWaits();
-        partition.Fetches.Wake(FetchSignal.HighWatermark);
+        partition.Fetches.Wake(FetchSignal.HighWatermark, partition.TurnForFetches(hosted));
     }
 
     /// <summary>Completes when all that stands in the log now is committed, or with the error that ended the wait.</summary>

@@ -1,0 +1,40 @@
+using Ottla.Broker.Replication;
+using Ottla.Broker.Tests.Nodes;
+using Ottla.Broker.Tests.Replication;
+using Ottla.Runtime.Files;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Tests.Fetching;
+
+/// <summary>Broker 1 leads and has appended one record, which broker 2 has not yet confirmed. Time passes only on request.</summary>
+public sealed class CommitNotificationTests
+{
+    private readonly ReplicaScene _scene = new(new MemoryFileSystem());
+    private readonly Partition _partition;
+
+    public CommitNotificationTests()
+    {
+        _partition = _scene.Host("weather", [1, 2]);
+        ReplicaScene.Append(_partition, "a");
+    }
+
+    [Fact]
+    public async Task A_consumer_gets_a_small_record_in_the_turn_that_commits_it()
+    {
+        var fetch = new PartitionFetcher(_scene, _partition).AsConsumer(0);
+        var completedOn = fetch.ContinueWith(
+            _ => Turn.Current, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        var turn = await Task.Run(CommitInTurn, TestContext.Current.CancellationToken);
+        Assert.Equal((true, 1), await fetch.WaitAsync(Patience.Long));
+        Assert.Same(turn, await completedOn);
+    }
+
+    private Turn CommitInTurn()
+    {
+        var turn = new Turn();
+        turn.Begin(isShared: false);
+        ReplicaScene.Fetch(_partition, 2, 1);
+        turn.End();
+        return turn;
+    }
+}
