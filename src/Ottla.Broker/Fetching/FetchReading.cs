@@ -46,6 +46,9 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     /// <summary>Enough records, or something that the client has to know at once.</summary>
     public bool IsEnough => _urgent > 0 || _bytes >= (RemoteWaitMs > 0 ? 1 : bytesMin);
 
+    /// <summary>The follower has asked for new high watermarks (KIP-1166), and there is one.</summary>
+    public bool HasNewHighWatermark { get; private set; }
+
     /// <summary>How long to wait at least, because records are being loaded from remote storage; otherwise 0.</summary>
     public int RemoteWaitMs { get; private set; }
 
@@ -195,7 +198,8 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
                 if (seen.Answer.ErrorCode != ErrorCode.None && partition.IsDeleted) seen.Answer = Failed(WhyDeleted(entry));
                 seen.Seen = seen.Seen with { HighWatermark = seen.Answer.HighWatermark };
                 seen.Bytes = seen.Answer.Records.Length;
-                seen.IsUrgent = IsUrgent(entry, seen.Answer);
+                HasNewHighWatermark |= source.IsFollower && entry.LacksHighWatermark(seen.Answer.HighWatermark);
+                seen.IsUrgent = IsUrgent(seen.Answer);
             }
 
             if (source.IsFollower && seen.Answer is null or { ErrorCode: ErrorCode.None } && partition.Leader.RollCalls > 0)
@@ -224,9 +228,9 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     private ErrorCode WhyDeleted(FetchEntry entry) =>
         byId && WhyNot(entry) is not ErrorCode.NotLeaderOrFollower and var error ? error : ErrorCode.UnknownTopicOrPartition;
 
-    private bool IsUrgent(FetchEntry entry, FetchResponse.PartitionData answer) =>
+    private bool IsUrgent(FetchResponse.PartitionData answer) =>
         answer.ErrorCode != ErrorCode.None || answer.DivergingEpoch.Epoch != -1 || answer.PreferredReadReplica != -1
-        || (source.IsFollower && entry.LacksHighWatermark(answer.HighWatermark));
+        || (HasNewHighWatermark && finder.FollowersServeConsumers);
 
     /// <summary>Nothing has happened since the client of this session was told all that there was. A follower's coming is noted all the
     /// same: it keeps up.</summary>

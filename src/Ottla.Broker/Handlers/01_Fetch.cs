@@ -32,6 +32,9 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
     /// holds a socket. No client waits for so long in one request.</summary>
     private const int WaitMsMax = 10 * 60_000;
 
+    /// <summary>How long a new high watermark waits for records to travel with. Sent alone, it doubles a follower's fetches.</summary>
+    private static readonly TimeSpan _highWatermarkLinger = TimeSpan.FromMilliseconds(20);
+
     public static VersionRange Versions => new(4, 18);
 
     /// <summary>Learns of waits that brought nothing.</summary>
@@ -68,8 +71,9 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
                 var isOver = waiter.IsOver;
                 waiter.Reset();
                 reading.Read(plan.Watch.TakeWoken());
-                if (isOver && !reading.IsEnough) Expirations.NoteFetch(context.IsOfNode);
+                if (isOver && !reading.IsEnough && !reading.HasNewHighWatermark) Expirations.NoteFetch(context.IsOfNode);
                 if (reading.IsEnough || isOver) return Answer(plan, reading, context);
+                if (reading.HasNewHighWatermark) waiter.EndWithin(_highWatermarkLinger);
                 reading.Drop();
                 await waiter;
             }

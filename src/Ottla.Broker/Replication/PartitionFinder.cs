@@ -22,6 +22,8 @@ internal sealed class PartitionFinder(IHostedTopics partitions, PublishedMetadat
 
     public ReplicationThrottle Throttle => throttle;
 
+    public bool FollowersServeConsumers => isRackAware;
+
     public HostedTopic? FindTopic(string name, Uuid id, bool byId) => byId ? partitions.Find(id) : partitions.Find(name);
 
     public Partition? Find(string name, Uuid id, bool byId, int partition) => FindTopic(name, id, byId)?.Find(partition);

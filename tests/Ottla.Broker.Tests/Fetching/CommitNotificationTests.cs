@@ -29,6 +29,27 @@ public sealed class CommitNotificationTests
         Assert.Same(turn, await completedOn);
     }
 
+    [Fact]
+    public async Task A_follower_gets_a_new_high_watermark_with_the_next_records()
+    {
+        var fetch = new PartitionFetcher(_scene, _partition).AsFollower(1, highWatermark: 0);
+        ReplicaScene.Append(_partition, "b");
+        Assert.Equal((true, 1), await fetch.WaitAsync(Patience.Long));
+    }
+
+    [Theory]
+    [InlineData(false, 500, 20)]
+    [InlineData(false, 5, 5)]
+    [InlineData(true, 500, 0)]
+    public async Task Without_records_a_follower_gets_it_soon_and_the_fetch_has_not_expired(bool isRackAware, int maxWaitMs, int afterMs)
+    {
+        var fetcher = new PartitionFetcher(_scene, _partition, isRackAware) { MaxWaitMs = maxWaitMs };
+        var fetch = fetcher.AsFollower(1, highWatermark: 0);
+        _scene.Time.Advance(TimeSpan.FromMilliseconds(afterMs));
+        Assert.Equal((false, 1), await fetch.WaitAsync(Patience.Long));
+        Assert.Equal(0, fetcher.Expirations.OfFollowers);
+    }
+
     private Turn CommitInTurn()
     {
         var turn = new Turn();

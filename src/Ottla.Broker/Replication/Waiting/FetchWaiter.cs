@@ -7,15 +7,19 @@ namespace Ottla.Broker.Replication.Waiting;
 /// <remarks>Any thread. The fetch never continues inside the call that signals it.</remarks>
 internal sealed class FetchWaiter : IDisposable, INotifyCompletion
 {
+    private readonly TimeProvider _time;
+    private readonly long _started;
     private readonly ITimer _timer;
     private readonly CancellationTokenRegistration _stop;
     private readonly Lock _gate = new();
+    private TimeSpan _wait;
     private Action? _continuation;
     private volatile bool _isSignalled;
     private volatile bool _isOver;
 
     public FetchWaiter(TimeProvider time, TimeSpan wait, CancellationToken stopping)
     {
+        (_time, _started, _wait) = (time, time.GetTimestamp(), wait);
         _timer = time.CreateTimer(static waiter => ((FetchWaiter)waiter!).End(), this, wait, Timeout.InfiniteTimeSpan);
         _stop = stopping.UnsafeRegister(static waiter => ((FetchWaiter)waiter!).End(), this);
     }
@@ -40,6 +44,15 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     public void Reset()
     {
         lock (_gate) _isSignalled = false;
+    }
+
+    /// <summary>Shortens the wait, unless it ends sooner anyway. Only the fetch itself may call it.</summary>
+    public void EndWithin(TimeSpan delay)
+    {
+        var shortened = _time.GetElapsedTime(_started) + delay;
+        if (shortened >= _wait) return;
+        _wait = shortened;
+        _timer.Change(delay, Timeout.InfiniteTimeSpan);
     }
 
     public FetchWaiter GetAwaiter() => this;
