@@ -276,6 +276,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             return answer;
         }
 
+        partition.Cache.NoteRead(entry.FetchOffset);
         var upTo = source.Isolation switch
         {
             FetchIsolation.LogEnd => log.LogEndOffset,
@@ -327,7 +328,6 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
                 }
 
                 (range.Owner, range.Reads) = (partition, reads);
-                partition.Cache.NoteRead(from);
                 if (source.IsFollower) finder.Throttle.Record(partition, finder.Self, range.Length);
                 if (source.IsFollower) partition.Leader.NoteSent(source.Replica.Value, range.Length);
                 SetRecords(answer, range, transactions);

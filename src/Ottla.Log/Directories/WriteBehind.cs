@@ -17,8 +17,9 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
     /// <summary>A multiple of the largest folio, so that the page at the log's end is not written twice.</summary>
     public const int StepBytes = 8 << 20;
 
-    private Cursor _written = Cursor.AtStartOf(place.Log.State.Active);
-    private Cursor _evicted = Cursor.AtStartOf(place.Log.State.Active);
+    // What an earlier process wrote stays cached, because a restarted leader is usually a follower only briefly.
+    private Cursor _written = Cursor.StepBeforeEndOf(place.Log.State.Active);
+    private Cursor _evicted = Cursor.StepBeforeEndOf(place.Log.State.Active);
     private bool _isPosted;
     private bool _isSupported = true;
 
@@ -98,6 +99,8 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         public static Cursor AtStartOf(Segment segment) => new(segment.BaseOffset, 0);
 
         public static Cursor At(Segment segment, int position) => new(segment.BaseOffset, position / StepBytes * StepBytes);
+
+        public static Cursor StepBeforeEndOf(Segment segment) => At(segment, Math.Max(0, segment.Bytes - StepBytes));
 
         public static Cursor Min(Cursor first, Cursor second) =>
             (first.BaseOffset, first.Position).CompareTo((second.BaseOffset, second.Position)) <= 0 ? first : second;

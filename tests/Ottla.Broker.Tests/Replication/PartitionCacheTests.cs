@@ -1,4 +1,5 @@
 using Ottla.Broker.Replication;
+using Ottla.Broker.Tests.Fetching;
 using Ottla.Configuration.Settings;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -47,6 +48,33 @@ public sealed class PartitionCacheTests : ILoopScheduler
         scene.Time.Advance(TimeSpan.FromMilliseconds(2 * ReadPositions.PeriodMs));
         Append(partition, 8);
         Assert.Equal(24, Reached(FileOperation.Evict));
+    }
+
+    [Fact]
+    public async Task A_consumer_is_active_while_it_waits_for_records_that_it_cannot_read_yet()
+    {
+        var scene = Scene(CachePolicy.Unread);
+        var partition = scene.Host("t", [1, 2]);
+        Append(partition, 16);
+        Assert.Equal((false, 0), await new PartitionFetcher(scene, partition) { MaxWaitMs = 0 }.AsConsumer(0));
+        ReplicaScene.Fetch(partition, 2, 16);
+        Append(partition, 8);
+        Assert.Equal(0, Reached(FileOperation.Evict));
+    }
+
+    [Fact]
+    public void What_was_written_before_a_restart_is_not_evicted()
+    {
+        var before = Scene(CachePolicy.Leaders);
+        Append(before.Host("t", [1]), 16);
+        before.Close();
+        _disk.ReleaseLocks();
+
+        // The consumer stays at the old end, so only older records could be evicted.
+        var partition = Scene(CachePolicy.Unread).Host("t", [1]);
+        partition.Cache.NoteRead(new Offset(17));
+        Append(partition, 16);
+        Assert.Equal((32, 0), (Reached(FileOperation.Writeback), Reached(FileOperation.Evict)));
     }
 
     [Theory]
