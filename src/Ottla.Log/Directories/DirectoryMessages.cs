@@ -77,4 +77,9 @@ internal static partial class DirectoryMessages
         "{Partition} had records at the last shutdown, but its directory is missing. "
         + "The broker registers as it does after a crash, so that complete replicas are elected first.")]
     public static partial void Missing(ILogger logger, string partition);
+
+    [LoggerMessage(3117, LogLevel.Information,
+        "ottla.log.cache has no effect in {Directory}, because its file system or sandbox does not support sync_file_range. "
+        + "The operating system decides when to write and evict records.")]
+    public static partial void NoWriteback(ILogger logger, string directory);
 }

@@ -39,6 +39,7 @@ public sealed class LogDirectory
     private volatile bool _hasLoweredRecoveryPoints;
     private IOException? _cause;
     private int _partitions;
+    private bool _hasReportedNoWriteback;
     private long _lastFullWarningMs = long.MinValue;
 
     internal LogDirectory(LogContext context, string path, Uuid id, Action<LogDirectory> failed)
@@ -303,6 +304,11 @@ public sealed class LogDirectory
     internal void WarnNameTaken(TopicPartition partition, TopicPartition owner)
     {
         if (MayWarn()) DirectoryMessages.NameTaken(_logger, partition.ToString(), Path, owner.ToString());
+    }
+
+    internal void ReportNoWriteback()
+    {
+        if (!Interlocked.Exchange(ref _hasReportedNoWriteback, true)) DirectoryMessages.NoWriteback(_logger, Path);
     }
 
     private bool MayWarn()

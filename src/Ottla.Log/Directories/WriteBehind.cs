@@ -51,6 +51,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         try
         {
             Advance(place.Log.State.Segments);
+            if (!_isSupported) place.Directory.ReportNoWriteback();
         }
         catch (FlushFailedException fault)
         {

@@ -11,6 +11,7 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
     private readonly Lock _writeback = new();
 
     private IOException? _writebackFault;
+    private bool? _ignoresWriteback;
 
     internal SafeFileHandle Handle => handle;
 
@@ -49,7 +50,11 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
         }
     }
 
-    public bool TryStartWriteback(long position, long length) => TryWriteBack(position, length, waits: false);
+    public bool TryStartWriteback(long position, long length)
+    {
+        _ignoresWriteback ??= PageCacheCalls.IgnoresWriteback(handle);
+        return _ignoresWriteback == false && TryWriteBack(position, length, waits: false);
+    }
 
     public void Evict(long position, long length)
     {

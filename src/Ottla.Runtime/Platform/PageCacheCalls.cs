@@ -11,20 +11,46 @@ internal static partial class PageCacheCalls
 
     private const int NotPermitted = 1;
     private const int Interrupted = 4;
+    private const int OutOfMemory = 12;
+    private const int AccessDenied = 13;
     private const int InvalidArgument = 22;
     private const int NotSeekable = 29;
     private const int NotImplemented = 38;
     private const int NotSupported = 95;
 
+    private const long OverlayfsMagic = 0x794c7630;
+    private const long TmpfsMagic = 0x01021994;
+    private const long ZfsMagic = 0x2fc12fc1;
+
+    /// <summary>Enough for a struct statfs, whose first word is the type of the file system.</summary>
+    private const int StatfsWords = 32;
+
+    private static bool IsAvailable => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+
+    /// <summary>Some file systems accept a writeback, but do nothing.</summary>
+    public static bool IgnoresWriteback(SafeHandle file)
+    {
+        Span<long> status = stackalloc long[StatfsWords];
+        return IsAvailable && FileSystemStatus(file, status) == 0 && status[0] is OverlayfsMagic or TmpfsMagic or ZfsMagic;
+    }
+
+    /// <summary>A wait can return any error of an earlier write, so only ENOSYS is harmless there. gVisor returns it for waits.</summary>
+    public static bool AllowsFallback(int error, bool waits) => error switch
+    {
+        NotImplemented => true,
+        NotPermitted or AccessDenied or OutOfMemory or InvalidArgument or NotSeekable or NotSupported => !waits,
+        _ => false,
+    };
+
     /// <summary>Starts the writeback of a range, or waits for it. Returns false if the system or a sandbox does not offer that.</summary>
     /// <exception cref="IOException">A write has failed. After a wait, the kernel does not report that again.</exception>
     public static bool TryWriteBack(SafeHandle file, long position, long length, bool waits)
     {
-        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess) return false;
+        if (!IsAvailable) return false;
         while (SyncFileRange(file, position, length, waits ? WaitBefore : Write) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
-            if (!waits && error is NotPermitted or InvalidArgument or NotSeekable or NotImplemented or NotSupported) return false;
+            if (AllowsFallback(error, waits)) return false;
             if (error != Interrupted) throw DiskFault.FromErrno(error, "sync_file_range");
         }
 
@@ -36,6 +62,9 @@ internal static partial class PageCacheCalls
 
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     private static partial int SyncFileRange(SafeHandle file, long position, long length, uint flags);
+
+    [LibraryImport("libc", EntryPoint = "fstatfs")]
+    private static partial int FileSystemStatus(SafeHandle file, Span<long> status);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int Advise(SafeHandle file, long position, long length, int advice);
