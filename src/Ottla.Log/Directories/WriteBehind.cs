@@ -67,7 +67,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
     private void Advance(Segment[] segments)
     {
         var end = Cursor.At(segments[^1], segments[^1].Bytes);
-        ForEachRange(segments, _written, end, (file, position, length) => _isSupported &= file.TryStartWriteback(position, length));
+        ForEachRange(segments, _written, end, StartWriteback);
 
         // Only the ranges of earlier steps are evicted, because their writes have had time to complete.
         var evictable = Cursor.Min(_written, end);
@@ -84,6 +84,10 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         ForEachRange(segments, _evicted, evictable, static (file, position, length) => file.Evict(position, length));
         _evicted = evictable;
     }
+
+    /// <summary>Starting a writeback reports no errors of earlier ones, so a log that is never evicted needs the check.</summary>
+    private void StartWriteback(IStorageFile file, int position, int length) =>
+        _isSupported &= file.TryStartWriteback(position, length) && file.TryCheckWriteback();
 
     /// <summary>Returns null for <see cref="Offset.None"/>.</summary>
     private static Cursor? Locate(Segment[] segments, Offset offset)

@@ -27,6 +27,7 @@ public enum FileOperation
     Flush,
     Writeback,
     Evict,
+    CheckWriteback,
 }
 
 /// <summary>A file system whose calls fail when it is told to: for tests and for brokers that are to be hurt.</summary>
@@ -186,6 +187,12 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
         {
             BeforeFlush(before, new(FileOperation.Writeback, path) { End = position + length });
             return inner.TryStartWriteback(position, length);
+        }
+
+        public bool TryCheckWriteback()
+        {
+            BeforeFlush(before, new(FileOperation.CheckWriteback, path));
+            return inner.TryCheckWriteback();
         }
 
         public void Evict(long position, long length)

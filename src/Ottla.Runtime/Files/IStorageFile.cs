@@ -26,6 +26,10 @@ public interface IStorageFile : IDisposable
     /// <exception cref="FlushFailedException">What was written since the last flush may be lost.</exception>
     bool TryStartWriteback(long position, long length) => false;
 
+    /// <summary>Throws if a write in the background has failed. It waits for none. Returns false if the system cannot tell.</summary>
+    /// <exception cref="FlushFailedException">Reads now return what is on the disk. Later flushes of this handle fail too.</exception>
+    bool TryCheckWriteback() => false;
+
     /// <summary>Waits for the writeback of a range, and removes it from the page cache. That makes nothing durable.</summary>
     /// <exception cref="FlushFailedException">What was written since the last flush may be lost. Later flushes fail too.</exception>
     void Evict(long position, long length)

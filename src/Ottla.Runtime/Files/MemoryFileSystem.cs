@@ -358,6 +358,8 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
         /// <summary>Any unflushed page may or may not survive a crash here, which covers every outcome of a writeback.</summary>
         public bool TryStartWriteback(long position, long length) => true;
 
+        public bool TryCheckWriteback() => true;
+
         public void Flush() => Opened().Flush();
 
         public void Dispose()

@@ -6,6 +6,9 @@ namespace Ottla.Runtime.Platform;
 /// <summary>A file of the operating system.</summary>
 internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? delay) : IStorageFile
 {
+    /// <summary>No file has pages here. A wait for such a range returns at once, with the errors of the whole file.</summary>
+    private const long BeyondTheEnd = 1L << 40;
+
     /// <summary>The kernel reports a failed write once. If a writeback gets that report, an fsync at the same time or later
     /// succeeds.</summary>
     private readonly Lock _writeback = new();
@@ -55,6 +58,9 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
         _ignoresWriteback ??= PageCacheCalls.IgnoresWriteback(handle);
         return _ignoresWriteback == false && TryWriteBack(position, length, waits: false);
     }
+
+    /// <summary>The first call shows that the system supports the second, whose errors are then those of the disk.</summary>
+    public bool TryCheckWriteback() => TryWriteBack(BeyondTheEnd, 1, waits: false) && TryWriteBack(BeyondTheEnd, 1, waits: true);
 
     public void Evict(long position, long length)
     {

@@ -78,11 +78,12 @@ public sealed class PartitionCacheTests : ILoopScheduler
     }
 
     [Theory]
-    [InlineData(FileOperation.Writeback)]
-    [InlineData(FileOperation.Evict)]
-    public void An_error_of_the_writeback_takes_the_directory_offline(FileOperation operation)
+    [InlineData("Leaders", FileOperation.Writeback)]
+    [InlineData("Leaders", FileOperation.CheckWriteback)]
+    [InlineData("Unread", FileOperation.Evict)]
+    public void An_error_of_the_writeback_takes_the_directory_offline(string policy, FileOperation operation)
     {
-        var partition = Scene(CachePolicy.Unread).Host("t", [1]);
+        var partition = Scene(Enum.Parse<CachePolicy>(policy)).Host("t", [1]);
         _failing = operation;
         Append(partition, 16);
         Assert.IsType<FlushFailedException>(partition.Directory!.Cause);
