@@ -53,4 +53,8 @@ internal static partial class LogMessages
         "{Log}: closed cleanly at offset {Said}, but its files end at offset {Found}: the disk lost {Lost} records. "
         + "The log continues at offset {Found}; check the disk.")]
     public static partial void CleanEndLost(ILogger logger, string log, long said, long found, long lost);
+
+    [LoggerMessage(3011, LogLevel.Warning,
+        "A write to {Path} failed before this start ({Cause}). Only the records that reached the disk are recovered. Check the disk.")]
+    public static partial void WriteFailedEarlier(ILogger logger, string path, string cause);
 }

@@ -4,6 +4,7 @@ using Ottla.Log.Segments;
 using Ottla.Log.Truncation;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Recovery;
 
@@ -36,6 +37,7 @@ internal static class CrashRecovery
     {
         var segments = log.Segments;
         var first = LogState.FloorIndex(segments, recoveryPoint);
+        foreach (var segment in segments.AsSpan(first)) DiscardUnwrittenPages(log.Context, segment);
         log.FindEnd(segments[..(first + 1)], segments[first].BaseOffset);
         log.Producers.Load(log, segments[first].BaseOffset);
 
@@ -63,6 +65,23 @@ internal static class CrashRecovery
         }
 
         return recovery;
+    }
+
+    /// <summary>The page cache outlives the process, and can hold records whose write has failed without anyone noticing.</summary>
+    private static void DiscardUnwrittenPages(LogContext context, Segment segment)
+    {
+        if (segment.Bytes == 0) return;
+
+        // A handle that has reported a failure cannot be flushed any more, so the segment's own is not used.
+        using var file = context.Files.Open(segment.Path, OpenFor.Reading);
+        try
+        {
+            file.TryCheckWriteback();
+        }
+        catch (FlushFailedException fault)
+        {
+            LogMessages.WriteFailedEarlier(context.Logger, segment.Path, fault.GetBaseException().Message);
+        }
     }
 
     /// <summary>The segment is whole; the next one is looked at.</summary>

@@ -44,7 +44,7 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
         }
         catch (IOException fault)
         {
-            throw new FlushFailedException(path, fault);
+            throw Failed(fault);
         }
 
         lock (_writeback)
@@ -73,6 +73,13 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
 
     public void Dispose() => handle.Dispose();
 
+    /// <summary>Linux keeps pages that it could not write as clean ones. After a restart, recovery would take them for stored.</summary>
+    private FlushFailedException Failed(IOException fault)
+    {
+        PageCacheCalls.Drop(handle, 0, BeyondTheEnd);
+        return new(path, fault);
+    }
+
     private bool TryWriteBack(long position, long length, bool waits)
     {
         using var locked = _writeback.EnterScope();
@@ -83,7 +90,7 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
         catch (IOException fault)
         {
             _writebackFault = fault;
-            throw new FlushFailedException(path, fault);
+            throw Failed(fault);
         }
     }
 }

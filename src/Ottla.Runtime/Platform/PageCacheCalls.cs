@@ -58,7 +58,10 @@ internal static partial class PageCacheCalls
     }
 
     /// <summary>Dirty pages stay. It is only advice, so a failure is ignored.</summary>
-    public static void Drop(SafeHandle file, long position, long length) => _ = Advise(file, position, length, DontNeed);
+    public static void Drop(SafeHandle file, long position, long length)
+    {
+        if (IsAvailable) _ = Advise(file, position, length, DontNeed);
+    }
 
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     private static partial int SyncFileRange(SafeHandle file, long position, long length, uint flags);

@@ -101,6 +101,25 @@ public sealed class PartitionCacheTests : ILoopScheduler
         Assert.InRange(Scene(CachePolicy.Unread).Host("t", [1]).Log!.LogEndOffset.Value, 9, 17);
     }
 
+    [Fact]
+    public void Recovery_does_not_trust_cached_records_whose_write_has_failed()
+    {
+        Append(Scene(CachePolicy.Leaders).Host("t", [1]), 3);
+        _disk.ReleaseLocks();
+        var partition = new ReplicaScene(new FaultyFileSystem(_disk, RevealLostPage), loops: this).Host("t", [1]);
+        Assert.Equal(1, partition.Log!.LogEndOffset.Value);
+        Assert.True(partition.Directory!.IsOnline);
+
+        // As on Linux, the second record looks intact until the failure is reported.
+        void RevealLostPage(FileCall call)
+        {
+            if (call.Operation != FileOperation.CheckWriteback) return;
+            using var file = _disk.Open(call.Path, OpenFor.Writing);
+            file.Write(1_500_000, new byte[4_096]);
+            throw DiskFault.Broken(call.Path);
+        }
+    }
+
     void ILoopScheduler.Schedule(EventLoop loop) => _due.Enqueue(loop);
 
     void ILoopScheduler.Share(int count, int atOnce, Action<int> work) => PoolScheduler.Shared.Share(count, 1, work);
