@@ -17,6 +17,9 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
     /// <summary>A multiple of the largest folio, so that the page at the log's end is not written twice.</summary>
     public const int StepBytes = 8 << 20;
 
+    /// <summary>Per step. One fetch of old records moves the eviction back, and catching up at once would open every segment.</summary>
+    private const int EvictedSegmentsMax = 32;
+
     // What an earlier process wrote stays cached, because a restarted leader is usually a follower only briefly.
     private Cursor _written = Cursor.StepBeforeEndOf(place.Log.State.Active);
     private Cursor _evicted = Cursor.StepBeforeEndOf(place.Log.State.Active);
@@ -81,6 +84,8 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> f
         }
 
         evictable = Cursor.Min(evictable, needed);
+        var limit = LogState.FloorIndex(segments, _evicted.BaseOffset) + EvictedSegmentsMax;
+        if (limit < segments.Length) evictable = Cursor.Min(evictable, Cursor.AtStartOf(segments[limit]));
         ForEachRange(segments, _evicted, evictable, static (file, position, length) => file.Evict(position, length));
         _evicted = evictable;
     }
