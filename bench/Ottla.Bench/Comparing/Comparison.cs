@@ -21,7 +21,7 @@ internal static class Comparison
         NodeProcess.KafkaHome = arguments[0];
         var ottla = Path.GetFullPath(arguments[1]);
         if (rounds > 0) await Compare(ottla, rounds);
-        if (minutes > 0) PerformancePage.Replace("long run", await new LongRun(minutes).Run(ottla));
+        if (minutes > 0) PerformancePage.Replace("long run", await LongRun.Run(ottla, minutes));
         return 0;
     }
 
@@ -47,6 +47,7 @@ internal static class Comparison
             foreach (var broker in order) await new Round(broker, ottla, results).Run();
         }
 
+        var diskReads = await DiskReads.Compare(ottla);
         await File.WriteAllLinesAsync(PerformancePage.ChartPath, results.Chart());
         PerformancePage.Replace("comparison",
         [
@@ -56,6 +57,8 @@ internal static class Comparison
             "",
             $"**The floor** is {Results.Median(fresh):F2} s/GiB, or {Results.Median(recycled):F2} with recently used memory. "
                 + "That is a loop that only receives bytes and appends them to a file.",
+            "",
+            diskReads,
         ]);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ottla.Bench.Brokers;
+using Ottla.Tests;
 using Ottla.Tiering.Tests.Processes;
 
 namespace Ottla.Bench.Comparing;
@@ -11,7 +12,6 @@ internal readonly record struct Cost(double BrokerCpu, double MachineCpu);
 /// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
 internal sealed class MeasuredCluster : IAsyncDisposable
 {
-    private const int FirstPort = 19_610;
     private const double ClockTicksPerSecond = 100;
 
     /// <summary>User, nice, system, irq and softirq in /proc/stat.</summary>
@@ -20,7 +20,7 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("ottla-compare-");
     private readonly List<NodeProcess> _nodes = [];
 
-    public string Servers => string.Join(',', Enumerable.Range(1, Count).Select(id => $"127.0.0.1:{PortOf(id)}"));
+    public string Servers { get; private set; } = "";
 
     public int Count => _nodes.Count;
 
@@ -37,14 +37,17 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     public async Task Start(string? ottla, int count, params (string Name, string Value)[] overrides)
     {
         var ids = Enumerable.Range(1, count).ToList();
+        var brokers = ids.ToDictionary(id => id, _ => $"127.0.0.1:{ReservedPort.Next()}");
+        var controllers = ids.ToDictionary(id => id, _ => $"127.0.0.1:{ReservedPort.Next()}");
+        Servers = string.Join(',', brokers.Values);
         foreach (var id in ids)
         {
             var configs = new Dictionary<string, string>
             {
                 ["node.id"] = $"{id}",
                 ["process.roles"] = "broker,controller",
-                ["listeners"] = $"PLAINTEXT://127.0.0.1:{PortOf(id)},CONTROLLER://127.0.0.1:{PortOf(id) + 1}",
-                ["controller.quorum.voters"] = string.Join(',', ids.Select(voter => $"{voter}@127.0.0.1:{PortOf(voter) + 1}")),
+                ["listeners"] = $"PLAINTEXT://{brokers[id]},CONTROLLER://{controllers[id]}",
+                ["controller.quorum.voters"] = string.Join(',', ids.Select(voter => $"{voter}@{controllers[voter]}")),
                 ["offsets.topic.replication.factor"] = $"{count}",
                 ["min.insync.replicas"] = $"{Math.Min(count, 2)}",
             };
@@ -74,8 +77,6 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         foreach (var node in _nodes) await node.DisposeAsync();
         _directory.Delete(recursive: true);
     }
-
-    private static int PortOf(int id) => FirstPort + (2 * id);
 
     private static bool IsReadBytes(string line) => line.StartsWith("read_bytes", StringComparison.Ordinal);
 

@@ -72,7 +72,9 @@ internal sealed class Round(Broker broker, string ottla, Results results)
     {
         await using var node = new MeasuredCluster();
         await node.Start(Program, 1, ("ottla.log.cache", "unread"));
-        Add(_withEviction, (await ProduceGib(node, new(node), new())).BrokerCpu);
+        var load = new LoadGenerator(node);
+        load.Produce(await load.CreateTopic(), RecordsPerGib, new());
+        Add(_withEviction, (await ProduceGib(node, load, new())).BrokerCpu);
     }
 
     private async Task OnThreeNodes()
