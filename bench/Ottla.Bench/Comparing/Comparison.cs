@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.Globalization;
+using Confluent.Kafka;
 using Ottla.Tiering.Tests.Processes;
 
 namespace Ottla.Bench.Comparing;
@@ -7,12 +9,13 @@ namespace Ottla.Bench.Comparing;
 internal static class Comparison
 {
     private const string Usage = "usage, on Linux and in the repository's root: compare KAFKA_HOME OTTLA [ROUNDS [MINUTES]]";
+    private const long RoundBytes = 10L << 30;
 
     /// <summary>Returns the exit status.</summary>
     public static async Task<int> Run(string[] arguments)
     {
         var (rounds, minutes) = (Number(arguments, 2, otherwise: 3), Number(arguments, 3, otherwise: 30));
-        if ((rounds < 0 || minutes < 0 ? "ROUNDS and MINUTES must be whole numbers." : WhyNot(arguments)) is { } problem)
+        if ((ProblemOfArguments(arguments, rounds, minutes) ?? ProblemOfDisk(minutes)) is { } problem)
         {
             await Console.Error.WriteLineAsync($"{problem}\n{Usage}");
             return 2;
@@ -20,19 +23,40 @@ internal static class Comparison
 
         NodeProcess.KafkaHome = arguments[0];
         var ottla = Path.GetFullPath(arguments[1]);
-        if (rounds > 0) await Compare(ottla, rounds);
-        if (minutes > 0) PerformancePage.Replace("long run", await LongRun.Run(ottla, minutes));
-        return 0;
+        try
+        {
+            if (rounds > 0) await Compare(ottla, rounds);
+            if (minutes > 0) PerformancePage.Replace("long run", await LongRun.Run(ottla, minutes));
+            return 0;
+        }
+        catch (Exception fault)
+            when (fault is IOException or Win32Exception or KafkaException or TimeoutException or InvalidOperationException)
+        {
+            await Console.Error.WriteLineAsync($"The benchmark failed: {fault.Message}");
+            return 1;
+        }
     }
 
     private static int Number(string[] arguments, int index, int otherwise) => index >= arguments.Length ? otherwise
         : int.TryParse(arguments[index], CultureInfo.InvariantCulture, out var number) ? number : -1;
 
-    private static string? WhyNot(string[] arguments)
+    private static string? ProblemOfArguments(string[] arguments, int rounds, int minutes)
     {
         if (arguments.Length is < 2 or > 4) return "It takes two to four arguments.";
+        if (rounds < 0 || minutes < 0) return "ROUNDS and MINUTES must be whole numbers.";
+        if (rounds == 0 && minutes == 0) return "ROUNDS or MINUTES must be above zero.";
         string[] needed = ["/proc/stat", PerformancePage.PagePath, $"{arguments[0]}/bin/kafka-server-start.sh", arguments[1]];
-        return Array.Find(needed, path => !File.Exists(path)) is { } missing ? $"{missing} does not exist." : null;
+        return Array.Find(needed, path => !File.Exists(path)) is { } missing ? $"There is no file {missing}." : null;
+    }
+
+    private static string? ProblemOfDisk(int minutes)
+    {
+        var path = Path.GetTempPath();
+        if (!Directory.Exists(path)) return $"There is no directory {path}. Set TMPDIR to a directory on a disk.";
+        var volume = new DriveInfo(path);
+        if (volume.DriveType == DriveType.Ram) return $"{path} is in memory. Set TMPDIR to a directory on a disk.";
+        var needed = Math.Max(RoundBytes, minutes > 0 ? LongRun.WrittenBytes : 0);
+        return volume.AvailableFreeSpace < needed ? $"{path} needs over {needed >> 30} GiB of free space. Free it, or set TMPDIR." : null;
     }
 
     private static async Task Compare(string ottla, int rounds)

@@ -7,14 +7,16 @@ internal static class LongRun
 {
     private const int MinutesPerRow = 10;
 
+    public static long WrittenBytes => (long)(1.6 * PerformancePage.MemoryBytes);
+
     /// <summary>Returns the lines for the page.</summary>
     public static async Task<List<string>> Run(string ottla, int minutes)
     {
-        var writtenBytes = (long)(1.6 * PerformancePage.MemoryBytes);
+        Console.WriteLine($"The long run writes {WrittenBytes >> 30} GiB in {minutes} minutes.");
         var retainedBytes = (long)(1.1 * PerformancePage.MemoryBytes);
         await using var node = new MeasuredCluster();
         await node.Start(ottla, 1, ("log.retention.check.interval.ms", "30000"));
-        var load = new SteadyLoad(node, minutes, writtenBytes / RecordBytes / minutes);
+        var load = new SteadyLoad(node, minutes, WrittenBytes / RecordBytes / minutes);
         await load.Run(new() { ["retention.bytes"] = $"{retainedBytes / Partitions}" });
         return
         [

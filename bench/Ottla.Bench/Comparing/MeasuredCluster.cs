@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Ottla.Bench.Brokers;
 using Ottla.Tests;
 using Ottla.Tiering.Tests.Processes;
@@ -19,6 +20,16 @@ internal sealed class MeasuredCluster : IAsyncDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("ottla-compare-");
     private readonly List<NodeProcess> _nodes = [];
+    private readonly Lazy<Task> _removal;
+    private readonly PosixSignalRegistration[] _interruptions;
+
+    /// <summary>An interrupted benchmark must not leave brokers and gigabytes of data behind.</summary>
+    public MeasuredCluster()
+    {
+        _removal = new(Remove);
+        PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP];
+        _interruptions = [.. signals.Select(signal => PosixSignalRegistration.Create(signal, _ => _removal.Value.Wait()))];
+    }
 
     public string Servers { get; private set; } = "";
 
@@ -73,6 +84,12 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync()
+    {
+        await _removal.Value;
+        foreach (var interruption in _interruptions) interruption.Dispose();
+    }
+
+    private async Task Remove()
     {
         foreach (var node in _nodes) await node.DisposeAsync();
         _directory.Delete(recursive: true);

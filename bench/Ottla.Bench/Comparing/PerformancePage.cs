@@ -12,9 +12,10 @@ internal static class PerformancePage
         $"{Environment.ProcessorCount} cores, {Math.Ceiling(MemoryBytes / (double)(1 << 30))} GiB of memory "
         + $"and Linux {Environment.OSVersion.Version.ToString(2)}";
 
-    /// <summary>Replaces what stands between the section's two comments.</summary>
-    public static void Replace(string section, IEnumerable<string> lines)
+    /// <summary>Prints the lines, and puts them between the section's two comments.</summary>
+    public static void Replace(string section, IReadOnlyList<string> lines)
     {
+        foreach (var line in lines) Console.WriteLine(line);
         var page = File.ReadAllLines(PagePath);
         var first = Array.IndexOf(page, $"<!-- {section} -->");
         var last = Array.IndexOf(page, $"<!-- end of {section} -->");

@@ -6,7 +6,7 @@ internal sealed class RecycledMemory : IDisposable
 {
     private const int StepBytes = 8 << 20;
 
-    private readonly FileStream _file = File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
+    private readonly FileStream _file = ScratchFile.Create();
     private long _wantedLength;
 
     public RecycledMemory(long bytes)

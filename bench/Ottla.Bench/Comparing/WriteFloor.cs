@@ -17,7 +17,7 @@ internal static class WriteFloor
         listener.Start();
         var sending = Task.Run(() => Send((IPEndPoint)listener.LocalEndpoint, memory));
         using var received = new NetworkStream(listener.AcceptSocket(), ownsSocket: true);
-        using var file = File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
+        using var file = ScratchFile.Create();
         var (chunk, before) = (new byte[ChunkBytes], ThreadSeconds());
         for (var count = 0; count < Chunks; count++)
         {
