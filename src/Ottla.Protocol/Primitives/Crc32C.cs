@@ -24,6 +24,9 @@ public static class Crc32C
     /// small batches of a start.</summary>
     private const int FoldingBytesWorthwhile = 2048;
 
+    /// <summary>A large batch is usually not in the processor's cache, and the prefetcher follows only streams of many pages.</summary>
+    private const int HugeStreamBytes = 32 << 10;
+
     private const int LongStreamBytes = 1024;
     private const int ShortStreamBytes = 256;
 
@@ -35,6 +38,7 @@ public static class Crc32C
     private const ulong Fold256Low = 0x1384aa63a, Fold256High = 0x0ba4fc28e;
     private const ulong Fold128Low = 0x0f20c0dfe, Fold128High = 0x14cd00bd6;
     private const ulong Shift256 = 0xb9e02b86, Shift512 = 0xdd7e3b0c, Shift1024 = 0x170076fa, Shift2048 = 0xa51b6135;
+    private const ulong Shift32768 = 0x5ae703ab, Shift65536 = 0xc5013a36;
 
     /// <summary>Checksum of <paramref name="data"/>.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
@@ -97,6 +101,8 @@ public static class Crc32C
         where TUnit : struct, IUnit
     {
         var state = ~crc;
+        for (; data.Length >= 3 * HugeStreamBytes; data = data[(3 * HugeStreamBytes)..])
+            state = Join<TUnit>(state, data, HugeStreamBytes, Shift32768, Shift65536);
         for (; data.Length >= 3 * LongStreamBytes; data = data[(3 * LongStreamBytes)..])
             state = Join<TUnit>(state, data, LongStreamBytes, Shift1024, Shift2048);
         for (; data.Length >= 3 * ShortStreamBytes; data = data[(3 * ShortStreamBytes)..])

@@ -44,6 +44,21 @@ public sealed class Crc32CTests
         }
     }
 
+    [Theory]
+    [InlineData(98_303)]
+    [InlineData(98_304)]
+    [InlineData(98_305)]
+    [InlineData(1_048_588)]
+    public void A_large_batch_has_the_sum_of_the_definition(int length)
+    {
+        var bytes = new byte[length + 21];
+        new Random(3).NextBytes(bytes);
+        var data = bytes.AsSpan(21);
+        var wanted = BitByBit(7, data);
+        Assert.Equal(wanted, Crc32C.Append(7, data));
+        if (Crc32C.CanRunThreeStreams) Assert.Equal(wanted, Crc32C.ThreeStreams(7, data));
+    }
+
     [Fact]
     public void A_sum_continued_is_the_sum_of_the_whole()
     {
