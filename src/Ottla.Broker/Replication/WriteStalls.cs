@@ -7,24 +7,19 @@ namespace Ottla.Broker.Replication;
 /// <summary>Notices when writes to a partition's log stall, and then moves them to the threads of its directory. Any thread.</summary>
 internal sealed class WriteStalls(Partition partition, ReplicaContext context)
 {
-    /// <summary>After a stall, the log counts as slow for this many times the stall's length.</summary>
-    private const int SlowFactor = 100;
-
-    private const int SlowSecondsMax = 10;
-
     private EventLoop? _diskLoop;
     private LogDirectory? _diskLoopDirectory;
     private long _writingSince;
-    private long _slowUntil;
+    private WritePace _pace;
 
     /// <summary>Whether taking the writer lock or writing would probably block the calling thread.</summary>
     public bool IsSlow
     {
         get
         {
-            var (since, until) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _slowUntil));
+            var since = Volatile.Read(ref _writingSince);
             return (since != 0 && context.Time.GetElapsedTime(since) >= DiskActivity.Stall)
-                || (until != 0 && context.Time.GetTimestamp() < until)
+                || _pace.IsSlow(context.Time)
                 || partition.Directory?.Writes.IsSaturated == true;
         }
     }
@@ -91,10 +86,7 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
     private void NoteWritten(HostedLog hosted, long started, long bytes)
     {
         partition.Cache.NoteWritten(hosted.Place, bytes);
-        var now = context.Time.GetTimestamp();
-        if (DiskActivity.IsStall(context.Time.GetElapsedTime(started, now), bytes))
-            Volatile.Write(ref _slowUntil, now + Math.Min((now - started) * SlowFactor, SlowSecondsMax * context.Time.TimestampFrequency));
-        else if (_slowUntil != 0 && now >= _slowUntil) Volatile.Write(ref _slowUntil, 0);
+        _pace.Add(started, bytes, context.Time);
         Volatile.Write(ref _writingSince, 0);
     }
 }

@@ -1,0 +1,57 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>Decides from the duration of a log's writes whether the next one would probably block.</summary>
+/// <remarks>
+/// A stall starts a probation, in which the log is slow until a series of writes was fast. Most stalls are single events, such as a
+/// preempted thread, and treating a busy log as slow doubles its CPU time. A disk that stalls again during the probation needs a longer
+/// series each time, so it blocks other clients only a few times. The holder of the writer lock adds writes; any thread may read.
+/// </remarks>
+internal struct WritePace
+{
+    private const int FirstSeriesWrites = 16;
+    private const int SeriesGrowth = 4;
+
+    /// <summary>More writes than fit into the longest probation.</summary>
+    private const int SeriesWritesMax = 1 << 24;
+
+    /// <summary>A probation lasts this many times the length of the stall.</summary>
+    private const int ProbationFactor = 100;
+
+    private const int ProbationSecondsMax = 10;
+
+    private long _probationEnd;
+    private int _seriesWrites;
+    private int _fastWritesLeft;
+
+    public bool IsSlow(TimeProvider time) => Volatile.Read(ref _fastWritesLeft) > 0 && time.GetTimestamp() < Volatile.Read(ref _probationEnd);
+
+    /// <summary>A write that began at the timestamp <paramref name="started"/> has just ended.</summary>
+    public void Add(long started, long bytes, TimeProvider time)
+    {
+        var now = time.GetTimestamp();
+        if (DiskActivity.IsStall(time.GetElapsedTime(started, now), bytes))
+        {
+            _seriesWrites = SeriesAfterStall(started);
+            var probation = Math.Min((now - started) * ProbationFactor, ProbationSecondsMax * time.TimestampFrequency);
+            Volatile.Write(ref _probationEnd, Math.Max(_probationEnd, now + probation));
+            Volatile.Write(ref _fastWritesLeft, _seriesWrites);
+        }
+        else if (_fastWritesLeft > 0 && bytes > 0)
+        {
+            // A fetch response without records does not touch the disk, so it does not count.
+            Volatile.Write(ref _fastWritesLeft, _fastWritesLeft - 1);
+        }
+
+        Invariant.That(_fastWritesLeft >= 0 && _fastWritesLeft <= _seriesWrites);
+    }
+
+    private readonly int SeriesAfterStall(long started)
+    {
+        if (started >= _probationEnd) return FirstSeriesWrites;
+        var wasTrustedTooEarly = _fastWritesLeft == 0;
+        return wasTrustedTooEarly ? Math.Min(_seriesWrites * SeriesGrowth, SeriesWritesMax) : _seriesWrites;
+    }
+}
