@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Enumeration;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Runtime.Platform;
 
@@ -33,6 +34,23 @@ public static class ProcessUsage
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
             return [];
+        }
+    }
+
+    /// <summary>Null if /proc cannot be read now. Only Linux reports private memory and open files.</summary>
+    internal static MemoryUsage? TryMeasureMemory()
+    {
+        try
+        {
+            if (!OperatingSystem.IsLinux()) return new(ResidentBytes, ResidentBytes, OpenFiles: 0);
+            var pages = File.ReadAllText("/proc/self/statm").Split(' ');
+            var resident = long.Parse(pages[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize;
+            var ofFiles = long.Parse(pages[2], CultureInfo.InvariantCulture) * Environment.SystemPageSize;
+            return new(resident, resident - ofFiles, OpenFiles ?? 0);
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            return null;
         }
     }
 }

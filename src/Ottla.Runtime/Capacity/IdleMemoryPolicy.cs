@@ -1,0 +1,52 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Runtime.Capacity;
+
+/// <summary>What a process holds at one moment.</summary>
+/// <param name="ResidentBytes">Its RSS.</param>
+/// <param name="PrivateBytes">Its RSS without the pages of files, such as its executable.</param>
+/// <param name="OpenFiles">Files and sockets.</param>
+internal readonly record struct MemoryUsage(long ResidentBytes, long PrivateBytes, int OpenFiles);
+
+/// <summary>Decides when an idle node returns the memory of a burst. One caller at a time.</summary>
+/// <remarks>A collection pauses the node for a time that grows with its live objects, so it must promise enough.</remarks>
+internal sealed class IdleMemoryPolicy
+{
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    /// <summary>The pools of large buffers have dropped the unused ones by then. It is also the pause between collections.</summary>
+    private const int IdlePeriods = 3;
+
+    private const long GainBytesMin = 8 << 20;
+
+    /// <summary>About what a connection keeps alive: its receive buffer, its response buffer and its objects.</summary>
+    private const long ConnectionBytes = 8 << 10;
+
+    private static readonly TimeSpan _idleCpuMax = Period * 0.03;
+
+    private MemoryUsage _settled;
+    private int _idlePeriods;
+    private bool _wasBusy;
+
+    /// <summary>Ends a period in which the process used this much CPU time. Returns whether it has been idle for long enough.</summary>
+    public bool EndPeriod(TimeSpan cpu)
+    {
+        var isBusy = cpu > _idleCpuMax;
+        _wasBusy |= isBusy;
+        _idlePeriods = isBusy ? 0 : Math.Min(_idlePeriods + 1, IdlePeriods);
+        return _idlePeriods == IdlePeriods;
+    }
+
+    public bool IsWorthCollecting(MemoryUsage usage)
+    {
+        Invariant.That(_idlePeriods == IdlePeriods);
+
+        // A light load maps pages of the executable again after each collection, so they count only after a busy period.
+        var grown = _wasBusy ? usage.ResidentBytes - _settled.ResidentBytes : usage.PrivateBytes - _settled.PrivateBytes;
+        var ofClosedConnections = Math.Max(0, _settled.OpenFiles - usage.OpenFiles) * ConnectionBytes;
+        return grown + ofClosedConnections >= Math.Max(GainBytesMin, _settled.ResidentBytes / 4);
+    }
+
+    /// <summary>A collection has left this much.</summary>
+    public void NoteCollected(MemoryUsage usage) => (_settled, _idlePeriods, _wasBusy) = (usage, 0, false);
+}
