@@ -276,7 +276,8 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             return answer;
         }
 
-        partition.Cache.NoteRead(entry.FetchOffset);
+        // What follows the high watermark stays cached anyway, and a follower does not read records twice.
+        if (!source.IsFollower || entry.FetchOffset < highWatermark.Value) partition.Cache.NoteRead(entry.FetchOffset);
         var upTo = source.Isolation switch
         {
             FetchIsolation.LogEnd => log.LogEndOffset,

@@ -63,6 +63,19 @@ public sealed class PartitionCacheTests : ILoopScheduler
     }
 
     [Fact]
+    public async Task What_an_in_sync_follower_has_fetched_is_evicted_without_delay()
+    {
+        var scene = Scene(CachePolicy.Unread);
+        var partition = scene.Host("t", [1, 2]);
+        var follower = new PartitionFetcher(scene, partition) { MaxWaitMs = 0 };
+        await follower.AsFollower(0, highWatermark: 0);
+        Append(partition, 16);
+        await follower.AsFollower(16, highWatermark: 0);
+        Append(partition, 8);
+        Assert.Equal(16, Reached(FileOperation.Evict));
+    }
+
+    [Fact]
     public void What_was_written_before_a_restart_is_not_evicted()
     {
         var before = Scene(CachePolicy.Leaders);
