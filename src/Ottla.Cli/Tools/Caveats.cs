@@ -2,6 +2,7 @@ using Ottla.Balancing.Admin;
 using Ottla.Cli.Formatters;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Configuration.Catalogs;
 
 namespace Ottla.Cli.Tools;
 
@@ -30,8 +31,19 @@ internal sealed class Caveats(AdminClient admin, CliContext context)
         context.Warn($"broker {broker} still has replicas of {NameList.Of(topics)}; replace them with ottla rebalance --drain {broker}");
     });
 
+    /// <param name="names">The broker configs that were set.</param>
+    /// <param name="checksOverrides">They are cluster-wide defaults, and the brokers can be reached.</param>
+    public async Task WarnOfBrokerConfigsWithoutEffect(IReadOnlyCollection<string> names, bool checksOverrides)
+    {
+        var ofStartup = names.Where(name => OwnConfig.IsKnown(name) && !OwnConfig.IsDynamic(name)).ToList();
+        foreach (var name in ofStartup)
+            context.Warn($"{name} has no effect as a dynamic config; set it in the properties file and restart the node");
+        var dynamic = names.Except(ofStartup).ToList();
+        if (checksOverrides && dynamic.Count > 0) await WarnOfBrokerOverrides(dynamic);
+    }
+
     /// <param name="names">The cluster-wide defaults that were changed.</param>
-    public Task WarnOfBrokerOverrides(IReadOnlyCollection<string> names) => Check("whether brokers override it", async cancellation =>
+    private Task WarnOfBrokerOverrides(IReadOnlyCollection<string> names) => Check("whether brokers override it", async cancellation =>
     {
         foreach (var broker in (await admin.DescribeCluster(cancellation)).Brokers.Keys.Order())
         {

@@ -96,6 +96,18 @@ public sealed class IncompleteResultTests : IAsyncDisposable
         Assert.Contains("broker 2 still has replicas of t", unregistered.Own);
     }
 
+    [Theory]
+    [InlineData("--entity-name 1")]
+    [InlineData("--entity-default")]
+    public async Task A_config_that_is_read_only_at_startup_is_reported(string entity)
+    {
+        await _cluster.GrowTo(1);
+        var configs = "ottla.log.cache=unread,log.retention.ms=-1";
+        var altered = await _cluster.Run("configs", $"--alter --entity-type brokers {entity} --add-config {configs}");
+        Assert.Contains("ottla.log.cache has no effect as a dynamic config", altered.Own);
+        Assert.DoesNotContain("log.retention.ms", altered.Own);
+    }
+
     private Task<ToolRun> Verify(string topic, int partition, string replicas)
     {
         var plan = $$"""{"version":1,"partitions":[{"topic":"{{topic}}","partition":{{partition}},"replicas":[{{replicas}}]}]}""";

@@ -37,8 +37,11 @@ internal sealed class ConfigsTool : OptionTool
             {
                 if (options.Text(_options.AddConfigFile) is { } file) changes = changes.With(PropertyList.ReadFile(file, context));
                 await new ConfigAlterations(admin, context).Make(entities, changes);
-                if (!toControllers && entities is [{ Type: EntityTypes.Brokers, Name: null }] && changes.Added.Count > 0)
-                    await new Caveats(admin, context).WarnOfBrokerOverrides([.. changes.Added.Keys]);
+                if (entities is [{ Type: EntityTypes.Brokers } broker])
+                {
+                    var checksOverrides = broker.Name is null && !toControllers;
+                    await new Caveats(admin, context).WarnOfBrokerConfigsWithoutEffect([.. changes.Added.Keys], checksOverrides);
+                }
             }
 
             return 0;
