@@ -79,8 +79,8 @@ internal static class Comparison
             "",
             .. results.Table(),
             "",
-            $"**The floor** is {Results.Median(fresh):F2} s/GiB, or {Results.Median(recycled):F2} with recently used memory. "
-                + "That is a loop that only receives bytes and appends them to a file.",
+            "**The floor** is the CPU time of a loop that only receives bytes and appends them to a file: "
+                + $"{Results.Median(fresh):F2} s/GiB, or {Results.Median(recycled):F2} with recycled memory.",
             "",
             diskReads,
         ]);

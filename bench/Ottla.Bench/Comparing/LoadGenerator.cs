@@ -91,13 +91,12 @@ internal sealed class LoadGenerator(MeasuredCluster cluster)
         for (var number = 0; number < records; number++) Next(consumer);
     }
 
-    /// <summary>Each client has one request with one record of 100 bytes in flight.</summary>
-    public void ProduceSingly(string topic, int clients, int requestsEach) => Task.WaitAll(Enumerable.Range(0, clients).Select(async id =>
+    /// <summary>Each client has one request with one record of 100 bytes in flight. Returns the milliseconds of all requests.</summary>
+    public List<double> ProduceSingly(string topic, int clients, int requestsEach)
     {
-        using var producer = Producer(new() { LingerMs = 0 });
-        var record = new Message<Null, byte[]> { Value = new byte[100] };
-        for (var sent = 0; sent < requestsEach; sent++) await producer.ProduceAsync(new TopicPartition(topic, id % Partitions), record);
-    }));
+        var producing = Enumerable.Range(0, clients).Select(id => ProduceSingly(new(topic, id % Partitions), requestsEach));
+        return [.. Task.WhenAll(producing).GetAwaiter().GetResult().SelectMany(latencies => latencies)];
+    }
 
     /// <summary>Returns the milliseconds from sending each record until a consumer has it.</summary>
     public List<double> EndToEnd(string topic, int records)
@@ -132,6 +131,21 @@ internal sealed class LoadGenerator(MeasuredCluster cluster)
 
     public static ConsumeResult<Ignore, Ignore> Next(IConsumer<Ignore, Ignore> consumer) =>
         consumer.Consume(_timeout) ?? throw new TimeoutException("A record did not arrive.");
+
+    private async Task<List<double>> ProduceSingly(TopicPartition partition, int requests)
+    {
+        using var producer = Producer(new() { LingerMs = 0 });
+        var record = new Message<Null, byte[]> { Value = new byte[100] };
+        var latencies = new List<double>(requests);
+        while (latencies.Count < requests)
+        {
+            var started = Stopwatch.GetTimestamp();
+            await producer.ProduceAsync(partition, record);
+            latencies.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+        }
+
+        return latencies;
+    }
 
     private static byte[] ValueOf(int seed)
     {

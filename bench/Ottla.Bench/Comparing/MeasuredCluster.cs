@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Ottla.Bench.Brokers;
+using Ottla.Runtime.Platform;
 using Ottla.Tests;
 using Ottla.Tiering.Tests.Processes;
 
@@ -81,6 +82,18 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         await ChildProcess.Run("sync");
         var after = Used();
         return new(after.BrokerCpu - before.BrokerCpu, after.MachineCpu - before.MachineCpu);
+    }
+
+    /// <summary>Removes a topic's records from the page cache, so that the next consumer reads from the disk.</summary>
+    public async Task Evict(string topic)
+    {
+        await ChildProcess.Run("sync");
+        var partitions = _nodes.SelectMany(node => Directory.GetDirectories(node.DataDirectory, $"{topic}-*"));
+        foreach (var path in partitions.SelectMany(partition => Directory.GetFiles(partition, "*.log")))
+        {
+            using var segment = File.OpenHandle(path);
+            PageCacheCalls.Drop(segment, 0, RandomAccess.GetLength(segment));
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -8,6 +8,7 @@ internal sealed class Round(Broker broker, string ottla, Results results)
 {
     private const int Clients = 50;
     private const int RequestsPerClient = 1_000;
+    private const int FewClients = 8;
     private const int LatencyRecords = 3_000;
     private const long RecycledBytes = 1_100L << 20;
 
@@ -57,15 +58,29 @@ internal sealed class Round(Broker broker, string ottla, Results results)
         var large = await ProduceGib(node, load, new());
         Add("Produce 1 MiB batches", large, "CPU, large batches");
         using (var memory = new RecycledMemory(RecycledBytes))
-            Add("The same into recently used memory", await ProduceGib(node, load, new(), memory));
+            Add("Produce 1 MiB batches, recycled memory", await ProduceGib(node, load, new(), memory));
         if (broker == Broker.Kafka) Add(_withEviction, large.BrokerCpu);
         Add(new("Produce 16 KiB batches: broker CPU", "s/GiB"), (await ProduceGib(node, load, SmallBatches())).BrokerCpu);
         var zstd = new ProducerConfig { CompressionType = CompressionType.Zstd, CompressionLevel = 1, EnableIdempotence = true };
         Add(new("Produce with zstd: broker CPU", "s/GiB"), (await ProduceGib(node, load, zstd)).BrokerCpu);
         Add(new("Fetch: broker CPU", "s/GiB", "CPU, fetch"), (await node.Measure(() => load.Consume(warm, RecordsPerGib))).BrokerCpu);
         var single = await node.Measure(() => load.ProduceSingly(warm, Clients, RequestsPerClient));
-        Add(new("One record per request: broker CPU", "µs", "CPU, small requests"), single.BrokerCpu * 1e6 / (Clients * RequestsPerClient));
+        var microseconds = single.BrokerCpu * 1e6 / (Clients * RequestsPerClient);
+        Add(new("One record per request: broker CPU", "µs/request", "CPU, small requests"), microseconds);
         Add(new("RSS after these workloads", "MiB", "Memory after load"), node.RssMib);
+        await BesideCatchUp(node, load, warm);
+    }
+
+    private async Task BesideCatchUp(MeasuredCluster node, LoadGenerator load, string oldTopic)
+    {
+        var topic = await load.CreateTopic();
+        await node.Evict(oldTopic);
+        Add(new("Eight producers on an idle node: p99", "ms"), P99());
+        var reading = Task.Factory.StartNew(() => load.Consume(oldTopic, RecordsPerGib), TaskCreationOptions.LongRunning);
+        Add(new("Eight producers while a consumer reads from the disk: p99", "ms"), P99());
+        await reading;
+
+        double P99() => Percentile(load.ProduceSingly(topic, FewClients, RequestsPerClient), 0.99);
     }
 
     private async Task WithEviction()
