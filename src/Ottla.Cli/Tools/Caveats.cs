@@ -2,7 +2,7 @@ using Ottla.Balancing.Admin;
 using Ottla.Cli.Formatters;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Settings;
 
 namespace Ottla.Cli.Tools;
 
@@ -35,11 +35,17 @@ internal sealed class Caveats(AdminClient admin, CliContext context)
     /// <param name="checksOverrides">They are cluster-wide defaults, and the brokers can be reached.</param>
     public async Task WarnOfBrokerConfigsWithoutEffect(IReadOnlyCollection<string> names, bool checksOverrides)
     {
-        var ofStartup = names.Where(name => OwnConfig.IsKnown(name) && !OwnConfig.IsDynamic(name)).ToList();
-        foreach (var name in ofStartup)
-            context.Warn($"{name} has no effect as a dynamic config; set it in the properties file and restart the node");
-        var dynamic = names.Except(ofStartup).ToList();
-        if (checksOverrides && dynamic.Count > 0) await WarnOfBrokerOverrides(dynamic);
+        List<string> applied = [];
+        foreach (var name in names)
+        {
+            // The brokers may be Apache Kafka's, which applies other configs of its own than Ottla does.
+            var isOwn = name.StartsWith("ottla.", StringComparison.Ordinal);
+            var reason = isOwn ? IgnoredConfigs.Reason(Configuration.Effective.ConfigResourceType.Broker, name) : null;
+            if (reason is null) applied.Add(name);
+            else context.Warn($"{name} has no effect: {reason}");
+        }
+
+        if (checksOverrides && applied.Count > 0) await WarnOfBrokerOverrides(applied);
     }
 
     /// <param name="names">The cluster-wide defaults that were changed.</param>

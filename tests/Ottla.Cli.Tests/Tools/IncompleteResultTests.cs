@@ -99,12 +99,13 @@ public sealed class IncompleteResultTests : IAsyncDisposable
     [Theory]
     [InlineData("--entity-name 1")]
     [InlineData("--entity-default")]
-    public async Task A_config_that_is_read_only_at_startup_is_reported(string entity)
+    public async Task A_config_that_needs_a_restart_or_is_misspelled_is_reported(string entity)
     {
         await _cluster.GrowTo(1);
-        var configs = "ottla.log.cache=unread,log.retention.ms=-1";
+        var configs = "ottla.log.cache=unread,ottla.log.cahce=unread,log.retention.ms=-1";
         var altered = await _cluster.Run("configs", $"--alter --entity-type brokers {entity} --add-config {configs}");
-        Assert.Contains("ottla.log.cache has no effect as a dynamic config", altered.Own);
+        Assert.Contains("ottla.log.cache has no effect: it is read at startup", altered.Own);
+        Assert.Contains("ottla.log.cahce has no effect: it is not a known", altered.Own);
         Assert.DoesNotContain("log.retention.ms", altered.Own);
     }
 
