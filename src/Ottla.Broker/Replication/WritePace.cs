@@ -7,7 +7,8 @@ namespace Ottla.Broker.Replication;
 /// <remarks>
 /// A stall starts a probation, in which the log is slow until a series of writes was fast. Most stalls are single events, such as a
 /// preempted thread, and treating a busy log as slow doubles its CPU time. A disk that stalls again during the probation needs a longer
-/// series each time, so it blocks other clients only a few times. The holder of the writer lock adds writes; any thread may read.
+/// series each time, so it blocks other clients only a few times. A long stall costs a follower's other partitions more, so during
+/// a probation it keeps the log slow until the end. The holder of the writer lock adds writes; any thread may read.
 /// </remarks>
 internal struct WritePace
 {
@@ -26,31 +27,34 @@ internal struct WritePace
     private int _seriesWrites;
     private int _fastWritesLeft;
 
-    public bool IsSlow(TimeProvider time) => Volatile.Read(ref _fastWritesLeft) > 0 && time.GetTimestamp() < Volatile.Read(ref _probationEnd);
+    public bool IsSlow(TimeProvider time) =>
+        Volatile.Read(ref _fastWritesLeft) > 0 && time.GetTimestamp() < Volatile.Read(ref _probationEnd);
 
     /// <summary>A write that began at the timestamp <paramref name="started"/> has just ended.</summary>
-    public void Add(long started, long bytes, TimeProvider time)
+    /// <param name="hasAppended">False for duplicates, refused batches and empty fetch responses, which do not touch the disk.</param>
+    public void Add(long started, long bytes, bool hasAppended, TimeProvider time)
     {
         var now = time.GetTimestamp();
-        if (DiskActivity.IsStall(time.GetElapsedTime(started, now), bytes))
+        var duration = time.GetElapsedTime(started, now);
+        if (DiskActivity.IsStall(duration, bytes))
         {
-            _seriesWrites = SeriesAfterStall(started);
+            _seriesWrites = SeriesAfterStall(started, duration);
             var probation = Math.Min((now - started) * ProbationFactor, ProbationSecondsMax * time.TimestampFrequency);
             Volatile.Write(ref _probationEnd, Math.Max(_probationEnd, now + probation));
             Volatile.Write(ref _fastWritesLeft, _seriesWrites);
         }
-        else if (_fastWritesLeft > 0 && bytes > 0)
+        else if (_fastWritesLeft > 0 && hasAppended)
         {
-            // A fetch response without records does not touch the disk, so it does not count.
             Volatile.Write(ref _fastWritesLeft, _fastWritesLeft - 1);
         }
 
         Invariant.That(_fastWritesLeft >= 0 && _fastWritesLeft <= _seriesWrites);
     }
 
-    private readonly int SeriesAfterStall(long started)
+    private readonly int SeriesAfterStall(long started, TimeSpan duration)
     {
         if (started >= _probationEnd) return FirstSeriesWrites;
+        if (duration >= DiskActivity.Slow) return SeriesWritesMax;
         var wasTrustedTooEarly = _fastWritesLeft == 0;
         return wasTrustedTooEarly ? Math.Min(_seriesWrites * SeriesGrowth, SeriesWritesMax) : _seriesWrites;
     }

@@ -1,4 +1,5 @@
 using Ottla.Log.Directories;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 
@@ -66,27 +67,29 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
         private readonly HostedLog _hosted;
         private readonly DiskActivity.Operation _operation;
         private readonly long _bytes;
+        private readonly Offset _endBefore;
 
         public TimedWrite(WriteStalls stalls, HostedLog hosted, long bytes)
         {
             (_stalls, _hosted, _bytes) = (stalls, hosted, bytes);
             _operation = hosted.Directory.Writes.Begin(bytes);
             hosted.Writer.Enter();
+            _endBefore = hosted.Log.LogEndOffset;
             Volatile.Write(ref stalls._writingSince, _operation.Started);
         }
 
         public void Dispose()
         {
-            _stalls.NoteWritten(_hosted, _operation.Started, _bytes);
+            _stalls.NoteWritten(_hosted, _operation.Started, _bytes, hasAppended: _hosted.Log.LogEndOffset > _endBefore);
             _hosted.Writer.Exit();
             _operation.Dispose();
         }
     }
 
-    private void NoteWritten(HostedLog hosted, long started, long bytes)
+    private void NoteWritten(HostedLog hosted, long started, long bytes, bool hasAppended)
     {
         partition.Cache.NoteWritten(hosted.Place, bytes);
-        _pace.Add(started, bytes, context.Time);
+        _pace.Add(started, bytes, hasAppended, context.Time);
         Volatile.Write(ref _writingSince, 0);
     }
 }

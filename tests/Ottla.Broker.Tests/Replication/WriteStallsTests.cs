@@ -32,6 +32,20 @@ public sealed class WriteStallsTests
     }
 
     [Fact]
+    public void Only_writes_that_append_records_end_the_slowness_early()
+    {
+        var partition = _scene.Host("t", [1]);
+        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1)) _scene.Time.Advance(TimeSpan.FromMilliseconds(20));
+
+        // These stand for duplicates, refused batches and fetch responses without records.
+        for (var count = 0; count < 100; count++) partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1).Dispose();
+        for (var count = 0; count < 15; count++) ReplicaScene.Append(partition, "v");
+        Assert.True(partition.Stalls.IsSlow);
+        ReplicaScene.Append(partition, "v");
+        Assert.False(partition.Stalls.IsSlow);
+    }
+
+    [Fact]
     public void A_partition_is_stuck_only_while_a_write_hangs()
     {
         var partition = _scene.Host("hung", [1]);
