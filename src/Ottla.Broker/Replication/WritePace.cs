@@ -6,9 +6,9 @@ namespace Ottla.Broker.Replication;
 /// <summary>Decides from the duration of a log's writes whether the next one would probably block.</summary>
 /// <remarks>
 /// A stall starts a probation, in which the log is slow until a series of writes was fast. Most stalls are single events, such as a
-/// preempted thread, and treating a busy log as slow doubles its CPU time. A disk that stalls again during the probation needs a longer
-/// series each time, so it blocks other clients only a few times. A long stall costs a follower's other partitions more, so during
-/// a probation it keeps the log slow until the end. The holder of the writer lock adds writes; any thread may read.
+/// preempted thread, and each batch of a slow log costs two thread switches. A disk that stalls again during the probation needs a longer
+/// series each time, so it blocks other clients only a few times. A long relapse costs a follower's other partitions more, so it keeps the
+/// log slow until the probation ends. The holder of the writer lock adds writes; any thread may read.
 /// </remarks>
 internal struct WritePace
 {

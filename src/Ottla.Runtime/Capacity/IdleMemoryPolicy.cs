@@ -9,7 +9,7 @@ namespace Ottla.Runtime.Capacity;
 internal readonly record struct MemoryUsage(long ResidentBytes, long PrivateBytes, int OpenFiles);
 
 /// <summary>Decides when an idle node returns the memory of a burst. One caller at a time.</summary>
-/// <remarks>A collection pauses the node for a time that grows with its live objects, so it must promise enough.</remarks>
+/// <remarks>A collection pauses the node for a time that grows with its live objects, so it must be likely to free enough.</remarks>
 internal sealed class IdleMemoryPolicy
 {
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
