@@ -11,7 +11,7 @@ internal static class Comparison
     private const string Usage =
         "usage, on Linux and in the repository's root: compare KAFKA_HOME OTTLA [ROUNDS [MINUTES [PRODUCTION_ROUNDS]]]";
 
-    private const long RoundBytes = 10L << 30;
+    private const long RoundBytes = 15L << 30;
 
     /// <summary>Returns the exit status.</summary>
     public static async Task<int> Run(string[] arguments)

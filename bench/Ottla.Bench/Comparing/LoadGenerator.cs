@@ -88,6 +88,11 @@ internal sealed class LoadGenerator(MeasuredCluster cluster, int partitions = Lo
     public void Consume(string topic, int records)
     {
         using var consumer = Consumer(topic);
+        Consume(consumer, records);
+    }
+
+    public static void Consume(IConsumer<Ignore, Ignore> consumer, int records)
+    {
         for (var number = 0; number < records; number++) Next(consumer);
     }
 
@@ -98,11 +103,10 @@ internal sealed class LoadGenerator(MeasuredCluster cluster, int partitions = Lo
         return [.. Task.WhenAll(producing).GetAwaiter().GetResult().SelectMany(latencies => latencies)];
     }
 
-    /// <summary>Returns the milliseconds from sending each record until a consumer has it.</summary>
-    public List<double> EndToEnd(string topic, int records)
+    /// <summary>Returns the milliseconds from sending each record until the consumer has it. It must be at the topic's end.</summary>
+    public List<double> EndToEnd(string topic, IConsumer<Ignore, Ignore> consumer, int records)
     {
         using var producer = Producer(new() { LingerMs = 0 });
-        using var consumer = Consumer(topic);
         var latencies = new List<double>();
         for (var number = 0; number < records; number++)
         {

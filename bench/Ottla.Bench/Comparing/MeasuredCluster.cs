@@ -10,7 +10,8 @@ namespace Ottla.Bench.Comparing;
 
 /// <summary>What a piece of work cost, in seconds.</summary>
 /// <param name="MachineCpu">Of all processes and kernel threads, except the load generator.</param>
-internal readonly record struct Cost(double BrokerCpu, double MachineCpu);
+/// <param name="CompilerCpu">Of the JIT compilers. The other two leave it out, because a long-running JVM hardly compiles.</param>
+internal readonly record struct Cost(double BrokerCpu, double MachineCpu, double CompilerCpu);
 
 /// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
 internal sealed class MeasuredCluster : IAsyncDisposable
@@ -78,7 +79,8 @@ internal sealed class MeasuredCluster : IAsyncDisposable
             _nodes.Add(new(Path.Combine(_directory.FullName, $"{id}"), configs));
         }
 
-        await Task.WhenAll(_nodes.Select(node => ottla is null ? node.StartKafkaWith([]) : node.StartOttla([ottla])));
+        await Task.WhenAll(_nodes.Select(node =>
+            ottla is null ? node.StartKafkaWith([], JitCompilers.PermanentThreads) : node.StartOttla([ottla])));
         StartMs = _nodes[0].Running.Age.Elapsed.TotalMilliseconds;
     }
 
@@ -92,7 +94,7 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         work();
         await ChildProcess.Run("sync");
         var after = Used();
-        return new(after.BrokerCpu - before.BrokerCpu, after.MachineCpu - before.MachineCpu);
+        return new(after.BrokerCpu - before.BrokerCpu, after.MachineCpu - before.MachineCpu, after.CompilerCpu - before.CompilerCpu);
     }
 
     /// <summary>Removes a topic's records from the page cache, so that the next consumer reads from the disk.</summary>
@@ -128,6 +130,8 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     {
         var columns = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var machine = _busyColumns.Sum(column => Number(columns[column])) / ClockTicksPerSecond;
-        return new(Processes.Sum(process => process.Cpu.TotalSeconds), machine - Environment.CpuUsage.TotalTime.TotalSeconds);
+        var brokers = Processes.Sum(process => process.Cpu.TotalSeconds);
+        var compilers = _nodes.Sum(node => JitCompilers.ClockTicksOf(node.Running.Process.Id)) / ClockTicksPerSecond;
+        return new(brokers - compilers, machine - compilers - Environment.CpuUsage.TotalTime.TotalSeconds, compilers);
     }
 }

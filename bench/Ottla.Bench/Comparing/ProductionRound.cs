@@ -9,11 +9,9 @@ internal sealed class ProductionRound(Broker broker, string ottla, Results resul
 {
     private const int KeyedPartitions = 100;
     private const int KeyedRecordsPerSecond = 200;
-    private const int WarmUpSeconds = 90;
     private const int UnreadSeconds = 5;
-    private const int MeasuredSeconds = 15;
+    private const int PassSeconds = 20;
     private const int ZoneRecords = 30_000;
-    private const int ZoneWarmUps = 3;
 
     /// <summary>A broker with a higher p99 is overloaded, and its CPU time then shows only the size of the machine.</summary>
     private const int SustainedP99MsMax = 500;
@@ -53,22 +51,29 @@ internal sealed class ProductionRound(Broker broker, string ottla, Results resul
         await cluster.Start(Program, 3);
         var load = new LoadGenerator(cluster, KeyedPartitions);
         var topic = await load.CreateTopic();
-        var records = (WarmUpSeconds + MeasuredSeconds) * KeyedRecordsPerSecond;
         using var connection = load.Producer(JavaDefaults());
         using var producer = new DependentProducerBuilder<int, byte[]>(connection.Handle).Build();
 
         // The consumer starts once every partition has a leader.
         WriteWithKeys(producer, topic, UnreadSeconds);
-        var reading = Task.Factory.StartNew(() => load.Consume(topic, records), TaskCreationOptions.LongRunning);
-        WriteWithKeys(producer, topic, WarmUpSeconds - UnreadSeconds);
+        using var consumer = load.Consumer(topic);
+        Consume(consumer, UnreadSeconds * KeyedRecordsPerSecond);
         double[] latencies = [];
-        var cost = await cluster.Measure(() => latencies = WriteWithKeys(producer, topic, MeasuredSeconds));
-        await reading;
+        await WarmUp.Run(cluster, Pass);
+        var cost = await cluster.Measure(Pass);
 
         var p99 = Percentile(latencies, 0.99);
         if (p99 > SustainedP99MsMax) throw new InvalidOperationException($"{broker} is overloaded by keyed records: p99 is {p99:N0} ms.");
         results.Add(broker, new("Keyed records on 100 partitions: broker CPU", "µs/record"), cost.BrokerCpu * 1e6 / latencies.Length);
         results.Add(broker, new("Keyed records on 100 partitions: p99", "ms"), p99);
+
+        void Pass()
+        {
+            const int Records = PassSeconds * KeyedRecordsPerSecond;
+            var reading = Task.Factory.StartNew(() => Consume(consumer, Records), TaskCreationOptions.LongRunning);
+            latencies = WriteWithKeys(producer, topic, PassSeconds);
+            reading.GetAwaiter().GetResult();
+        }
     }
 
     private async Task AcrossZones()
@@ -77,7 +82,12 @@ internal sealed class ProductionRound(Broker broker, string ottla, Results resul
         await cluster.Start(Program, 3);
         var load = new LoadGenerator(cluster, partitions: 1);
         var topic = await load.CreateTopic();
-        load.Produce(topic, ZoneWarmUps * ZoneRecords, JavaDefaults());
-        results.Add(broker, new("One producer across three zones", "records/s"), load.Produce(topic, ZoneRecords, JavaDefaults()));
+
+        // These brokers mostly wait for the network, so a tenth of their CPU time is a small part of one core.
+        await WarmUp.Run(cluster, () => load.Produce(topic, ZoneRecords, JavaDefaults()), compilerShareMax: 0.1);
+        var withJava = await JavaProducer.Produce(cluster.Servers, topic, ZoneRecords);
+        var withLibrdkafka = load.Produce(topic, ZoneRecords, JavaDefaults());
+        results.Add(broker, new("One Java producer across three zones", "records/s"), withJava);
+        results.Add(broker, new("One librdkafka producer across three zones", "records/s"), withLibrdkafka);
     }
 }

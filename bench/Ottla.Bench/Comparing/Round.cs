@@ -10,6 +10,7 @@ internal sealed class Round(Broker broker, string ottla, Results results)
     private const int RequestsPerClient = 1_000;
     private const int FewClients = 8;
     private const int LatencyRecords = 3_000;
+    private const int WarmUpRecords = RecordsPerGib / 16;
     private const long RecycledBytes = 1_100L << 20;
 
     private static readonly Measurement _withEviction = new("Produce 1 MiB batches, `ottla.log.cache=unread`: broker CPU", "s/GiB");
@@ -52,8 +53,13 @@ internal sealed class Round(Broker broker, string ottla, Results results)
         var warm = await load.CreateTopic();
         load.Produce(warm, RecordsPerGib, new());
         load.Produce(warm, RecordsPerGib / 2, SmallBatches());
-        load.ProduceSingly(warm, Clients, RequestsPerClient);
-        load.Consume(warm, RecordsPerGib);
+        await WarmUp.Run(node, () =>
+        {
+            load.Produce(warm, WarmUpRecords, new());
+            load.Produce(warm, WarmUpRecords, SmallBatches());
+            load.ProduceSingly(warm, Clients, RequestsPerClient);
+            load.Consume(warm, RecordsPerGib);
+        });
 
         var large = await ProduceGib(node, load, new());
         Add("Produce 1 MiB batches", large);
@@ -99,13 +105,16 @@ internal sealed class Round(Broker broker, string ottla, Results results)
         var load = new LoadGenerator(cluster);
         var topic = await load.CreateTopic();
         load.Produce(topic, RecordsPerGib, new());
-        load.EndToEnd(await load.CreateTopic(), LatencyRecords);
+        var latencyTopic = await load.CreateTopic();
+        using var consumer = load.Consumer(latencyTopic);
+        await WarmUp.Run(cluster, () => load.EndToEnd(latencyTopic, consumer, LatencyRecords));
+        var latencies = load.EndToEnd(latencyTopic, consumer, LatencyRecords);
+        consumer.Close();
 
         var rate = 0.0;
         Add("Three replicas", await cluster.Measure(() => rate = load.Produce(topic, RecordsPerGib, new())));
         Add(new("Three replicas: throughput", "records/s"), rate);
         Add(new("Three replicas: RSS of all nodes", "MiB"), cluster.RssMib);
-        var latencies = load.EndToEnd(await load.CreateTopic(), LatencyRecords);
         Add(new("Three replicas: end-to-end p99", "ms", "End-to-end latency, p99"), Percentile(latencies, 0.99));
         Add(new("Failover after `kill -9`", "s", "Failover after a crash"), await load.FailOver(topic));
     }

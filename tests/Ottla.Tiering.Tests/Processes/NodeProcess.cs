@@ -56,7 +56,7 @@ internal sealed class NodeProcess(string directory, IReadOnlyDictionary<string, 
     public ValueTask DisposeAsync() => Kill();
 
     /// <summary>The scripts may be links to one that takes their name.</summary>
-    private static string[] Script(string name) =>
+    public static string[] Script(string name) =>
         File.Exists($"{KafkaHome}/bin/run") ? ["bash", $"{KafkaHome}/bin/run", name] : ["bash", $"{KafkaHome}/bin/{name}"];
 
     private async Task Prepare(string[] storageTool, string[] ownLines)
