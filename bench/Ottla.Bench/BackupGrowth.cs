@@ -1,4 +1,3 @@
-using System.Globalization;
 using Ottla.Bench.Brokers;
 using Ottla.Protocol.Messages;
 using Ottla.Tiering.Tests.Processes;
@@ -10,10 +9,6 @@ namespace Ottla.Bench;
 internal static class BackupGrowth
 {
     private const string Topic = "orders";
-    private const double TicksPerSecond = 100;
-
-    /// <summary>The position of `cutime`, which `cstime` follows, among the fields after the name in /proc/self/stat.</summary>
-    private const int ChildTimeField = 13;
 
     public static async Task Run(string program)
     {
@@ -58,8 +53,7 @@ internal static class BackupGrowth
         return (store.EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length), CpuOfEndedChildren() - before);
     }
 
-    private static double CpuOfEndedChildren() => File.ReadAllText("/proc/self/stat").Split(") ")[^1].Split(' ')
-        .Skip(ChildTimeField).Take(2).Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture)) / TicksPerSecond;
+    private static double CpuOfEndedChildren() => ProcessStat.Read("/proc/self").EndedChildrenCpuSeconds;
 
     /// <summary>Before each run, one partition gets new records, and every group commits.</summary>
     private sealed record Workload(int Runs = 3, int KibPerRun = 1, int Groups = 1, int Partitions = 100);

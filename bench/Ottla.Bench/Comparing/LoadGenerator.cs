@@ -103,7 +103,7 @@ internal sealed class LoadGenerator(MeasuredCluster cluster, int partitions = Lo
         return [.. Task.WhenAll(producing).GetAwaiter().GetResult().SelectMany(latencies => latencies)];
     }
 
-    /// <summary>Returns the milliseconds from sending each record until the consumer has it. It must be at the topic's end.</summary>
+    /// <summary>Returns each record's latency in milliseconds. The consumer must have read all earlier records.</summary>
     public List<double> EndToEnd(string topic, IConsumer<Ignore, Ignore> consumer, int records)
     {
         using var producer = Producer(new() { LingerMs = 0 });

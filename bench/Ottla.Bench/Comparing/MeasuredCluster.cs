@@ -16,8 +16,6 @@ internal readonly record struct Cost(double BrokerCpu, double MachineCpu, double
 /// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
 internal sealed class MeasuredCluster : IAsyncDisposable
 {
-    private const double ClockTicksPerSecond = 100;
-
     /// <summary>User, nice, system, irq and softirq in /proc/stat.</summary>
     private static readonly int[] _busyColumns = [1, 2, 3, 6, 7];
 
@@ -82,6 +80,8 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         await Task.WhenAll(_nodes.Select(node =>
             ottla is null ? node.StartKafkaWith([], JitCompilers.PermanentThreads) : node.StartOttla([ottla])));
         StartMs = _nodes[0].Running.Age.Elapsed.TotalMilliseconds;
+        if (ottla is null && Used().CompilerCpu == 0)
+            throw new InvalidOperationException("Kafka's warm-up cannot be verified: no JIT compiler thread has run. Use a HotSpot JVM.");
     }
 
     public ValueTask Kill(int id) => _nodes[id - 1].Kill();
@@ -129,9 +129,9 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     private Cost Used()
     {
         var columns = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var machine = _busyColumns.Sum(column => Number(columns[column])) / ClockTicksPerSecond;
+        var machine = _busyColumns.Sum(column => Number(columns[column])) / ProcessStat.ClockTicksPerSecond;
         var brokers = Processes.Sum(process => process.Cpu.TotalSeconds);
-        var compilers = _nodes.Sum(node => JitCompilers.ClockTicksOf(node.Running.Process.Id)) / ClockTicksPerSecond;
+        var compilers = _nodes.Sum(node => JitCompilers.CpuSecondsOf(node.Running.Process.Id));
         return new(brokers - compilers, machine - compilers - Environment.CpuUsage.TotalTime.TotalSeconds, compilers);
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -41,8 +40,5 @@ internal static class WriteFloor
         }
     }
 
-    /// <summary>The user and system time, which are the 12th and 13th field after the thread's name, in hundredths of a second.</summary>
-    private static double ThreadSeconds() =>
-        File.ReadAllText("/proc/thread-self/stat").Split(") ")[^1].Split(' ')[11..13]
-            .Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture)) / 100.0;
+    private static double ThreadSeconds() => ProcessStat.Read("/proc/thread-self").CpuSeconds;
 }
