@@ -61,8 +61,10 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
     public void Report(DamageEventKind kind, TopicPartition partition, string text)
     {
         var happened = Record(kind, partition, text);
-        if (kind == DamageEventKind.Repaired) LogRepair(logger, happened.Summary);
-        else LogDamage(logger, happened.Summary);
+        if (kind == DamageEventKind.Repaired)
+            LogRepair(logger, happened.Summary);
+        else
+            LogDamage(logger, happened.Summary, kind == DamageEventKind.Found ? " Check the disk." : "");
     }
 
     /// <summary>Counts and lists an event without logging it.</summary>
@@ -79,8 +81,8 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
         return happened;
     }
 
-    [LoggerMessage(3301, LogLevel.Error, "{Summary}. Check the disk.")]
-    private static partial void LogDamage(ILogger logger, string summary);
+    [LoggerMessage(3301, LogLevel.Error, "{Summary}.{Advice}")]
+    private static partial void LogDamage(ILogger logger, string summary, string advice);
 
     [LoggerMessage(3302, LogLevel.Warning, "{Summary}.")]
     private static partial void LogRepair(ILogger logger, string summary);

@@ -41,7 +41,7 @@ internal static partial class LogMessages
 
     [LoggerMessage(3009, LogLevel.Error,
         "{Path}: corrupt batch at position {Position} ({Why}). It is repaired from another replica if there is one. Otherwise fetching it "
-        + "returns CORRUPT_MESSAGE, and consumers must be moved past it. Check the disk.")]
+        + "returns CORRUPT_MESSAGE until you give it up with ottla scrub --accept-loss. Check the disk.")]
     public static partial void CorruptBatch(ILogger logger, string path, int position, Ottla.Protocol.Batches.BatchesEnd why);
 
     [LoggerMessage(3203, LogLevel.Error,
@@ -57,4 +57,14 @@ internal static partial class LogMessages
     [LoggerMessage(3011, LogLevel.Warning,
         "A write to {Path} failed before this start ({Cause}). Only the records that reached the disk are recovered. Check the disk.")]
     public static partial void WriteFailedEarlier(ILogger logger, string path, string cause);
+
+    [LoggerMessage(3303, LogLevel.Warning,
+        "{Directory}: the log starts at offset {LogStartOffset}, but its leader epochs show no deletion after offset {EarlierOffset}. "
+        + "No replica deletes the offsets in between until the other replicas have confirmed the start.")]
+    public static partial void StartUnconfirmed(ILogger logger, string directory, long logStartOffset, long earlierOffset);
+
+    [LoggerMessage(3304, LogLevel.Warning,
+        "{Directory} was closed in broker epoch {ClosedIn}, but this broker has run in epoch {LastRun} since, so it may be an older copy. "
+        + "Its partitions are compared with their other replicas before this broker leads them.")]
+    public static partial void DirectoryOutdated(ILogger logger, string directory, long closedIn, long lastRun);
 }

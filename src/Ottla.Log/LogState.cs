@@ -24,6 +24,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     private Segment[] _segments = [];
     private long _start;
     private long _remoteStart = long.MaxValue;
+    private long _earlierStart = long.MaxValue;
     private long _end;
     private LeaderEpochCache? _epochs;
     private ReadHints? _hints;
@@ -78,6 +79,23 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// <summary>The log start offset. It is below <see cref="Start"/> if the oldest records exist only in remote storage.</summary>
     public long OverallStart => Math.Min(Start, Volatile.Read(ref _remoteStart));
 
+    /// <summary>
+    /// Nothing from here on may be deleted because of the log start offset, in this log or by its followers.
+    /// It is below that offset only while the start is unconfirmed (<see cref="Recovery.StartEvidence"/>).
+    /// </summary>
+    public long RetainedStart => Math.Min(OverallStart, Volatile.Read(ref _earlierStart));
+
+    public bool IsStartUnconfirmed => Volatile.Read(ref _earlierStart) < OverallStart;
+
+    /// <summary>Retention deletes the local segments below this offset.</summary>
+    public long RetainedLocalStart => IsStartUnconfirmed ? RetainedStart : Start;
+
+    /// <summary>What the start file must name, so that a restart does not confirm the loss of the first segments.</summary>
+    public long IntendedFirstBase => Settings.IsTiered ? Segments[0].BaseOffset : Math.Min(Segments[0].BaseOffset, RetainedStart);
+
+    /// <summary>The start has moved, and the leader epochs that confirm it may not be on the disk yet.</summary>
+    public bool HasUnflushedStart { get; set; }
+
     /// <summary>Null until tiered storage has loaded the partition's metadata; no segment counts as copied before that.</summary>
     public Tiering.IRemoteCopies? RemoteCopies { get; set; }
 
@@ -114,6 +132,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     /// <summary>Offsets from here up to <see cref="Start"/> are in remote storage. Set it before <see cref="Start"/> rises above it.</summary>
     public void StartRemoteAt(long offset) => Volatile.Write(ref _remoteStart, offset);
+
+    /// <summary>Sets <see cref="RetainedStart"/>. With <see cref="long.MaxValue"/>, the log start offset is confirmed.</summary>
+    public void RetainFrom(long offset) => Volatile.Write(ref _earlierStart, offset);
 
     public void ForgetHints() => Volatile.Read(ref _hints)?.Forget();
 
@@ -156,6 +177,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             MustSeal = true;
         }
 
+        RetainFrom(long.MaxValue);
         Volatile.Write(ref _start, start);
         Volatile.Write(ref _end, offset);
         Replace([segment]);
@@ -191,6 +213,16 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         Replace([.. Segments, next]);
     }
 
+    /// <summary>Inserts an empty segment that takes over the last offsets of a closed one.</summary>
+    public void Split(Segment segment, Segment tail)
+    {
+        var segments = Segments;
+        var next = Array.IndexOf(segments, segment) + 1;
+        Invariant.That(next > 0 && tail.BaseOffset > segment.BaseOffset && tail.BaseOffset < segments[next].BaseOffset);
+        Volatile.Write(ref _segments, [.. segments[..next], tail, .. segments[next..]]);
+        segment.Publish(segment.End with { NextOffset = tail.BaseOffset });
+    }
+
     /// <summary>The oldest segments are gone; one is left at least.</summary>
     public void DropOldest(int count)
     {
@@ -198,21 +230,29 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         Volatile.Write(ref _segments, Segments[count..]);
     }
 
-    /// <summary>One segment for neighbours, with what compaction left of them; their files go after this, so that readers who miss them see that the count has
-    /// changed.</summary>
-    public void Replace(int first, int count, Segment by)
+    /// <summary>Replaces adjacent closed segments. Their files are deleted afterwards, so a reader that misses them retries.</summary>
+    public void Replace(int first, int count, ReadOnlySpan<Segment> by)
     {
         var segments = Segments;
-        Invariant.That(count > 0 && first >= 0 && first + count < segments.Length && by.BaseOffset == segments[first].BaseOffset);
+        Invariant.That(count > 0 && first >= 0 && first + count < segments.Length && by[0].BaseOffset == segments[first].BaseOffset);
         Volatile.Write(ref _replacements, _replacements + 1);
         Thread.MemoryBarrier();
-        Volatile.Write(ref _segments, [.. segments[..first], by, .. segments[(first + count)..]]);
+        Volatile.Write(ref _segments, [.. segments[..first], .. by, .. segments[(first + count)..]]);
         Volatile.Write(ref _replacements, _replacements + 1);
     }
 
     public void MoveStartTo(long start)
     {
         Invariant.That(start >= _start && start <= _end);
+        Volatile.Write(ref _start, start);
+    }
+
+    /// <summary>Takes back a start that was wrong. The caller must add a first segment if none has the offset.</summary>
+    public void LowerStartTo(long start, Segment? first = null)
+    {
+        if (first is not null)
+            Volatile.Write(ref _segments, [first, .. Segments]);
+        Invariant.That(start <= _start && start >= Segments[0].BaseOffset);
         Volatile.Write(ref _start, start);
     }
 
@@ -278,7 +318,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             // also where the file is empty or gone: a follower that names no epoch is never told that its log has diverged
             if (epochs.Entries is []) epochs.TakeFrom(Segments, Start);
             epochs.TruncateFromEnd(new(End));
-            epochs.TruncateFromStart(new(OverallStart));
+            epochs.TruncateFromStart(new(RetainedStart));
             Volatile.Write(ref _epochs, epochs);
             return epochs;
         }

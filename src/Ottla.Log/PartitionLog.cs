@@ -325,6 +325,7 @@ public sealed class PartitionLog
     public ErrorCode DeleteRecords(Offset upTo)
     {
         if (upTo > LogEndOffset) return ErrorCode.OffsetOutOfRange;
+        LogRetention.ConfirmStart(_log, upTo.Value);
         if (upTo <= LogStartOffset) return ErrorCode.None;
         LogRetention.MoveStartTo(_log, upTo.Value);
         try
@@ -342,7 +343,7 @@ public sealed class PartitionLog
     /// <summary>The oldest segments that retention lets go: out of time, out of size, or below the log's start. Only what lies below the
     /// high watermark.</summary>
     public int DeletableSegments(Offset highWatermark) => RetentionRules.Deletable(
-        _log.Segments, Settings, _log.Start, _log.End, highWatermark.Value, _log.Context.NowMs);
+        _log.Segments, Settings, _log.RetainedLocalStart, _log.End, highWatermark.Value, _log.Context.NowMs);
 
     /// <summary>Writer: deletes what <see cref="DeletableSegments"/> counts. Files go after file.delete.delay.ms.</summary>
     /// <param name="highWatermark">Nothing at or behind it goes.</param>

@@ -114,6 +114,9 @@ public sealed class TieredPartition : IRemoteCopies
         };
     }
 
+    bool IRemoteCopies.IsLoaded(PartitionLog log) =>
+        _synced is { } synced && ReferenceEquals(synced.Settings, log.Settings) && synced.IsSynced(Key);
+
     /// <remarks>No copy counts until the metadata were read under the current configs; <see cref="DisabledTier"/> explains why.</remarks>
     Offset IRemoteCopies.CopiedEnd(PartitionLog log, Offset from)
     {

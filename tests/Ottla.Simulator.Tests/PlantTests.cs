@@ -98,6 +98,11 @@ public sealed class PlantTests
     [InlineData("LogStartInferred")]
     public Task Damage_that_spreads_is_found(string plant) => AssertFound(plant, first: 2, ["--damage", "--every", "2"]);
 
+    [Theory]
+    [InlineData("WaitingLeaderStays")]
+    [InlineData("LossNeverSettled")]
+    public Task A_cluster_that_does_not_recover_is_found(string plant) => AssertFound(plant, first: 1, ["--recovery"]);
+
     [Fact]
     public Task An_early_shrink_to_one_member_is_found() => AssertFound("EarlyShrinkToOne", first: 1, ["--health", "--second-fault"]);
 

@@ -99,6 +99,16 @@ public sealed class SeedTests
         Assert.Equal(5, run.Runs.Count());
     }
 
+    [Theory, Long]
+    [InlineData(8, new string[0])]
+    [InlineData(4, new[] { "--health" })]
+    public async Task Every_partition_recovers_from_what_operators_do(int seeds, string[] options)
+    {
+        var run = await SimulatorProgram.Run(["--seeds", $"1..{seeds}", "--recovery", .. options]);
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(seeds, run.Runs.Count());
+    }
+
     [Fact, Long]
     public async Task A_mirror_loses_nothing_despite_faults_on_both_sides()
     {

@@ -21,7 +21,8 @@ internal static class TopicAccess
         ApiKey.Fetch => Fetch,
         ApiKey.ListOffsets => PerEntry(
             (ListOffsetsRequest request) => request.Topics, (ListOffsetsResponse response) => response.Topics,
-            (topic, context) => context.Check(Operation.Describe, ResourceType.Topic, topic.Name)),
+            (topic, context) => IsListOffsetsOfBroker(context) ? ErrorCode.None
+                : context.Check(Operation.Describe, ResourceType.Topic, topic.Name)),
         ApiKey.OffsetForLeaderEpoch => PerEntry(
             (OffsetForLeaderEpochRequest request) => request.Topics, (OffsetForLeaderEpochResponse response) => response.Topics,
             (topic, context) => context.Allows(Operation.ClusterAction, ResourceType.Cluster) ? ErrorCode.None
@@ -52,6 +53,10 @@ internal static class TopicAccess
         return request.Acks != 0 ? Deny(endpoint, context, ErrorCode.TransactionalIdAuthorizationFailed)
             : throw new IOException("A request with acks=0 was denied; only closing the connection tells the client");
     }
+
+    /// <summary>Followers and repairs ask where logs begin and end. ClusterAction lets them read those logs anyway.</summary>
+    private static bool IsListOffsetsOfBroker(RequestContext context) =>
+        context.Request is ListOffsetsRequest { ReplicaId: not -1 } && context.Allows(Operation.ClusterAction, ResourceType.Cluster);
 
     /// <summary>The handler checks a consumer's Read on each topic. A follower's fetch moves the high watermark (CVE-2018-1288).</summary>
     private static ValueTask<IMessage?> Fetch(Endpoint endpoint, RequestContext context)

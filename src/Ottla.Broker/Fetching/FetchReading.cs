@@ -170,7 +170,12 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     private void NoteForRepairs(Partition partition, Offset from, FetchResponse.PartitionData answer)
     {
         if (source.IsFollower && answer.Records.Length > 0) partition.Leader.NoteResponse(source.Replica.Value, from);
-        if (source.IsRepair && partition.Log is { } log) (answer.UnknownTags ??= []).Add(RepairTags.Describe(log, from));
+        if (!source.IsRepair || partition.Log is not { } log)
+            return;
+
+        (answer.UnknownTags ??= []).Add(RepairTags.Describe(log, from));
+        if (source.Repair == RepairRead.AfterInvalidRecords)
+            log.Integrity.Suspect(from.Value);
     }
 
     private void Count(Partition? partition, FetchResponse.PartitionData answer)
@@ -261,9 +266,10 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
     {
         var refusal = source.MayReadFollowers ? partition.CheckReplica(entry.CurrentLeaderEpoch) : partition.CheckLeader(entry.CurrentLeaderEpoch);
         if (refusal != ErrorCode.None) return Failed(refusal);
-        if (partition.IsCutOff) return Failed(ErrorCode.NotLeaderOrFollower);
+        if (partition.IsCutOff && !source.IsRepair) return Failed(ErrorCode.NotLeaderOrFollower);
         if (!source.IsFollower && !source.IsRepair && partition.Topic.Policy.Import.IsRestoring) return Failed(ErrorCode.ReplicaNotAvailable);
         if (partition.Log is not { } log) return Failed(ErrorCode.KafkaStorageError);
+        if (source.IsFollower && WouldDiscardRetainedRecords(entry, log)) return Failed(ErrorCode.KafkaStorageError);
         var answer = new FetchResponse.PartitionData
         {
             HighWatermark = -1,
@@ -279,7 +285,7 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
         var stable = partition.LastStableOffset(log);
         answer.HighWatermark = highWatermark.Value.Value;
         answer.LastStableOffset = stable.Value.Value;
-        answer.LogStartOffset = log.LogStartOffset.Value;
+        answer.LogStartOffset = source.IsFollower ? log.State.RetainedStart : log.LogStartOffset.Value;
         if (diverges) return answer;
         if (source.IsFollower) answer.UnknownTags = partition.Removals.LeaderNotice().Write();
         if (source.Rack.Length > 0 && finder.PreferredReplica(partition, source.Rack, source.Listener, entry.FetchOffset) is { } nearer)
@@ -355,6 +361,10 @@ internal sealed class FetchReading(FetchPlan plan, FetchSource source, Partition
             return Failed(partition.Failed(log, fault, "reading"));
         }
     }
+
+    /// <summary>A follower that ends below its leader's start discards its log, which it must not do for an unconfirmed start.</summary>
+    private static bool WouldDiscardRetainedRecords(FetchEntry entry, PartitionLog log) =>
+        entry.FetchOffset < log.LogStartOffset && entry.FetchOffset > Offset.Max(entry.LogStartOffset, new(log.State.RetainedStart));
 
     /// <returns>A later offset if compaction left no records from the requested one up to there.</returns>
     private Offset ReadRemote(TieredPartition remote, PartitionLog log, in RemoteRequest request, FetchResponse.PartitionData answer)

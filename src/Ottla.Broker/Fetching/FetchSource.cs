@@ -31,7 +31,9 @@ internal sealed record FetchSource(BrokerId Replica, BrokerEpoch ReplicaEpoch, F
     private const sbyte ReadCommitted = 1;
     private const short FirstVersionWithRack = 11;
 
-    public bool IsRepair { get; init; }
+    public RepairRead Repair { get; init; }
+
+    public bool IsRepair => Repair != RepairRead.None;
 
     public bool IsFollower => Isolation == FetchIsolation.LogEnd && !IsRepair;
 
@@ -50,7 +52,7 @@ internal sealed record FetchSource(BrokerId Replica, BrokerEpoch ReplicaEpoch, F
         if (repair == RepairRead.ToLogEnd) isolation = FetchIsolation.LogEnd;
         return new(BrokerId.None, BrokerEpoch.None, isolation, request.RackId, context.ListenerName, context.ApiVersion >= FirstVersionWithRack)
         {
-            IsRepair = repair != RepairRead.None,
+            Repair = repair,
         };
     }
 }

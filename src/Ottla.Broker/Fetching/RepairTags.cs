@@ -12,12 +12,16 @@ internal enum RepairRead : byte
     None,
     BelowHighWatermark,
     ToLogEnd,
+
+    /// <summary>The records at the fetch offset were invalid, so the replica should check their segment.</summary>
+    AfterInvalidRecords,
 }
 
 /// <summary>What a replica adds to its response to a repair.</summary>
 /// <param name="LastEpoch">The leader epoch of its last record.</param>
 /// <param name="DamagedUpTo">The end of its own damage at the fetch offset; 0 if it has none there.</param>
-internal sealed record DonorNotice(LeaderEpoch LastEpoch, long DamagedUpTo);
+/// <param name="HasDamagedSegments">Whether it has known damage anywhere. Null from a version that cannot settle a loss.</param>
+internal sealed record DonorNotice(LeaderEpoch LastEpoch, long DamagedUpTo, bool? HasDamagedSegments);
 
 /// <summary>The tagged fields for both: one on the request, and one on the partition of the response.</summary>
 internal static class RepairTags
@@ -31,16 +35,24 @@ internal static class RepairTags
 
     public static UnknownTag Describe(PartitionLog log, Offset fetchOffset)
     {
-        var bytes = new byte[NoticeBytes];
+        var bytes = new byte[NoticeBytes + 1];
+        bytes[NoticeBytes] = log.Integrity.HasDamagedSegments ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32BigEndian(bytes, log.State.LoadedEpochs?.EpochAt(log.LogEndOffset - 1).Value ?? LeaderEpoch.None.Value);
         BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(sizeof(int)), log.Integrity.DamageAt(fetchOffset.Value)?.To ?? 0);
         return new(Tag, bytes);
     }
 
     /// <summary>Null for a response of Apache Kafka or an earlier version.</summary>
-    public static DonorNotice? Read(FetchResponse.PartitionData response) => Find(response.UnknownTags) is { Length: >= NoticeBytes } bytes
-        ? new(new(BinaryPrimitives.ReadInt32BigEndian(bytes)), BinaryPrimitives.ReadInt64BigEndian(bytes[sizeof(int)..]))
-        : null;
+    public static DonorNotice? Read(FetchResponse.PartitionData response)
+    {
+        var bytes = Find(response.UnknownTags);
+        if (bytes.Length < NoticeBytes)
+            return null;
+
+        var lastEpoch = new LeaderEpoch(BinaryPrimitives.ReadInt32BigEndian(bytes));
+        var damagedUpTo = BinaryPrimitives.ReadInt64BigEndian(bytes[sizeof(int)..]);
+        return new(lastEpoch, damagedUpTo, bytes.Length > NoticeBytes ? bytes[NoticeBytes] != 0 : null);
+    }
 
     private static ReadOnlySpan<byte> Find(List<UnknownTag>? tags) => tags is null ? [] : tags.Find(static tag => tag.Tag == Tag).Data.Span;
 }

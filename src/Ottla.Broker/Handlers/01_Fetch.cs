@@ -56,7 +56,10 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
         if (IsLimited(context)) bytesMax = Math.Min(bytesMax, context.Quotas!.FetchBytesMax(context.Principal.Name, context.ClientId));
         // who wants more at least than at most is content with the latter
         var bytesMin = Math.Min(request.MinBytes, bytesMax);
-        var reading = new FetchReading(plan, source, finder, IsById(context), bytesMax, bytesMin) { Consumer = source.IsFollower ? null : context.Access };
+
+        // A follower and a repair have shown ClusterAction, and need no right on the topics.
+        var consumer = source.IsFollower || source.IsRepair ? null : context.Access;
+        var reading = new FetchReading(plan, source, finder, IsById(context), bytesMax, bytesMin) { Consumer = consumer };
         using (BeginDelay(source)) reading.ReadAll();
         var waitMs = Math.Max(request.MaxWaitMs, reading.RemoteWaitMs);
         if (!reading.IsEnough && waitMs > 0 && reading.MayWait) return Later(plan, reading, waitMs, context);

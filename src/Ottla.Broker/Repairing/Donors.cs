@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
+using Ottla.Log.Scrubbing;
 using Ottla.Metadata.Image;
 using Ottla.Network.Connections;
 using Ottla.Network.Links;
@@ -17,8 +18,8 @@ internal sealed record DonorReply(int Broker, ErrorCode Error)
 
     public Offset HighWatermark { get; init; }
 
-    /// <summary>Its log does not continue the one that asked.</summary>
-    public bool Diverges { get; init; }
+    /// <summary>Set if its log does not continue the one that asked.</summary>
+    public FetchResponse.EpochEndOffset? Divergence { get; init; }
 
     public RemovalNotice Removals { get; init; }
 
@@ -26,23 +27,37 @@ internal sealed record DonorReply(int Broker, ErrorCode Error)
 
     public Offset? FirstOffset => BatchHeader.TryRead(Records.Span, out var first) ? first.BaseOffset : null;
 
+    public DonorRecords AsRecords(bool sharesHistory) => new(Records, HighWatermark, sharesHistory);
+
     /// <summary>Why it was of no use.</summary>
     public string Problem => Error switch
     {
         _ when Notice?.DamagedUpTo > 0 => $"broker {Broker} is damaged there too",
         ErrorCode.BrokerNotAvailable => $"broker {Broker} is offline",
-        ErrorCode.TopicAuthorizationFailed => $"broker {Broker} denies this broker's principal Read on the topic",
+        ErrorCode.TopicAuthorizationFailed => $"broker {Broker} denies this broker's principal Read on the topic, which you must allow",
+        ErrorCode.ThrottlingQuotaExceeded => $"broker {Broker} throttles this broker by a consumer quota",
         ErrorCode.None or ErrorCode.OffsetOutOfRange or ErrorCode.OffsetNotAvailable => $"broker {Broker} serves no matching records",
         _ => $"broker {Broker} returns {Error.ProtocolName()}",
     };
 }
 
+internal sealed record DonorBounds(ErrorCode Error, Offset Start, Offset End);
+
 /// <summary>Reads a partition from its other replicas, which may be followers and may run Apache Kafka. Any thread.</summary>
-/// <remarks>It fetches as a consumer, because a follower refuses a replica's fetch and a leader takes it for progress.</remarks>
-internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, CancellationToken stopping)
+/// <remarks>It fetches as a consumer, because a follower refuses a replica's fetch and a leader takes it for progress.
+/// Consumer quotas therefore apply, and a throttled fetch waits.</remarks>
+internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, TimeProvider time, CancellationToken stopping)
 {
     private const int FetchBytes = 1 << 20;
     private const int TimeoutMs = 10_000;
+
+    /// <summary>After this, the caller gets the throttle as an error, and continues later.</summary>
+    private const int ThrottledMsMax = 30_000;
+
+    /// <summary>A replica learns of a new leader epoch a moment after this one. So many times it is asked again, at this interval.</summary>
+    private const int MetadataRetries = 20;
+
+    private const int RetryMs = 100;
 
     /// <summary>With this replica ID, followers respond to ListOffsets too.</summary>
     private const int DebuggingReplica = -2;
@@ -56,11 +71,55 @@ internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, Cance
     public static IEnumerable<int> OthersOf(PartitionRegistration registration, int self) =>
         registration.Isr.Union(registration.Replicas.Except(registration.AddingReplicas)).Where(broker => broker != self);
 
-    /// <summary>The members of the ISR come first.</summary>
-    public int[] Of(Partition partition) => partition.Registration is { } registration ? [.. OthersOf(registration, Self)] : [];
+    /// <summary>The replicas to ask, with the members of the ISR first. One that is being added counts only while it is online.</summary>
+    public int[] Of(Partition partition)
+    {
+        if (partition.Registration is not { } registration)
+            return [];
+
+        var added = registration.AddingReplicas.Where(broker => broker != Self && !IsOffline(partition, broker));
+        return [.. OthersOf(registration, Self).Union(added)];
+    }
+
+    /// <summary>Whether the controller knows that the replica's broker or log directory is down.</summary>
+    public bool IsOffline(Partition partition, int broker) =>
+        partition.Registration is { } registration && !cluster.Image.Cluster.CanServe(registration, broker);
 
     /// <param name="lastEpoch">If given, the donor checks that it has this epoch up to the offset.</param>
     public async Task<DonorReply> Fetch(Partition partition, int broker, Offset from, RepairRead read, LeaderEpoch? lastEpoch = null)
+    {
+        for (var waitedMs = 0; ;)
+        {
+            var (reply, throttleMs) = await FetchOnce(partition, broker, from, read, lastEpoch).ConfigureAwait(false);
+            var pauseMs = Math.Min(throttleMs, ThrottledMsMax);
+            if (pauseMs > 0)
+                await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, stopping).ConfigureAwait(false);
+            waitedMs += pauseMs;
+            if (reply.Error != ErrorCode.ThrottlingQuotaExceeded || pauseMs <= 0 || waitedMs >= ThrottledMsMax)
+                return reply;
+        }
+    }
+
+    /// <summary>Where the donor's log starts and ends, whatever its high watermark is.</summary>
+    public async Task<DonorBounds> Bounds(Partition partition, int broker)
+    {
+        var (error, start) = await ListOffset(partition, broker, Earliest).ConfigureAwait(false);
+        for (var retry = 0; retry < MetadataRetries && LacksMetadata(error); retry++)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(RetryMs), time, stopping).ConfigureAwait(false);
+            (error, start) = await ListOffset(partition, broker, Earliest).ConfigureAwait(false);
+        }
+
+        if (error != ErrorCode.None) return new(error, Offset.None, Offset.None);
+        (error, var end) = await ListOffset(partition, broker, Latest).ConfigureAwait(false);
+        return new(error, start, end);
+    }
+
+    private static bool LacksMetadata(ErrorCode error) =>
+        error is ErrorCode.UnknownLeaderEpoch or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition;
+
+    private async Task<(DonorReply Reply, int ThrottleMs)> FetchOnce(
+        Partition partition, int broker, Offset from, RepairRead read, LeaderEpoch? lastEpoch)
     {
         var wanted = new FetchRequest.FetchPartition
         {
@@ -77,27 +136,20 @@ internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, Cance
             Topics = [new() { TopicId = partition.Topic.Id, Partitions = [wanted] }],
             UnknownTags = [RepairTags.Write(read)],
         };
-        if (LinkTo(broker) is not { } link) return new(broker, ErrorCode.BrokerNotAvailable);
+        if (LinkTo(broker) is not { } link) return (new(broker, ErrorCode.BrokerNotAvailable), 0);
         using var answer = await link.Send(NodeApis.Fetch, request, TimeoutMs, stopping).ConfigureAwait(false);
-        if (!answer.HasMessage) return new(broker, ErrorCode.BrokerNotAvailable);
-        if (answer.Message.Responses is not [{ Partitions: [var data] }]) return new(broker, ErrorCode.ThrottlingQuotaExceeded);
-        return new(broker, data.ErrorCode)
+        if (!answer.HasMessage) return (new(broker, ErrorCode.BrokerNotAvailable), 0);
+        var throttleMs = answer.Message.ThrottleTimeMs;
+        if (answer.Message.Responses is not [{ Partitions: [var data] }]) return (new(broker, ErrorCode.ThrottlingQuotaExceeded), throttleMs);
+        var reply = new DonorReply(broker, data.ErrorCode)
         {
             Records = data.Records.Memory.ToArray(),
             HighWatermark = new(data.HighWatermark),
-            Diverges = data.DivergingEpoch.Epoch >= 0,
+            Divergence = data.DivergingEpoch.Epoch >= 0 ? data.DivergingEpoch : null,
             Removals = RemovalNotice.Read(data.UnknownTags),
             Notice = RepairTags.Read(data),
         };
-    }
-
-    /// <summary>Where the donor's log starts and ends, whatever its high watermark is.</summary>
-    public async Task<(ErrorCode Error, Offset Start, Offset End)> Bounds(Partition partition, int broker)
-    {
-        var (error, start) = await ListOffset(partition, broker, Earliest).ConfigureAwait(false);
-        if (error != ErrorCode.None) return (error, Offset.None, Offset.None);
-        (error, var end) = await ListOffset(partition, broker, Latest).ConfigureAwait(false);
-        return (error, start, end);
+        return (reply, throttleMs);
     }
 
     private async Task<(ErrorCode, Offset)> ListOffset(Partition partition, int broker, long timestamp)

@@ -1,74 +1,157 @@
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Log;
 using Ottla.Log.Directories;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Repairing;
 
-/// <summary>Fetches the lost end of an elected replica's log from the others, which would otherwise truncate to it.</summary>
-/// <remarks>It needs no help from the controller, which elects the last leader again when no other replica is eligible.</remarks>
-internal sealed class EndRestoration(Donors donors) : IRepair
+/// <summary>Before an elected replica leads, fetches what the others have beyond its log end. They would otherwise truncate to it.</summary>
+/// <remarks>
+/// A replica without a lost end takes what the reachable ones have. One with a lost end also needs the offline ones, unless the loss is
+/// accepted. It then withdraws, so that the partition has no leader while it waits.
+/// </remarks>
+internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, PublishedMetadata cluster) : IRepair
 {
-    private const string Advice = "The partition is unavailable until then. "
-        + "To give up those records, set unclean.leader.election.enable=true on the topic, or reassign it without that broker";
+    /// <summary>After a crash of the whole cluster, every partition is unavailable until its logs are compared.</summary>
+    public int Parallelism => 32;
 
-    public IEnumerable<string> Findings(Partition partition) =>
-        partition is { AwaitsLostEnd: true, Log: not null, Hosted.LostEnd: { } lost } ? [lost.Description] : [];
+    public bool IsNeeded(Partition partition) => partition.Log is not null && (partition.AwaitsLostEnd || HasWithdrawn(partition));
 
-    public async Task<string?> Run(Partition partition, HostedLog hosted, EventLoop disk)
+    public IEnumerable<string> Describe(Partition partition, string? obstacle)
     {
-        var epoch = partition.LeaderEpoch;
-        await disk.Run(() => hosted.TryWithWriter(hosted.ReportLostEnd)).ConfigureAwait(false);
-        var target = new Target(partition, epoch, disk);
-        while (hosted.LostEnd is { } lost && await target.Position().ConfigureAwait(false) is { } position)
+        if (partition.Hosted?.LostEnd is not { } lost)
+            return [];
+
+        var state = $"{partition.Name} is unavailable: {lost.Description}.";
+        if (obstacle is null)
+            return [$"{state} It is being compared with the other replicas."];
+
+        var (topic, number) = partition.Name;
+        var wayOut = partition.Registration?.HasLeader == true
+            ? "set unclean.leader.election.enable=true on the topic"
+            : $"run ottla leader-election --election-type unclean --topic {topic} --partition {number}";
+        return [$"{state} It waits for replicas that may have more, but {obstacle}. To lead without them and accept the loss, {wayOut}."];
+    }
+
+    public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk)
+    {
+        var target = new Target(partition, partition.LeaderEpoch, disk);
+        while (await target.Position().ConfigureAwait(false) is { } position)
         {
-            var offers = await Task.WhenAll(donors.Of(partition).Select(id => Survey(partition, id, position))).ConfigureAwait(false);
-            var mayLead = position.LogEnd >= lost.To || partition.Topic.Policy.AllowsUncleanElections;
-            if (await TryExtend(target, position, offers, mayLead).ConfigureAwait(false)) continue;
-            var awaited = offers.Where(offer => offer.MayHaveMore).Select(offer => offer.Reply.Problem).ToList();
-            if (!mayLead && awaited.Count > 0) return $"it needs the other replicas, but {string.Join(", and ", awaited)}. {Advice}";
+            var lost = hosted.LostEnd;
+            var offers = await Task.WhenAll(donors.Of(partition).Select(id => Survey(partition, id, position, lost))).ConfigureAwait(false);
+            var mayLead = lost is null || position.LogEnd >= lost.To || IsLossAccepted(partition);
+            if (await TryFollow(target, position, offers, mayLead).ConfigureAwait(false))
+                continue;
+
+            // A throttled replica is there, and is worth the wait.
+            var awaited = offers.Where(offer => offer.MayHaveMore && (!mayLead || offer.IsThrottled)).Select(offer => offer.Reply).ToList();
+            if (awaited.Count > 0 && lost is not null)
+                return Wait(target, awaited);
+
             await (partition.Follower.FlushIfDue() ?? Task.CompletedTask).ConfigureAwait(false);
-            await disk.Run(() => hosted.TryWithWriter(() => Settle(target, hosted, lost))).ConfigureAwait(false);
-            break;
+            await disk.Run(() => hosted.TryWithWriter(() => Settle(target, hosted, offers))).ConfigureAwait(false);
+            return RepairResult.Ended;
         }
 
-        return null;
+        var offline = donors.Of(partition).Where(broker => donors.IsOffline(partition, broker)).ToList();
+        return HasWithdrawn(partition) && offline.Count > 0
+            ? new(ProblemsOf(offline.Select(broker => new DonorReply(broker, ErrorCode.BrokerNotAvailable))))
+            : RepairResult.Ended;
     }
 
-    private static void Settle(Target target, HostedLog hosted, LostEnd lost)
+    private static string ProblemsOf(IEnumerable<DonorReply> replies) =>
+        string.Join(", and ", replies.OrderBy(reply => reply.Broker).Select(reply => reply.Problem));
+
+    private static void Settle(Target target, HostedLog hosted, Offer[] offers)
     {
-        if (target.Partition.LeaderEpoch != target.Epoch) return;
+        if (target.Partition.LeaderEpoch != target.Epoch)
+            return;
+
+        target.Partition.NoteLogsCompared(target.Epoch);
+        if (hosted.LostEnd is not { } lost)
+            return;
+
         var end = hosted.Log.LogEndOffset;
-        if (end >= lost.To) hosted.SettleLostEnd(DamageEventKind.Repaired, $"offsets {lost.From} to {end - 1} came from other replicas");
-        else hosted.SettleLostEnd(DamageEventKind.Lost, $"no available replica has offsets {end} to {lost.To - 1}, which will be reused");
+        if (lost.IsKnown)
+            hosted.SettleLostEnd(end < lost.To ? $"no available replica has offsets {end} to {lost.To - 1}, which will be reused" : null);
+        else
+            hosted.SettleLostEnd(offers.Any(offer => offer.MayHaveMore) ? $"any offsets from {end} on that only offline replicas have" : null);
     }
 
-    private async Task<Offer> Survey(Partition partition, int broker, FollowerPosition own)
+    private bool HasWithdrawn(Partition partition) =>
+        partition is { Hosted.LostEnd: not null, Registration: { HasLeader: false } registration } && registration.ReliesOn(donors.Self);
+
+    private bool IsLossAccepted(Partition partition)
     {
-        var (error, start, end) = await donors.Bounds(partition, broker).ConfigureAwait(false);
-        if (error != ErrorCode.None) return new(new(broker, error), start, end, MayHaveMore: true);
-        if (end <= own.LogEnd || start > own.LogEnd) return new(new(broker, error), start, end, MayHaveMore: end > own.LogEnd);
+        if (partition.Topic.Policy.AllowsUncleanElections)
+            return true;
+
+        // Without eligible leader replicas, no election is unclean unless it was asked for.
+        return cluster.Image.Features.IsElrEnabled
+            ? partition.Registration?.IsLossAccepted == true
+            : partition.Registration?.LeaderRecoveryState > 0;
+    }
+
+    /// <summary>The controller elects this replica again when a broker returns. Nothing tells it when an online one starts to respond.</summary>
+    private RepairResult Wait(Target target, List<DonorReply> awaited)
+    {
+        int[] brokers = [.. awaited.Select(reply => reply.Broker)];
+        if (brokers.All(broker => donors.IsOffline(target.Partition, broker)))
+            withdrawals.Request(target.Partition, target.Epoch, WithdrawalReason.AwaitsReplicas, brokers);
+        return new(ProblemsOf(awaited));
+    }
+
+    private async Task<Offer> Survey(Partition partition, int broker, FollowerPosition own, LostEnd? lost)
+    {
+        var bounds = await donors.Bounds(partition, broker).ConfigureAwait(false);
+        if (bounds.Error != ErrorCode.None)
+            return new(new(broker, bounds.Error), bounds, MayHaveMore: true);
+
+        var isLonger = bounds.End > own.LogEnd;
+        var isOlderCopy = lost is { IsKnown: false };
+        if (bounds.Start > own.LogEnd || !(isLonger || isOlderCopy))
+            return new(new(broker, ErrorCode.None), bounds, MayHaveMore: isLonger);
+
         var reply = await donors.Fetch(partition, broker, own.LogEnd, RepairRead.BelowHighWatermark, own.LastEpoch).ConfigureAwait(false);
-        return new(reply, start, end, MayHaveMore: !reply.Diverges && reply.Error != ErrorCode.OffsetOutOfRange);
+        var continues = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
+        var isNewer = reply.Notice is { } notice ? notice.LastEpoch > own.LastEpoch : isLonger;
+        return new(reply, bounds, MayHaveMore: isLonger && continues) { Supersedes = isOlderCopy && isNewer && reply.Divergence is not null };
     }
 
     /// <summary>Any replica's committed records will do. Above their high watermarks, only the most recent log is the right one.</summary>
-    private async Task<bool> TryExtend(Target target, FollowerPosition own, Offer[] offers, bool mayLead)
+    /// <returns>True if the log has changed.</returns>
+    private async Task<bool> TryFollow(Target target, FollowerPosition own, Offer[] offers, bool mayLead)
     {
-        var longer = offers.Where(offer => offer.MayHaveMore && offer.End > own.LogEnd).ToList();
-        if (longer.Count == 0) return false;
-        if (longer.Min(offer => offer.Start) is var start && start > own.LogEnd)
-            return await target.Apply(new(default, target.Epoch, FollowerAction.StartAnew, start), own).ConfigureAwait(false) is not null;
-        foreach (var offer in longer.Where(offer => !offer.Reply.Records.IsEmpty))
+        if (Array.Find(offers, offer => offer.Supersedes)?.Reply.Divergence is { } divergence)
         {
-            if (await Copy(target, own, offer.Reply.Broker, RepairRead.BelowHighWatermark).ConfigureAwait(false)) return true;
+            var order = new FollowerOrder(
+                default, target.Epoch, FollowerAction.TruncateToEpoch, new(Math.Max(0, divergence.EndOffset)), new(divergence.Epoch));
+            if (await target.Apply(order, own).ConfigureAwait(false) is not null)
+                return true;
         }
 
-        if (!mayLead && offers.Any(offer => offer.MayHaveMore && offer.Reply.Notice is null)) return false;
-        var best = longer.MaxBy(offer => (offer.Reply.Notice?.LastEpoch.Value ?? -1, offer.End.Value))!;
+        var longer = offers.Where(offer => offer.MayHaveMore && offer.Bounds.End > own.LogEnd).ToList();
+        if (longer.Count == 0)
+            return false;
+        if (longer.Min(offer => offer.Bounds.Start) is var start && start > own.LogEnd)
+            return await target.Apply(new(default, target.Epoch, FollowerAction.StartAnew, start), own).ConfigureAwait(false) is not null;
+
+        foreach (var offer in longer.Where(offer => !offer.Reply.Records.IsEmpty))
+        {
+            if (await Copy(target, own, offer.Reply.Broker, RepairRead.BelowHighWatermark).ConfigureAwait(false))
+                return true;
+        }
+
+        if (!mayLead && offers.Any(offer => offer.MayHaveMore && offer.Reply.Notice is null))
+            return false;
+
+        var best = longer.MaxBy(offer => (offer.Reply.Notice?.LastEpoch.Value ?? -1, offer.Bounds.End.Value))!;
         return await Copy(target, own, best.Reply.Broker, RepairRead.ToLogEnd).ConfigureAwait(false);
     }
 
@@ -84,13 +167,19 @@ internal sealed class EndRestoration(Donors donors) : IRepair
             var removals = reply.Removals with { Version = unchecked((reply.Removals.Version << 16) + broker) };
             var order = new FollowerOrder(
                 default, target.Epoch, FollowerAction.Append, Records: reply.Records, HighWatermark: reply.HighWatermark, Removals: removals);
-            if (await target.Apply(order, own).ConfigureAwait(false) is not { } advanced) return hasGrown;
+            if (await target.Apply(order, own).ConfigureAwait(false) is not { } advanced || advanced.LogEnd < own.LogEnd) return hasGrown;
             own = advanced;
         }
     }
 
     /// <param name="MayHaveMore">Its log continues this one, or it has not responded.</param>
-    private sealed record Offer(DonorReply Reply, Offset Start, Offset End, bool MayHaveMore);
+    private sealed record Offer(DonorReply Reply, DonorBounds Bounds, bool MayHaveMore)
+    {
+        /// <summary>The local log is an older copy with an end that was truncated later.</summary>
+        public bool Supersedes { get; init; }
+
+        public bool IsThrottled => Reply.Error == ErrorCode.ThrottlingQuotaExceeded;
+    }
 
     /// <summary>The local replica, which acts as a follower in the epoch for which it was elected.</summary>
     private sealed record Target(Partition Partition, LeaderEpoch Epoch, EventLoop Disk)
@@ -98,11 +187,13 @@ internal sealed class EndRestoration(Donors donors) : IRepair
         public Task<FollowerPosition?> Position() =>
             Disk.Run(() => Partition.AwaitsLostEnd && Partition.Follower.TryGetPosition(Epoch, out var position) ? position : null);
 
-        /// <summary>Returns the new position if the log has grown.</summary>
+        /// <summary>Returns the new position if the end of the log or its last epoch has changed.</summary>
         public Task<FollowerPosition?> Apply(FollowerOrder order, FollowerPosition before) => Disk.Run<FollowerPosition?>(() =>
         {
             var outcome = Partition.Follower.Obey(order, new PendingBatch[FetchRun.BatchesAtOnce]);
-            return outcome.Error != ErrorCode.NotLeaderOrFollower && outcome.Position.LogEnd > before.LogEnd ? outcome.Position : null;
+            var isApplied = outcome.Error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError);
+            var hasChanged = outcome.Position.LogEnd != before.LogEnd || outcome.Position.LastEpoch != before.LastEpoch;
+            return isApplied && hasChanged ? outcome.Position : null;
         });
     }
 }

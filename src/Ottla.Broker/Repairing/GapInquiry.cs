@@ -14,10 +14,17 @@ internal sealed class GapInquiry(Donors donors, TimeProvider time) : IRepair
     /// <summary>An Ottla leader checks its segment meanwhile, and then repairs or confirms the gap.</summary>
     private const int DelayMs = 5_000;
 
-    public IEnumerable<string> Findings(Partition partition) =>
-        GapOf(partition) is { } gap ? [$"the records from its leader skip offsets {gap.From} to {gap.To - 1}"] : [];
+    public bool IsNeeded(Partition partition) => GapOf(partition) is not null;
 
-    public async Task<string?> Run(Partition partition, HostedLog hosted, EventLoop disk)
+    public IEnumerable<string> Describe(Partition partition, string? obstacle) => GapOf(partition) is { } gap
+        ? [IRepair.DescribeDamage(partition, $"the records from its leader skip offsets {gap.From} to {gap.To - 1}", obstacle)]
+        : [];
+
+    public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk) =>
+        new(await Inquire(partition, hosted).ConfigureAwait(false));
+
+    /// <summary>Returns why the gap cannot be accepted, if the other replicas have been asked.</summary>
+    private async Task<string?> Inquire(Partition partition, HostedLog hosted)
     {
         if (GapOf(partition) is not { } gap || time.MonotonicMs() - gap.SinceMs < DelayMs) return null;
         foreach (var broker in donors.Of(partition).Intersect(partition.Registration?.Isr ?? []))

@@ -7,56 +7,51 @@ using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Repairing;
 
-/// <summary>One kind of repair.</summary>
-internal interface IRepair
-{
-    /// <summary>What is wrong with the partition; empty if it needs no repair of this kind. Any thread.</summary>
-    IEnumerable<string> Findings(Partition partition);
+/// <param name="IsBlocked">False while the repair is expected to succeed.</param>
+internal sealed record OpenDamage(TopicPartition Partition, string Summary, bool IsBlocked);
 
-    /// <summary>Returns why it has failed and what the operator can do. Null if it is complete or merely has to be called again.</summary>
-    Task<string?> Run(Partition partition, HostedLog hosted, EventLoop disk);
-}
-
-/// <param name="Obstacle">Null while the repair is expected to succeed.</param>
-internal sealed record OpenDamage(TopicPartition Partition, string Finding, string? Obstacle)
-{
-    public string Summary =>
-        $"{Partition} is damaged: {Finding}. {(Obstacle is null ? "It is being repaired" : $"It cannot be repaired: {Obstacle}")}.";
-}
-
-/// <summary>Runs one kind of repair for one partition at a time, and retries it with a backoff.</summary>
+/// <summary>Runs one kind of repair for each partition that needs it, in rounds, and retries it with a backoff.</summary>
 internal sealed partial class RepairLane(IRepair repair, Partitions partitions, DiskThreads threads, BrokerHost host)
 {
     /// <summary>Earlier failures are usually a leader change or a restart, so they are retried each second and not reported.</summary>
     private const int QuietFailures = 3;
 
-    /// <summary>A repair that keeps failing takes at most a tenth of the time.</summary>
+    /// <summary>A repair that keeps failing takes at most a tenth of the time, unless the pause would exceed its maximum.</summary>
     private const int PausePerAttempt = 9;
 
+    private const int QuietPauseMs = 500;
     private const int PauseMsMin = 2_000;
+    private const int PauseMsMax = 30_000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<Partition, Failure> _failures = [];
+
+    /// <summary>The partitions of the last round. Only that round's task uses it.</summary>
+    private List<Partition> _needy = [];
+
     private Task _run = Task.CompletedTask;
-    private bool _isDue;
+    private bool _isRunning;
+    private bool _isRequested;
+    private bool _hasWork;
 
     public IEnumerable<OpenDamage> Open =>
         from partition in partitions.All
-        from finding in repair.Findings(partition)
-        select new OpenDamage(partition.Name, finding, FailureOf(partition) is { Count: >= QuietFailures } failed ? failed.Obstacle : null);
+        where repair.IsNeeded(partition)
+        let obstacle = FailureOf(partition) is { Count: >= QuietFailures } failed ? failed.Obstacle : null
+        from summary in repair.Describe(partition, obstacle)
+        select new OpenDamage(partition.Name, summary, IsBlocked: obstacle is not null);
 
-    /// <summary>Completes when no repair is in progress.</summary>
-    public Task Idle => _run;
-
-    /// <summary>Called about once a second. Nothing is looked at until a repair is requested.</summary>
+    /// <summary>Called at least once a second. Nothing is looked at until a repair is requested.</summary>
     public void Tick(bool isRequested, CancellationToken stopping)
     {
         lock (_lock)
         {
-            _isDue |= isRequested;
-            if (!_isDue || !_run.IsCompleted || stopping.IsCancellationRequested) return;
-            _isDue = false;
-            Unawaited.Watch(_run = RunAll(stopping), host.Fault);
+            _isRequested |= isRequested;
+            if (!(_isRequested || _hasWork) || _isRunning || stopping.IsCancellationRequested)
+                return;
+
+            _isRunning = true;
+            Unawaited.Watch(_run = RunRounds(stopping), host.Fault);
         }
     }
 
@@ -66,43 +61,79 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
         lock (_lock) _failures.Clear();
     }
 
-    private async Task RunAll(CancellationToken stopping)
+    /// <summary>The token of <see cref="Tick"/> must be canceled. The damage is stored, so the next start repairs it.</summary>
+    public async Task Stop()
+    {
+        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var partition in _needy)
+            await repair.Release(partition).ConfigureAwait(false);
+    }
+
+    private async Task RunRounds(CancellationToken stopping)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        var damaged = partitions.All.Where(partition => repair.Findings(partition).Any()).ToList();
-        lock (_lock)
-        {
-            _isDue |= damaged.Count > 0;
-            foreach (var healed in _failures.Keys.Except(damaged).ToList()) _failures.Remove(healed);
-        }
-
         try
         {
-            foreach (var partition in damaged.TakeWhile(_ => !stopping.IsCancellationRequested)) await Try(partition).ConfigureAwait(false);
+            while (!stopping.IsCancellationRequested)
+            {
+                var hasMore = await RunRound(stopping).ConfigureAwait(false);
+                lock (_lock)
+                {
+                    _hasWork = _needy.Count > 0;
+                    _isRunning = hasMore || _isRequested;
+                    if (!_isRunning)
+                        return;
+                }
+            }
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The damage is stored, so the next start repairs it.
+            // Stop releases what the repairs hold.
         }
     }
 
-    private async Task Try(Partition partition)
+    /// <summary>Returns true if a repair can continue at once.</summary>
+    private async Task<bool> RunRound(CancellationToken stopping)
+    {
+        lock (_lock) _isRequested = false;
+        var needy = partitions.All.Where(repair.IsNeeded).ToList();
+        foreach (var healed in _needy.Except(needy))
+        {
+            lock (_lock) _failures.Remove(healed);
+            await repair.Release(healed).ConfigureAwait(false);
+        }
+
+        _needy = needy;
+        var hasMore = false;
+        foreach (var group in needy.Chunk(repair.Parallelism).TakeWhile(_ => !stopping.IsCancellationRequested))
+            hasMore |= (await Task.WhenAll(group.Select(Try)).ConfigureAwait(false)).Contains(true);
+        return hasMore;
+    }
+
+    private async Task<bool> Try(Partition partition)
     {
         var startedMs = host.Time.MonotonicMs();
+        var epoch = partition.LeaderEpoch;
         var before = FailureOf(partition);
-        if (before?.NotBeforeMs > startedMs || partition.Hosted is not { Directory.IsStalled: false } hosted) return;
-        if (await repair.Run(partition, hosted, threads.NewLoop(hosted.Directory, "repair")).ConfigureAwait(false) is not { } obstacle)
+        var isBackingOff = before?.NotBeforeMs > startedMs && before.Epoch == epoch;
+        if (isBackingOff || partition.Hosted is not { Directory.IsStalled: false } hosted)
+            return false;
+
+        var result = await repair.Run(partition, hosted, threads.NewLoop(hosted.Directory, "repair")).ConfigureAwait(false);
+        if (result.Obstacle is not { } obstacle)
         {
             lock (_lock) _failures.Remove(partition);
-            return;
+            return result.HasMore;
         }
 
         var nowMs = host.Time.MonotonicMs();
         var count = (before?.Count ?? 0) + 1;
-        var pauseMs = count < QuietFailures ? 0 : Math.Max(PauseMsMin, PausePerAttempt * (nowMs - startedMs));
-        lock (_lock) _failures[partition] = new(obstacle, count, nowMs + pauseMs);
-        if (count == QuietFailures || (count > QuietFailures && obstacle != before!.Obstacle))
-            LogFailed(host.Logs.CreateLogger("Repair"), partition.Name, obstacle);
+        var pauseMs = count < QuietFailures ? QuietPauseMs : Math.Clamp(PausePerAttempt * (nowMs - startedMs), PauseMsMin, PauseMsMax);
+        lock (_lock) _failures[partition] = new(obstacle, count, nowMs + pauseMs, epoch);
+        var isNews = count == QuietFailures || (count > QuietFailures && obstacle != before!.Obstacle);
+        if (isNews && repair.Describe(partition, obstacle).FirstOrDefault() is { } summary)
+            LogBlocked(host.Logs.CreateLogger("Repair"), summary);
+        return false;
     }
 
     private Failure? FailureOf(Partition partition)
@@ -110,8 +141,9 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
         lock (_lock) return _failures.GetValueOrDefault(partition);
     }
 
-    [LoggerMessage(1801, LogLevel.Error, "{Partition} cannot be repaired: {Obstacle}. The broker keeps trying.")]
-    private static partial void LogFailed(ILogger logger, TopicPartition partition, string obstacle);
+    [LoggerMessage(1801, LogLevel.Error, "{Summary} The broker keeps trying.")]
+    private static partial void LogBlocked(ILogger logger, string summary);
 
-    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs);
+    /// <param name="Epoch">A new leader epoch ends the backoff.</param>
+    private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch);
 }

@@ -12,7 +12,8 @@ using Ottla.Security;
 namespace Ottla.Broker.Repairing;
 
 /// <summary>Serves `ottla scrub`, and reports damage to `ottla doctor` and the console. Any thread.</summary>
-internal sealed class ScrubService(Scrubbers scrubbers, RepairLane[] lanes, DamageMonitor monitor, TimeProvider time, AuditLog? audit)
+internal sealed class ScrubService(
+    Scrubbers scrubbers, RepairLane[] lanes, AcceptedLosses acceptedLosses, DamageMonitor monitor, TimeProvider time, AuditLog? audit)
 {
     public static readonly ServiceEnvelope Envelope = new(ScrubRequest.Service);
 
@@ -42,7 +43,7 @@ internal sealed class ScrubService(Scrubbers scrubbers, RepairLane[] lanes, Dama
         var progress = scrubbers.All.Aggregate(ScrubProgress.None, (sum, scrubber) => sum.Plus(scrubber.Progress));
         var open = Open.Where(damage => request.Includes(damage.Partition.Topic)).ToList();
         var events = monitor.Recent.Where(happened => happened.At >= _startedAt && request.Includes(happened.Partition.Topic));
-        var remaining = open.Where(damage => damage.Obstacle is not null).Select(damage => damage.Summary).ToList();
+        var remaining = open.Where(damage => damage.IsBlocked).Select(damage => damage.Summary).ToList();
         string[] summaries = [.. events.Select(happened => happened.Summary)];
         var repairing = open.Count - remaining.Count;
         return new ScrubStatus(_startedAt is not null, progress, summaries, [.. remaining.Take(StatusLinesMax)], repairing).Format();
@@ -58,12 +59,22 @@ internal sealed class ScrubService(Scrubbers scrubbers, RepairLane[] lanes, Dama
         ];
     }
 
+    /// <summary>Called about once a second.</summary>
+    public void Tick()
+    {
+        using var locked = _lock.EnterScope();
+        if (_startedAt is not null && !scrubbers.All.Any(scrubber => scrubber.Progress.IsRunning))
+            acceptedLosses.ExpireUndamaged();
+    }
+
     private void Start(ScrubRequest request, RequestContext context)
     {
         _startedAt = time.GetUtcNow();
         foreach (var scrubber in scrubbers.All) scrubber.Request(request.Includes);
+        if (request.AcceptsLoss) acceptedLosses.Accept(request.Includes);
         foreach (var lane in lanes) lane.RetryNow();
         var topics = request.Topics.Count == 0 ? "all topics" : $"{request.Topics.Count} topics";
-        audit?.Write(new(AuditKind.Change, context.ForAudit(), "Scrub", "Cluster:kafka-cluster", AuditEvent.Success, topics));
+        var details = request.AcceptsLoss ? $"{topics}, accepting the loss of records" : topics;
+        audit?.Write(new(AuditKind.Change, context.ForAudit(), "Scrub", "Cluster:kafka-cluster", AuditEvent.Success, details));
     }
 }

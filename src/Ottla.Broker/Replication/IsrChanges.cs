@@ -81,6 +81,7 @@ internal sealed class IsrChanges(
                     LeaderEpoch = partition.LeaderEpoch,
                     PartitionEpoch = partition.PartitionEpoch,
                     LeaderRecoveryState = partition.LeaderRecoveryState,
+                    UnknownTags = partition.UnknownTags,
                     NewIsr = [.. partition.NewIsrWithEpochs.Select(member => member.BrokerId)],
                 })],
             });
@@ -139,7 +140,8 @@ internal sealed class IsrChanges(
                     ? new IsrAnswer(found.ErrorCode, new(found.LeaderEpoch), found.PartitionEpoch, [.. found.Isr], found.LeaderRecoveryState)
                     : IsrAnswer.Failed(ErrorCode.OperationNotAttempted);
             hasFailed |= answer.Error != ErrorCode.None;
-            partition.Leader.Replay(proposal, answer);
+            if (proposal.Withdrawal is null)
+                partition.Leader.Replay(proposal, answer);
         }
 
         return hasFailed;
@@ -185,6 +187,7 @@ internal sealed class IsrChanges(
                 LeaderEpoch = proposal.LeaderEpoch.Value,
                 PartitionEpoch = proposal.PartitionEpoch,
                 LeaderRecoveryState = proposal.LeaderRecoveryState,
+                UnknownTags = proposal.Withdrawal?.Write(),
             };
             for (var i = 0; i < proposal.Isr.Length; i++)
                 data.NewIsrWithEpochs.Add(new() { BrokerId = proposal.Isr[i], BrokerEpoch = proposal.Epochs[i].Value });

@@ -1,3 +1,4 @@
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication;
@@ -8,7 +9,11 @@ namespace Ottla.Broker.Replication;
 /// <param name="Isr">The members that it wants.</param>
 /// <param name="Epochs">The run of each member, in their order; none where it is not known (KIP-903).</param>
 /// <param name="LeaderRecoveryState">0 recovered, 1 recovering (KIP-704).</param>
-internal sealed record IsrProposal(LeaderEpoch LeaderEpoch, int PartitionEpoch, int[] Isr, BrokerEpoch[] Epochs, sbyte LeaderRecoveryState);
+internal sealed record IsrProposal(LeaderEpoch LeaderEpoch, int PartitionEpoch, int[] Isr, BrokerEpoch[] Epochs, sbyte LeaderRecoveryState)
+{
+    /// <summary>If set, the leader asks to give up its leadership, and the other fields repeat the partition's state.</summary>
+    public LeaderWithdrawal? Withdrawal { get; init; }
+}
 
 /// <summary>What the controller said to one.</summary>
 internal sealed record IsrAnswer(ErrorCode Error, LeaderEpoch LeaderEpoch, int PartitionEpoch, int[] Isr, sbyte LeaderRecoveryState)

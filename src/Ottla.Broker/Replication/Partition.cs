@@ -35,6 +35,7 @@ internal sealed class Partition : IRangeOwner
     private volatile bool _isClosed;
     private volatile bool _isDisclaimed;
     private volatile bool _awaitsLostEnd;
+    private volatile int _comparedInEpoch = LeaderEpoch.None.Value;
 
     // These changes wait for a writer lock that a hung disk holds. They belong to the loop that applies metadata.
     private PartitionRegistration? _deferredRegistration;
@@ -107,7 +108,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>This replica gets no new records, so its consumers should go to the leader.</summary>
     public bool IsCutOff => _isDisclaimed || _awaitsLostEnd || (!IsLeader && (IsSuperseded || Stalls.IsStuck));
 
-    /// <summary>This broker was elected, but does not lead until it has fetched the lost end of its log from the others.</summary>
+    /// <summary>This broker was elected, but does not lead until it has fetched what the other replicas have beyond its log end.</summary>
     public bool AwaitsLostEnd => _awaitsLostEnd;
 
     /// <summary>The offsets that this follower would have to skip to append its leader's next batch; null if there are none.</summary>
@@ -143,7 +144,7 @@ internal sealed class Partition : IRangeOwner
             return;
         }
 
-        var awaitsLostEnd = hosted.LostEnd is not null && registration.Leader == _context.Self.Value;
+        var awaitsLostEnd = MayLackEnd(registration, hosted);
         if (awaitsLostEnd) _awaitsLostEnd = true;
         var leads = IsElectedIn(registration) && !awaitsLostEnd;
         if (leads && _registration is { } before) _context.IsrMoves.Changed(before.Isr.Length, registration.Isr.Length);
@@ -208,7 +209,8 @@ internal sealed class Partition : IRangeOwner
         if (_hosted is not { } hosted) return false;
         var (before, wasLeader) = (_registration, IsLeader);
         if (_isConfigDeferred) Configure(Topic.Policy);
-        if (_awaitsLostEnd && hosted.LostEnd is not null && ReferenceEquals(before, _deferredRegistration)) _context.Deferred(this);
+        var isStillComparing = _awaitsLostEnd && before is not null && MayLackEnd(before, hosted);
+        if (isStillComparing && ReferenceEquals(before, _deferredRegistration)) _context.Deferred(this);
         else if (_deferredRegistration is { } registration) Apply(registration, hosted);
         return !ReferenceEquals(before, _registration) || IsLeader != wasLeader;
     }
@@ -219,6 +221,17 @@ internal sealed class Partition : IRangeOwner
         _deferredRegistration = registration;
         Supersede(registration.LeaderEpoch);
         _context.Deferred(this);
+    }
+
+    /// <summary>The other replicas have nothing more for this one, so it may lead in that epoch once it has no lost end.</summary>
+    public void NoteLogsCompared(LeaderEpoch epoch) => _comparedInEpoch = epoch.Value;
+
+    /// <summary>A leader that was not in the ISR may lack records even if its own files do not show that.</summary>
+    private bool MayLackEnd(PartitionRegistration registration, HostedLog hosted)
+    {
+        var isRecovering = registration is { LeaderRecoveryState: not 0, Replicas.Length: > 1 };
+        var mustCompare = isRecovering && _comparedInEpoch != registration.LeaderEpoch.Value;
+        return registration.Leader == _context.Self.Value && (mustCompare || hosted.LostEnd is not null);
     }
 
     private bool LeadsIn(PartitionRegistration registration) => IsElectedIn(registration) && !_awaitsLostEnd;

@@ -4,6 +4,8 @@ using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Appending;
 using Ottla.Log.Directories;
+using Ottla.Log.Importing;
+using Ottla.Log.Retention;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
@@ -142,6 +144,11 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     private ReadOnlyMemory<byte> TrustedRecords(PartitionLog log, in FollowerOrder order)
     {
         var records = order.Records;
+
+        // This replica was offline while the others gave up records, and its log ends among them.
+        if (BatchHeader.TryRead(records.Span, out var gap) && GapBatch.Clip(gap, log.LogEndOffset.Value, long.MaxValue) is { } rest)
+            return rest;
+
         var bytes = OffsetGaps.TrustedBytes(records.Span, log.LogEndOffset, order.Removals.HasGaps || log.Integrity.MayHaveGaps);
         if (bytes > 0 || log.Integrity.MayHaveGaps || !BatchHeader.TryRead(records.Span, out var first))
         {
@@ -157,17 +164,18 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     }
 
     /// <summary>A follower that has all that its leader has is as good as any other replica.</summary>
-    private static void SettleIfCaughtUp(HostedLog hosted, LostEnd lost, in FollowerOrder order)
+    private void SettleIfCaughtUp(HostedLog hosted, LostEnd lost, in FollowerOrder order)
     {
         var end = hosted.Log.LogEndOffset;
-        if (end >= lost.To || (order.Records.IsEmpty && end >= order.HighWatermark))
-            hosted.SettleLostEnd(DamageEventKind.Repaired, $"the end of its log matches the leader again, up to offset {end}");
+        var isCaughtUp = order.Records.IsEmpty || partition.Registration?.Isr.Contains(context.Self.Value) == true;
+        if (end >= lost.To || (isCaughtUp && end >= order.HighWatermark))
+            hosted.SettleLostEnd(loss: null);
     }
 
     private static void Truncate(HostedLog hosted, PartitionLog log, Offset to)
     {
         // lowered first: nobody may read as committed what is being cut
-        if (hosted.HighWatermark > to) hosted.HighWatermark = to;
+        hosted.LowerHighWatermark(to);
         log.TruncateTo(to);
 
         // A damaged segment is cut at its damage, which can be below the high watermark.
@@ -224,6 +232,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         var highWatermark = Offset.Max(hosted.HighWatermark, Offset.Min(order.HighWatermark, log.LogEndOffset));
         hosted.HighWatermark = highWatermark;
         var start = Offset.Min(order.LogStart, highWatermark);
+        LogRetention.ConfirmStart(log.State, start.Value);
         if (start <= log.LogStartOffset) return;
         log.DeleteRecords(start);
         hosted.Directory.HasNewLogStarts = true;

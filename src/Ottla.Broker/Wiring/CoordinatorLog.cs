@@ -11,8 +11,8 @@ namespace Ottla.Broker.Wiring;
 /// <remarks>
 /// Any thread; appends and reads of one partition come from its shard's loop alone. Nothing is shared between calls: a read's bytes, and
 /// the keys and values that are copied out of them, belong to whoever asked. Failure: an append that the disk or the partition refuses is
-/// an error; a log that can't be read to its end must not pass for a shorter one (groups would lose what they have committed, transactions their end), so it
-/// throws.
+/// an error; a log that can't be read to its end must not pass for a shorter one (groups would lose what they have committed, transactions their end).
+/// Damage makes the load wait for a repair or an accepted loss, and any other failure throws.
 /// </remarks>
 /// <param name="find">The partition of that number, if this broker hosts it.</param>
 /// <param name="time">Of the records.</param>
@@ -63,7 +63,7 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
         {
             return ReadBatches(found, log, epoch, next, end);
         }
-        catch (Exception damage) when (damage is MalformedMessageException or FileNotFoundException && log.Integrity.HasOtherReplicas)
+        catch (Exception damage) when (damage is MalformedMessageException or FileNotFoundException)
         {
             log.Integrity.Suspect(next.Value);
             return LogRead.Refused(ErrorCode.KafkaStorageError);
@@ -73,7 +73,7 @@ internal sealed class CoordinatorLog(Func<int, Partition?> find, TimeProvider ti
     private LogRead ReadBatches(Partition found, PartitionLog log, LeaderEpoch epoch, Offset next, Offset end)
     {
         var slice = log.ReadToEnd(next, Math.Min(loadBytes, Limits.LoadReadBytes), atLeastOneBatch: true);
-        if (slice.Error == ErrorCode.KafkaStorageError) return LogRead.Refused(slice.Error);
+        if (slice.Error is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage) return LogRead.Refused(ErrorCode.KafkaStorageError);
         if (slice.Error == ErrorCode.None && slice.Records is null && slice.NextOffset > next)
         {
             // what was there, compaction has taken away

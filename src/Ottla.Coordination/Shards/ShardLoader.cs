@@ -64,7 +64,7 @@ internal sealed class ShardLoader(int partition, LeaderEpoch epoch, ICoordinator
 
         // The metadata with the new leader or epoch will arrive soon.
         if (read.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch) return LoadStatus.Failed;
-        if (read.Error == ErrorCode.KafkaStorageError) return Pause("its log is missing or awaits a repair");
+        if (read.Error == ErrorCode.KafkaStorageError) return Pause("its log is missing or damaged, as ottla doctor shows");
         if (read.Error != ErrorCode.None) return Fail($"the partition returned {read.Error.ProtocolName()}");
         Committed = read.Committed;
         if (Committed is not null) return LoadStatus.Complete;

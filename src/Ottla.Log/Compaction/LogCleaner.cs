@@ -124,6 +124,18 @@ public sealed class LogCleaner
         lock (_lock) _inWork.Remove(log);
     }
 
+    /// <summary>Makes the next compaction begin at the log's start, because a repair is about to bring back superseded records.</summary>
+    /// <remarks>Otherwise their tombstones could expire while they stay.</remarks>
+    internal void StartOver(HostedLog hosted)
+    {
+        var directory = hosted.Directory;
+        if (directory.Cleaned.Find(hosted.Partition) is null)
+            return;
+
+        directory.Cleaned.Set(hosted.Partition, hosted.Log.LogStartOffset);
+        _checkpoints.WriteCleaned(directory);
+    }
+
     internal void SetAside(PartitionLog log, string why)
     {
         lock (_lock) _uncleanable[log.Partition] = log;

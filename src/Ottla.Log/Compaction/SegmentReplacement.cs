@@ -13,20 +13,24 @@ internal static class SegmentReplacement
 {
     /// <summary>False where the originals are not neighbours in the log any more (retention took some): then nothing has changed.</summary>
     /// <exception cref="IOException">The disk refused in the middle.</exception>
-    public static bool TryReplace(LogState log, ReadOnlySpan<Segment> originals, Segment cleaned)
+    public static bool TryReplace(LogState log, ReadOnlySpan<Segment> originals, params Segment[] replacements)
     {
         var segments = log.Segments;
         var first = Array.IndexOf(segments, originals[0]);
         if (first < 0 || first + originals.Length >= segments.Length || !segments.AsSpan(first, originals.Length).SequenceEqual(originals)) return false;
         log.Durability.NoteNewNames();
-        cleaned.MoveTo(SegmentFiles.Swap);
-        log.Replace(first, originals.Length, cleaned);
+
+        // Recovery drops every swap file after the first cleaned one, so none counts until the first segment is renamed.
+        for (var i = replacements.Length - 1; i >= 0; i--)
+            replacements[i].MoveTo(SegmentFiles.Swap);
+        log.Replace(first, originals.Length, replacements);
         log.ForgetHints();
         foreach (var original in originals) original.Delete(log.Settings.FileDeleteDelayMs);
-        cleaned.MoveTo("");
+        foreach (var replacement in replacements) replacement.MoveTo("");
         if (originals.Length == 1) return true;
-        var (from, to) = (cleaned.BaseOffset, segments[first + originals.Length].BaseOffset);
-        log.Producers.DeleteSnapshots(log, at => at > from && at < to);
+        var (from, to) = (replacements[0].BaseOffset, segments[first + originals.Length].BaseOffset);
+        var bases = replacements.Select(segment => segment.BaseOffset).ToHashSet();
+        log.Producers.DeleteSnapshots(log, at => at > from && at < to && !bases.Contains(at));
         return true;
     }
 }

@@ -66,7 +66,12 @@ internal sealed class DirectoryCheckpoints(HostedDirectories hosted)
             var (log, at) = one.Place;
             if (at != directory) continue;
             recoveryPoints.Add(new(one.Partition, log.RecoveryPointForCheckpoint));
-            if (log.Settings.IsTiered || log.LogStartOffset > log.FirstSegmentBaseOffset) logStarts.Add(new(one.Partition, log.LogStartOffset));
+            if (!log.Settings.IsTiered && log.LogStartOffset <= log.FirstSegmentBaseOffset)
+                continue;
+
+            logStarts.Add(new(one.Partition, log.LogStartOffset));
+            if (log.State.HasUnflushedStart)
+                FlushEpochs(log.State);
         }
 
         directory.WriteCheckpoint(OffsetCheckpoint.RecoveryPointFile, recoveryPoints);
@@ -79,6 +84,25 @@ internal sealed class DirectoryCheckpoints(HostedDirectories hosted)
 
         WriteCleaned(directory);
         directory.ForgetGone(gone);
+    }
+
+    /// <summary>The leader epochs must confirm a checkpointed start after a power loss too, or deleted records could return.</summary>
+    private static void FlushEpochs(LogState log)
+    {
+        log.HasUnflushedStart = false;
+        try
+        {
+            if (!log.Folder.IsClosed)
+                log.Epochs.Save(log.Context, log.Folder, durable: true);
+        }
+        catch (IOException fault)
+        {
+            log.HasUnflushedStart = true;
+
+            // The log was deleted or moved meanwhile if its folder is gone.
+            if (fault is not (FileNotFoundException or DirectoryNotFoundException))
+                throw;
+        }
     }
 
     /// <summary>Up to where logs are compacted; a directory without such logs needs no file.</summary>

@@ -67,22 +67,38 @@ public sealed class HostedLog
         if (end >= highWatermark && end >= flushedEnd) return;
         _lostEnd = new(end, Offset.Max(highWatermark, flushedEnd), highWatermark, IsReported: false);
         Directory.HasNewHighWatermarks = true;
-        if (!Log.Integrity.HasOtherReplicas) SettleLostEnd(DamageEventKind.Lost, $"{_lostEnd.Description}, and there is no other replica");
-        else if (end < flushedEnd) ReportLostEnd();
+        if (!Log.Integrity.HasOtherReplicas)
+        {
+            SettleLostEnd(_lostEnd.IsKnown ? $"{_lostEnd.Description}, and there is no other replica" : null);
+        }
+        else if (end < flushedEnd)
+        {
+            _lostEnd = _lostEnd with { IsReported = true };
+            Log.Integrity.Report(DamageEventKind.Found, _lostEnd.Description);
+        }
     }
 
-    internal void ReportLostEnd()
+    /// <summary>Ends <see cref="LostEnd"/>. The caller must hold the writer lock.</summary>
+    /// <param name="loss">Which records are gone for good; null if the log has everything again.</param>
+    internal void SettleLostEnd(string? loss)
     {
-        if (_lostEnd is not { IsReported: false } lost) return;
-        _lostEnd = lost with { IsReported = true };
-        Log.Integrity.Report(DamageEventKind.Found, lost.Description);
-    }
-
-    internal void SettleLostEnd(DamageEventKind outcome, string text)
-    {
-        if (outcome == DamageEventKind.Lost || _lostEnd is { IsReported: true }) Log.Integrity.Report(outcome, text);
+        if (loss is not null)
+            Log.Integrity.Report(DamageEventKind.Lost, loss);
+        else if (_lostEnd is { IsReported: true })
+            Log.Integrity.Report(DamageEventKind.Repaired, $"its log matches the other replicas again, up to offset {Log.LogEndOffset}");
         _lostEnd = null;
         Directory.HasNewHighWatermarks = true;
+        Directory.HasSettledLostEnds = true;
+    }
+
+    /// <summary>Must precede a truncation, because a checkpoint above the log's end would look like a lost end after a crash.</summary>
+    internal void LowerHighWatermark(Offset offset)
+    {
+        if (HighWatermark <= offset)
+            return;
+
+        HighWatermark = offset;
+        Directory.StoreHighWatermarks();
     }
 
     /// <summary>Takes the writer lock unless the disk keeps its holder for too long. The caller must release it.</summary>

@@ -65,7 +65,9 @@ public sealed class LogDirectories
         Invariant.That(_hosted.All.Count > 0);
         _hasMissingLogs = MissingLogs.Report(_hosted) | MissingLogs.HasLostEnds(_hosted);
         _checkpoints = new(_hosted);
-        _loading = new(_hosted);
+        foreach (var directory in _hosted.All)
+            directory.StoreHighWatermarks = () => _checkpoints.TryWriteHighWatermarks(directory);
+        _loading = new(_hosted, _checkpoints);
         _moving = new(_hosted, _checkpoints);
         _deletion = new(_hosted, _moving);
         _upkeep = _hosted.All.ConvertAll(directory => new LogUpkeep(_hosted, directory, _checkpoints, _deletion));
@@ -158,6 +160,18 @@ public sealed class LogDirectories
         foreach (var hosted in _loading.Moving) _moving.Resume(hosted);
     }
 
+    /// <summary>Before <see cref="Load"/>: finds the directories that were closed before the broker's last run.</summary>
+    internal void FindOutdated(BrokerEpoch lastRun)
+    {
+        foreach (var directory in _hosted.All)
+        {
+            var closedIn = directory.EpochAtCleanStop;
+            directory.IsOutdated = closedIn != BrokerEpoch.None && closedIn.Value < lastRun.Value;
+            if (directory.IsOutdated)
+                LogMessages.DirectoryOutdated(_hosted.Context.Logger, directory.Path, closedIn.Value, lastRun.Value);
+        }
+    }
+
     /// <summary>Before <see cref="Load"/>: those of these tiered partitions that have records only in remote storage. Writes nothing.</summary>
     public IReadOnlyList<RemoteOnlyRange> FindRemoteOnly(IReadOnlyCollection<TopicPartition> tiered)
     {
@@ -200,7 +214,9 @@ public sealed class LogDirectories
                     var log = Create(directory, partition, topicId, settings);
                     directory.NoteCreated(log.Directory);
                     var hosted = new HostedLog(log, directory, log.LogStartOffset);
-                    if (_loading.Vanished.Remove(partition, out var committed) && !isNew) hosted.CheckEnd(committed, Offset.Zero);
+                    _loading.Vanished.Remove(partition, out var committed);
+                    if (!isNew)
+                        hosted.CheckEnd(directory.IsOutdated ? LostEnd.Unknown : committed, Offset.Zero);
                     _hosted.Logs.Register(hosted);
                     return directory.IsOnline ? (hosted, ErrorCode.None) : (null, ErrorCode.KafkaStorageError);
                 }
@@ -316,6 +332,10 @@ public sealed class LogDirectories
     public void Close(BrokerEpoch epoch)
     {
         _deletion.CompleteAll();
+
+        // With a complete segment list, a partition's folder can be verified wherever it is copied to.
+        if (_hosted.IsServing)
+            _upkeep.ForEach(upkeep => upkeep.FlushRolled());
         new LogClosing(_hosted, _checkpoints).Close(epoch);
     }
 

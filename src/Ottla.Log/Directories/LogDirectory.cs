@@ -115,6 +115,15 @@ public sealed class LogDirectory
     /// <summary>The epoch of the broker that stopped cleanly; none where it did not, or did not say.</summary>
     public BrokerEpoch EpochAtCleanStop { get; private set; } = BrokerEpoch.None;
 
+    /// <summary>It was closed cleanly, but the broker has run since then, so it was probably restored from a copy.</summary>
+    internal bool IsOutdated { get; set; }
+
+    /// <summary>The checkpoint still names a lost end, so it is written with the next tick.</summary>
+    internal bool HasSettledLostEnds { get; set; }
+
+    /// <summary>Writes the checkpoint of the high watermarks now. A failure is reported to this directory.</summary>
+    internal Action StoreHighWatermarks { get; set; } = static () => { };
+
     /// <summary>A log in it was truncated: the checkpoint on the disk may say more of it than is true.</summary>
     internal bool HasLoweredRecoveryPoints
     {

@@ -7,7 +7,7 @@ using Ottla.Runtime.Files;
 namespace Ottla.Log.Directories;
 
 /// <summary>The start: every partition's log that lies in the directories, several at a time.</summary>
-internal sealed class LogLoading(HostedDirectories hosted)
+internal sealed class LogLoading(HostedDirectories hosted, DirectoryCheckpoints checkpoints)
 {
     /// <summary>Logs that have the name of another one and another topic id: which one is true the metadata know.</summary>
     public List<LogPlace> Rivals { get; } = [];
@@ -49,6 +49,9 @@ internal sealed class LogLoading(HostedDirectories hosted)
                 if (log.IsFlushDue) HostedDirectories.Try(directory, $"flushing {log.Partition}", _ => log.Flush());
             }
 
+            // The marker is the only sign of an outdated directory until the checkpoint names the lost ends.
+            foreach (var directory in hosted.All.Where(directory => directory.IsOutdated))
+                HostedDirectories.Try(directory, "writing its high watermarks", checkpoints.WriteHighWatermarks);
             foreach (var directory in hosted.All) HostedDirectories.Try(directory, "removing the clean shutdown marker", d => d.RemoveCleanMark());
             foreach (var directory in hosted.All) HostedDirectories.Try(directory, "reserving space", d => d.Context.Reserve?.Fill());
             foreach (var directory in hosted.All.Except(_withCurrentLists)) HostedDirectories.Try(directory, "claiming it", Claim);
@@ -156,7 +159,8 @@ internal sealed class LogLoading(HostedDirectories hosted)
             if (log.TopicId.IsZero && log.LogEndOffset == Offset.Zero && RemoveLeftover(path)) return null;
             // once the log has grown past it again, the old point would vouch for what was never flushed
             if (recoveryPoint > log.LogEndOffset) directory.HasLoweredRecoveryPoints = true;
-            var committed = Offset.Max(log.LogStartOffset, Offset.Min(highWatermark, log.LogEndOffset));
+            var stored = highWatermark == LostEnd.Unknown ? Offset.Zero : highWatermark;
+            var committed = Offset.Max(log.LogStartOffset, Offset.Min(stored, log.LogEndOffset));
             return new(new(log, directory), name, committed, Offset.Min(cleanedUpTo, log.LogEndOffset), known);
         }
         catch (IOException fault)
@@ -212,7 +216,7 @@ internal sealed class LogLoading(HostedDirectories hosted)
     {
         var (log, directory) = opened.Place;
         var hostedLog = new HostedLog(log, directory, opened.HighWatermark);
-        hostedLog.CheckEnd(new(opened.Known.HighWatermark), new(opened.Known.FlushedEnd));
+        hostedLog.CheckEnd(directory.IsOutdated ? LostEnd.Unknown : new(opened.Known.HighWatermark), new(opened.Known.FlushedEnd));
         hosted.Logs.Register(hostedLog);
         Vanished.Remove(log.Partition);
         directory.NoteFound(log.Partition);

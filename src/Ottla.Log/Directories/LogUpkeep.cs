@@ -51,7 +51,12 @@ internal sealed class LogUpkeep
         var now = _hosted.Context.NowMs;
         if (_flushing.IsDue(now)) FlushDue();
         if (_epochs.IsDue(now)) WriteEpochs();
-        if (_highWatermarks.IsDue(now)) _checkpoints.TryWriteHighWatermarks(_directory);
+        if (_highWatermarks.IsDue(now) || _directory.HasSettledLostEnds)
+        {
+            _directory.HasSettledLostEnds = false;
+            _checkpoints.TryWriteHighWatermarks(_directory);
+        }
+
         if (_recoveryPoints.IsDue(now) | _logStarts.IsDue(now)) _checkpoints.TryWrite(_directory);
         else _checkpoints.TryWriteUrgent(_directory);
         if (_retention.IsDue(now)) ApplyRetention();
@@ -76,7 +81,8 @@ internal sealed class LogUpkeep
         }
     }
 
-    private void FlushRolled()
+    /// <summary>Flushes the segments that were closed, and updates the segment lists.</summary>
+    public void FlushRolled()
     {
         foreach (var log in _directory.Rolled.TakeAll())
         {

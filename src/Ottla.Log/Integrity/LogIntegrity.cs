@@ -20,7 +20,7 @@ internal sealed class LogIntegrity(LogState log)
     /// <inheritdoc cref="SegmentRegister.Start"/>
     public long? IntendedStart => _register?.Start;
 
-    /// <summary>The log was compacted, copied a compacted log, or has lost records for good.</summary>
+    /// <summary>The log was compacted, or has copied a compacted log.</summary>
     public bool HasGaps
     {
         get => _hasGaps;
@@ -39,7 +39,9 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>Whether anything was found since the log was opened.</summary>
     public bool WasDamaged => _wasDamaged;
 
-    public bool IsDamaged => _unknownAborts is not null || (_wasDamaged && Array.Exists(log.Segments, static s => s.Damage.Length > 0));
+    public bool IsDamaged => _unknownAborts is not null || HasDamagedSegments;
+
+    public bool HasDamagedSegments => _wasDamaged && Array.Exists(log.Segments, static segment => segment.Damage.Length > 0);
 
     /// <summary>A call has met a missing or short file, and the scrubber has not looked for it yet.</summary>
     public bool MayLackFiles { get; set; }
@@ -49,9 +51,11 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>The error for a read that meets invalid bytes. Consumers retry only the first.</summary>
     public ErrorCode ReadError => HasOtherReplicas ? ErrorCode.KafkaStorageError : ErrorCode.CorruptMessage;
 
-    /// <summary>Whether the segment lacks records that are still served and that another replica may have.</summary>
-    public bool AwaitsRepair(Segment segment) =>
-        segment.Damage.Length > 0 && HasOtherReplicas && segment.Damage.Any(range => !range.HasNoCopy && range.To > log.Start);
+    /// <summary>Whether reads of the segment must wait until a range is repaired or its loss is settled.</summary>
+    public bool AwaitsRepair(Segment segment) => segment.Damage.Length > 0 && segment.Damage.Any(BlocksReads);
+
+    /// <summary>A sole replica serves corrupt bytes as Kafka does, because no repair can be expected.</summary>
+    public bool BlocksReads(DamagedRange range) => range.To > log.Start && (range.Kind != DamageKind.Corrupt || HasOtherReplicas);
 
     public DamagedRange? DamageAt(long offset) =>
         _wasDamaged ? Array.Find(SegmentAt(offset).Damage, range => range.From <= offset && offset < range.To) : null;
@@ -97,13 +101,16 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>Replaces the known damage of a segment, and reports what is new.</summary>
     public void Mark(Segment segment, IReadOnlyList<DamagedRange> ranges)
     {
-        // Bytes that belong to no offset show that the segment has changed in a way that cannot be located.
+        if (ranges is [.., var last] && ZeroPadding.TryRemove(segment, last))
+            ranges = [.. ranges.SkipLast(1)];
+
+        // Other bytes that belong to no offset show that the segment has changed in a way that cannot be located.
         if (ranges.Any(range => range.To <= range.From))
             ranges = [DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt)];
-        var known = segment.Damage.ToDictionary(range => range with { HasNoCopy = false });
-        segment.Damage = [.. ranges.Select(range => known.GetValueOrDefault(range, range))];
+        var known = segment.Damage;
+        segment.Damage = [.. ranges];
         log.ForgetHints();
-        foreach (var range in segment.Damage.Except(known.Values)) Report(DamageEventKind.Found, range.Describe(segment.Path));
+        foreach (var range in segment.Damage.Except(known)) Report(DamageEventKind.Found, range.Describe(segment.Path));
     }
 
     /// <summary>Refuses `read_committed` from the earliest transaction that was open when this segment began.</summary>

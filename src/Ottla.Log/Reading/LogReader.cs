@@ -121,19 +121,16 @@ internal static class LogReader
         return LogSlice.Failed(ErrorCode.KafkaStorageError);
     }
 
-    /// <summary>Missing records are skipped only if no replica has them. A sole replica also serves whatever is readable.</summary>
-    private static LogSlice? ReadAroundDamage(LogState log, Segment segment, Request request)
+    /// <summary>Serves the batches before and after the damage. A read that begins in it gets a retriable error.</summary>
+    private static LogSlice? ReadAroundDamage(LogState log, Segment segment, in Request request)
     {
-        var isSole = !log.Integrity.HasOtherReplicas;
         foreach (var range in segment.Damage)
         {
-            if (range.To <= request.From || (isSole && range.Kind == DamageKind.Corrupt)) continue;
-            if (ReadSegment(log, segment, new(range.From, range.Position), request) is { } before) return before;
-            if (range.From >= request.UpTo) return Gap(request);
-            if (!isSole && !range.HasNoCopy) return LogSlice.Failed(ErrorCode.KafkaStorageError);
-            if (range.Kind == DamageKind.Corrupt) return LogSlice.Failed(ErrorCode.CorruptMessage);
-            if (range.To >= request.UpTo) return Gap(request);
-            request = request with { From = range.To };
+            if (range.To <= request.From || !log.Integrity.BlocksReads(range))
+                continue;
+            if (ReadSegment(log, segment, new(range.From, range.Position), request) is { } before)
+                return before;
+            return range.From >= request.UpTo ? Gap(request) : LogSlice.Failed(ErrorCode.KafkaStorageError);
         }
 
         return ReadSegment(log, segment, segment.End, request);

@@ -28,7 +28,7 @@ internal static class CrashRecovery
 
         log.Producers.ReportUsage(log);
         log.Epochs.TruncateFromEnd(new(log.End));
-        log.Epochs.TruncateFromStart(new(log.OverallStart));
+        log.Epochs.TruncateFromStart(new(log.RetainedStart));
 
         // of records that were lost: after the next crash they would count for others in their place
         if (log.Epochs.IsFileAhead) log.Epochs.Save(log.Context, log.Folder, durable: true);

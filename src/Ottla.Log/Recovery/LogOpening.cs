@@ -113,7 +113,9 @@ internal static class LogOpening
 
         segments = inventory.Reconcile(segments, verifyFrom: known.IsClean ? long.MaxValue : known.RecoveryPoint);
         var recoveryPoint = Math.Max(known.RecoveryPoint, inventory.FlushedEnd);
-        if (!known.IsClean) segments = WithoutDeleted(log, segments, known.LogStart);
+        var earlierStart = StartEvidence.FindEarlierStart(log, segments, known) ?? long.MaxValue;
+        log.RetainFrom(earlierStart);
+        if (!known.IsClean) segments = WithoutDeleted(log, segments, Math.Min(known.LogStart, earlierStart));
         if (log.Settings.IsTiered) log.StartRemoteAt(known.LogStart);
         log.TakeUp(segments, Math.Max(known.LogStart, segments[0].BaseOffset));
 
@@ -122,6 +124,15 @@ internal static class LogOpening
         var recovery = known.IsClean
             ? CleanEnd.Take(log, known)
             : CrashRecovery.Run(log, known.RecoveryPoint, known.CleanedUpTo, inventory.FlushedEnd, known.FlushedEnd);
+
+        // An unconfirmed start must not empty the log.
+        if (log.Start > log.End && log.IsStartUnconfirmed)
+        {
+            log.LowerStartTo(Math.Max(earlierStart, segments[0].BaseOffset));
+            if (log.Settings.IsTiered)
+                log.StartRemoteAt(earlierStart);
+        }
+
         if (log.Start > log.End)
         {
             LogMessages.StartBehindEnd(log.Context.Logger, log.Folder.Path, log.Start, log.End);

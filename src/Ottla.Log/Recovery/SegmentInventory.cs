@@ -5,16 +5,16 @@ namespace Ottla.Log.Recovery;
 
 /// <summary>Compares the segments that a log finds at startup with those that it should have.</summary>
 /// <remarks>
-/// If the partition has other replicas, a missing segment is replaced by an empty one that is marked as damaged, so the log keeps its start
-/// and has no silent hole. Segments after the last one that exists are a lost end, which replication restores.
+/// A missing segment is replaced by an empty one that is marked as damaged, so the log keeps its start and has no silent hole. Only a sole
+/// replica gives up its first segments at once. Segments after the last one that exists are a lost end, which replication restores.
 /// </remarks>
 internal sealed class SegmentInventory
 {
     private readonly LogState _log;
     private readonly Dictionary<long, ListedSegment> _expected = [];
     private readonly List<Segment> _withoutAborts = [];
-    private readonly SegmentFile? _activeAtClose;
     private readonly long _logStart;
+    private SegmentFile? _activeAtClose;
     private long? _start;
 
     public SegmentInventory(LogState log, DirectoryContents found, in KnownOfLog known)
@@ -52,7 +52,8 @@ internal sealed class SegmentInventory
         {
             FlushedEnd = listed.End.NextOffset;
             if (segments.TryGetValue(listed.BaseOffset, out var segment)) Compare(segment, listed, FlushedEnd > verifyFrom);
-            else if (Replace(listed) is { } placeholder) segments[listed.BaseOffset] = placeholder;
+            else if (listed.BaseOffset < found[0].BaseOffset && !_log.Integrity.HasOtherReplicas) GiveUp(listed);
+            else segments[listed.BaseOffset] = Replace(listed);
         }
 
         // Recovery begins with the segment after the listed ones, so that it never cuts one of those.
@@ -71,7 +72,7 @@ internal sealed class SegmentInventory
         if (integrity.UnknownAborts is not null && !AbortIndexRebuild.TryRun(_log, new Lock())) _log.Context.Damage?.RequestRepair();
         var needsList = integrity.IntendedStart is not null || integrity.WasDamaged || _log.Active.BaseOffset > 0;
         if (!needsList || integrity.Register is not { } register) return;
-        register.MoveStartTo(_log.Segments[0].BaseOffset);
+        register.MoveStartTo(_log.IntendedFirstBase);
         if (_expected.Keys.Any(baseOffset => baseOffset >= _log.Active.BaseOffset)) register.SaveOrDelete();
         if (integrity.WasDamaged) DamageStorage.Store(_log);
         else register.SaveSoon();
@@ -94,6 +95,14 @@ internal sealed class SegmentInventory
         register.MoveStartTo(_start.Value);
         _log.Integrity.HasGaps = file.HasGaps;
         _log.Integrity.UnknownAborts = file.UnknownAborts;
+
+        // The notes of the clean shutdown are about another folder if this one was copied from another replica.
+        if (_activeAtClose is not null && Matches(file, found) && !HasNotedSegments(found))
+        {
+            _expected.Clear();
+            _activeAtClose = null;
+        }
+
         foreach (var listed in file.Segments)
         {
             // The list can be older than the clean shutdown.
@@ -101,6 +110,21 @@ internal sealed class SegmentInventory
                 _expected[listed.BaseOffset] = listed;
         }
     }
+
+    /// <summary>Whether a folder's own list and start file describe exactly the closed segments that it has.</summary>
+    private static bool Matches(SegmentListFile file, DirectoryContents found)
+    {
+        if (!found.HasSegmentList || found.Segments is not [var first, ..] || found.IntendedStart != first.BaseOffset)
+            return false;
+
+        var listed = file.Segments.Where(segment => segment.BaseOffset >= first.BaseOffset);
+        var closed = found.Segments.SkipLast(1).Select(segment => (segment.BaseOffset, segment.LogBytes));
+        return listed.Select(segment => (segment.BaseOffset, (long)segment.End.Bytes)).SequenceEqual(closed);
+    }
+
+    private bool HasNotedSegments(DirectoryContents found) =>
+        _expected.Count == found.Segments.Count - 1
+        && found.Segments.SkipLast(1).All(file => _expected.GetValueOrDefault(file.BaseOffset)?.End.Bytes == file.LogBytes);
 
     /// <summary>Retention does not rewrite the list, but it trims the leader epochs.</summary>
     /// <remarks>If both are lost, it is 0. A start that is too low raises an alert, but one that is too high deletes records.</remarks>
@@ -154,20 +178,17 @@ internal sealed class SegmentInventory
 
     private void Compare(Segment segment, ListedSegment listed, bool verifies)
     {
-        // A repair was interrupted before it stored the list, or the file was restored by hand.
-        if (segment.Bytes > listed.End.Bytes) return;
-        CompareAbortIndex(segment, listed.AbortIndexBytes);
-        var found = segment.End;
-        var isShort = found.Bytes < listed.End.Bytes;
-        segment.Publish(listed.End);
-        var damage = isShort || (verifies && listed.Damage.Length == 0) ? Locate(segment) : listed.Damage;
-        if (isShort && !_log.Integrity.HasOtherReplicas)
+        // A repair was interrupted before it stored the list, or the file was restored by hand or padded.
+        if (segment.Bytes > listed.End.Bytes)
         {
-            segment.Publish(found);
-            GiveUp(damage[^1].Describe(segment.Path));
+            segment.Suspect();
             return;
         }
 
+        CompareAbortIndex(segment, listed.AbortIndexBytes);
+        var isShort = segment.Bytes < listed.End.Bytes;
+        segment.Publish(listed.End);
+        var damage = isShort || (verifies && listed.Damage.Length == 0) ? Locate(segment) : listed.Damage;
         segment.Digest = listed.Digest;
         if (damage.Length > 0) _log.Integrity.Mark(segment, damage);
 
@@ -193,28 +214,27 @@ internal sealed class SegmentInventory
         return [.. scan.Damage];
     }
 
-    private Segment? Replace(ListedSegment listed)
-    {
-        var range = DamagedRange.Covering(listed.BaseOffset, listed.End, DamageKind.Missing);
-        var wasEmpty = listed is { End.Bytes: 0, AbortIndexBytes: 0, Damage: [] };
-        if (!wasEmpty && !_log.Integrity.HasOtherReplicas)
-        {
-            GiveUp(range.Describe(_log.Folder.File(SegmentFiles.Name(listed.BaseOffset, SegmentFiles.Log))));
-            return null;
-        }
+    private static bool WasEmpty(ListedSegment listed) => listed is { End.Bytes: 0, AbortIndexBytes: 0, Damage: [] };
 
+    private static DamagedRange RangeOf(ListedSegment listed) => DamagedRange.Covering(listed.BaseOffset, listed.End, DamageKind.Missing);
+
+    private Segment Replace(ListedSegment listed)
+    {
         var placeholder = CreateEmpty(listed.BaseOffset);
         placeholder.Publish(listed.End);
         placeholder.Digest = listed.Digest;
         placeholder.HasDurableIndexes = true;
-        if (!wasEmpty) _log.Integrity.Mark(placeholder, [range]);
+        if (!WasEmpty(listed)) _log.Integrity.Mark(placeholder, [RangeOf(listed)]);
         if (listed.AbortIndexBytes > 0) _withoutAborts.Add(placeholder);
         return placeholder;
     }
 
-    private void GiveUp(string what)
+    private void GiveUp(ListedSegment listed)
     {
-        _log.Integrity.HasGaps = true;
+        if (WasEmpty(listed))
+            return;
+
+        var what = RangeOf(listed).Describe(_log.Folder.File(SegmentFiles.Name(listed.BaseOffset, SegmentFiles.Log)));
         if (_log.Settings.IsTiered) _log.Integrity.Report(DamageEventKind.Found, $"{what}, and only remote storage may still have them");
         else _log.Integrity.Report(DamageEventKind.Lost, $"{what}, and there is no other replica");
     }

@@ -47,6 +47,21 @@ internal static class TransactionIndexRepair
         segment.AbortIndexBytes = null;
     }
 
+    /// <summary>Replaces the entries that have the same markers as the given ones. The caller must hold the writer lock.</summary>
+    public static void Correct(LogState log, Segment segment, IEnumerable<AbortedTransaction> corrections)
+    {
+        var byMarker = corrections.ToDictionary(entry => entry.LastOffset);
+        var entries = log.Context.Files.ReadAll(segment.PathOf(SegmentFiles.TransactionIndex), Array.MaxLength);
+        for (var position = 0; position + TransactionIndex.EntryBytes <= entries.Length; position += TransactionIndex.EntryBytes)
+        {
+            var entry = entries.AsSpan(position, TransactionIndex.EntryBytes);
+            if (byMarker.TryGetValue(TransactionIndex.Read(entry).LastOffset, out var corrected))
+                TransactionIndex.Write(corrected, entry);
+        }
+
+        Install(log, segment, entries);
+    }
+
     private static bool MayHaveLostIndex(Segment segment) =>
         segment.Bytes > 0 && (segment.Parts & (SegmentParts.OffsetIndex | SegmentParts.TransactionIndex)) == 0;
 

@@ -12,7 +12,7 @@ internal static class LogRetention
     public static RetentionOutcome Apply(LogState log, long highWatermark)
     {
         var settings = log.Settings;
-        var count = RetentionRules.Deletable(log.Segments, settings, log.Start, log.End, highWatermark, log.Context.NowMs);
+        var count = RetentionRules.Deletable(log.Segments, settings, log.RetainedLocalStart, log.End, highWatermark, log.Context.NowMs);
         if (count == 0) return default;
         var closed = log.Segments.Length - 1;
         var deletable = settings.CopiesToRemote ? Math.Min(count, CopiedSegments(log)) : count;
@@ -35,12 +35,19 @@ internal static class LogRetention
     private static RetentionOutcome DeleteOldest(LogState log, int count, long highWatermark)
     {
         if (count == 0) return default;
+        Invariant.That(log.Segments[count].BaseOffset <= highWatermark);
+        return DeleteOldest(log, count, areInRemoteStorage: log.Settings.CopiesToRemote);
+    }
+
+    /// <param name="areInRemoteStorage">If true, only the local start moves.</param>
+    public static RetentionOutcome DeleteOldest(LogState log, int count, bool areInRemoteStorage)
+    {
         var settings = log.Settings;
         var gone = log.Segments[..count];
         var start = log.Segments[count].BaseOffset;
-        Invariant.That(start <= highWatermark);
-        if (start > log.Start && settings.CopiesToRemote) WithReserve(log, () => MoveLocalStartTo(log, count));
+        if (start > log.Start && areInRemoteStorage) WithReserve(log, () => MoveLocalStartTo(log, count));
         else if (start > log.Start) MoveStartTo(log, start);
+        else if (!areInRemoteStorage) ConfirmStart(log, start);
         WithReserve(log, () => log.Integrity.Register?.MoveStartTo(start));
         log.DropOldest(count);
         var bytes = 0L;
@@ -49,7 +56,7 @@ internal static class LogRetention
             bytes += segment.Bytes;
             segment.Delete(settings.FileDeleteDelayMs);
             // If an older segment came back after a crash and a newer one did not, readers would skip the records between them.
-            if (settings.CopiesToRemote) log.Context.Files.FlushDirectory(log.Folder.Path);
+            if (areInRemoteStorage) log.Context.Files.FlushDirectory(log.Folder.Path);
         }
 
         log.Producers.DeleteSnapshots(log, at => at < start);
@@ -62,11 +69,25 @@ internal static class LogRetention
 
     public static void MoveStartTo(LogState log, long offset)
     {
+        ConfirmStart(log, offset);
         var isLocal = offset >= log.Start;
         if (isLocal) log.MoveStartTo(offset);
         log.StartRemoteAt(isLocal ? long.MaxValue : offset);
         log.Epochs.TruncateFromStart(new(offset));
+        log.HasUnflushedStart = true;
         log.Durability.RaiseTo(log, offset);
+    }
+
+    /// <summary>Notes that the offsets below this one were deleted on purpose. It matters only while the start is unconfirmed.</summary>
+    public static void ConfirmStart(LogState log, long offset)
+    {
+        if (!log.IsStartUnconfirmed || offset <= log.RetainedStart)
+            return;
+
+        log.RetainFrom(offset < log.OverallStart ? offset : long.MaxValue);
+        log.Epochs.TruncateFromStart(new(log.RetainedStart));
+        log.HasUnflushedStart = true;
+        log.Integrity.Register!.MoveStartTo(log.IntendedFirstBase);
     }
 
     /// <summary>Leader epochs and open transactions can begin in the segments that go, so both are made durable first.</summary>

@@ -13,6 +13,10 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
     private readonly SortedSet<long> _open = [];
     private bool _isWrong;
 
+    /// <summary>Entries whose last stable offset is too high, with a safe one. Kafka's followers write such entries.</summary>
+    /// <remarks>They would end a lookup early, but they are no sign of damage.</remarks>
+    public List<AbortedTransaction> Corrections { get; } = [];
+
     /// <summary>Valid after the last batch.</summary>
     public bool IsRight => !_isWrong && entries.Length < TransactionIndex.EntryBytes;
 
@@ -44,8 +48,10 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
 
         var exposesAborted = hasRecords && entry.FirstOffset.Value > firstOffset;
         var hidesCommitted = entry.FirstOffset.Value <= _lastCommits.GetValueOrDefault(producer, -1);
-        var endsLookupsEarly = entry.LastStableOffset.Value > (_open.Count > 0 ? _open.Min : header.NextOffset.Value);
-        _isWrong |= exposesAborted || hidesCommitted || endsLookupsEarly || entry.FirstOffset > entry.LastOffset;
+        _isWrong |= exposesAborted || hidesCommitted || entry.FirstOffset > entry.LastOffset;
+        var stable = _open.Count > 0 ? _open.Min : header.NextOffset.Value;
+        if (entry.LastStableOffset.Value > stable)
+            Corrections.Add(entry with { LastStableOffset = new(stable) });
     }
 
     private AbortedTransaction? TakeEntry(in BatchHeader marker)

@@ -12,8 +12,8 @@ namespace Ottla.Log.Scrubbing;
 /// Without compaction, all replicas have the same batches. With it, a donor may lack a tombstone or marker that local records need, or have
 /// a record whose tombstone is gone here.
 /// </remarks>
-/// <param name="damaged">The file with the range, whose intact headers identify the lost batches.</param>
-internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile damaged, long logStart)
+/// <param name="damaged">The file with the range, whose intact headers identify the lost batches. Null if no proof is wanted.</param>
+internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? damaged, long logStart)
 {
     private bool _isUncompacted = true;
     private bool _matchesHeaders = true;
@@ -25,6 +25,9 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile d
     public long NextOffset => Math.Max(_nextOffset, Math.Max(range.From, logStart));
 
     public long Bytes { get; private set; }
+
+    /// <summary>A gap takes the place of some lost batches, so the copy has neither their size nor their digest.</summary>
+    public bool HasGap { get; private set; }
 
     public bool IsComplete => NextOffset >= range.To || (HasKnownSize && Bytes >= range.Bytes);
 
@@ -42,31 +45,57 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile d
         }
     }
 
-    private bool HasKnownSize => range.Bytes > 0 && range.From >= logStart;
+    private bool HasKnownSize => damaged is not null && range.Bytes > 0 && range.From >= logStart && !HasGap;
 
     /// <summary>Takes the batches that continue the range, up to the first that is invalid.</summary>
-    /// <param name="sharesHistory">Both replicas are in sync, so the donor's epochs are right even if the local list of them is not.</param>
-    public void Take(ReadOnlySpan<byte> records, Offset highWatermark, bool sharesHistory, IBufferWriter<byte> output)
+    public void Take(DonorRecords records, IBufferWriter<byte> output)
     {
-        for (var reader = new BatchReader(records, checkCrc: true); !IsComplete && reader.Next();)
+        for (var reader = new BatchReader(records.Bytes.Span, checkCrc: true); !IsComplete && reader.Next();)
         {
             var header = reader.Header;
-            if (header.NextOffset > highWatermark || !Continues(header) || !(sharesHistory || HasLocalEpoch(header))) return;
-            var isWhole = !VerifyingScanner.LacksRecords(header) || ImportBatches.IsGap(header);
-            _isUncompacted &= isWhole && !FollowsGap(header);
-            _nextOffset = header.NextOffset.Value;
-            var local = LocalHeader();
-            var wasRemovedHere = log.Integrity.MayHaveGaps && local?.BaseOffset > header.LastOffset && local?.LastOffset.Value < range.To;
-            if (wasRemovedHere || header.BaseOffset.Value >= range.To)
+            if (!records.BelongsTo(log, header))
+                return;
+
+            var batch = reader.Current;
+            if (GapBatch.Clip(header, NextOffset, range.To) is { } clipped)
             {
-                _isUncompacted = false;
-                continue;
+                batch = clipped;
+                Invariant.That(BatchHeader.TryRead(batch, out header));
             }
 
-            _matchesHeaders &= local?.BaseOffset == header.BaseOffset && local?.Crc == header.Crc;
-            output.Write(reader.Current);
-            Bytes += header.SizeInBytes;
+            if (!Continues(header))
+                return;
+
+            Take(header, batch, output);
         }
+    }
+
+    /// <summary>Notes that the caller has filled the offsets up to this one.</summary>
+    public void Skip(long to, int fillerBytes)
+    {
+        Invariant.That(to > NextOffset && to <= range.To);
+        _nextOffset = to;
+        Bytes += fillerBytes;
+        HasGap = true;
+    }
+
+    private void Take(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
+    {
+        var isGap = ImportBatches.IsGap(header);
+        _isUncompacted &= (isGap || !VerifyingScanner.LacksRecords(header)) && !FollowsGap(header);
+        _nextOffset = header.NextOffset.Value;
+        var local = LocalHeader();
+        var wasRemovedHere = log.Integrity.MayHaveGaps && local?.BaseOffset > header.LastOffset && local?.LastOffset.Value < range.To;
+        if (wasRemovedHere || header.BaseOffset.Value >= range.To)
+        {
+            _isUncompacted = false;
+            return;
+        }
+
+        _matchesHeaders &= local?.BaseOffset == header.BaseOffset && local?.Crc == header.Crc;
+        HasGap |= isGap && !_matchesHeaders;
+        output.Write(batch);
+        Bytes += header.SizeInBytes;
     }
 
     private bool FollowsGap(in BatchHeader header) => header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
@@ -77,13 +106,10 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile d
         return log.Integrity.MayHaveGaps || (!FollowsGap(header) && header.LastOffset.Value < range.To);
     }
 
-    private bool HasLocalEpoch(in BatchHeader header) =>
-        header.PartitionLeaderEpoch == LeaderEpoch.None || header.PartitionLeaderEpoch == log.Epochs.EpochAt(header.LastOffset);
-
     private BatchHeader? LocalHeader()
     {
         if (!HasKnownSize || !_matchesHeaders) return null;
         Span<byte> bytes = stackalloc byte[BatchHeader.Size];
-        return BatchHeader.TryRead(bytes[..damaged.ReadFully(range.Position + Bytes, bytes)], out var header) ? header : null;
+        return BatchHeader.TryRead(bytes[..damaged!.ReadFully(range.Position + Bytes, bytes)], out var header) ? header : null;
     }
 }

@@ -9,16 +9,24 @@ internal sealed record ScrubRequest(bool Starts, IReadOnlySet<string> Topics)
     public const string Service = "ottla.scrub.v0";
 
     private const string Start = "start";
+    private const string StartAndAcceptLoss = "accept-loss";
+
+    /// <summary>The pass gives up the records that no available replica has intact.</summary>
+    public bool AcceptsLoss { get; init; }
 
     public static ScrubRequest Parse(ReadOnlySpan<byte> message)
     {
         var lines = Encoding.UTF8.GetString(message).Split('\n');
-        return new(lines[0] == Start, lines[1..].ToHashSet());
+        return new(lines[0] is Start or StartAndAcceptLoss, lines[1..].ToHashSet()) { AcceptsLoss = lines[0] == StartAndAcceptLoss };
     }
 
     public bool Includes(string topic) => Topics.Count == 0 || Topics.Contains(topic);
 
-    public byte[] Format() => Encoding.UTF8.GetBytes(string.Join('\n', Topics.Prepend(Starts ? Start : "status")));
+    public byte[] Format()
+    {
+        var start = AcceptsLoss ? StartAndAcceptLoss : Start;
+        return Encoding.UTF8.GetBytes(string.Join('\n', Topics.Prepend(Starts ? start : "status")));
+    }
 }
 
 /// <summary>A broker's response.</summary>

@@ -143,7 +143,7 @@ internal sealed class SegmentCheck : IDisposable
         if (isShifted || (ranges.Count == 0 && _segment.Digest.IsKnown && _segment.Digest != _digest))
             return [DamagedRange.Covering(_segment.BaseOffset, _end, DamageKind.Corrupt)];
         if (_segment.Damage is [.., { Bytes: 0 } unmeasured] && unmeasured.From == _scan.NextOffset)
-            return [.. ranges, unmeasured with { HasNoCopy = false }];
+            return [.. ranges, unmeasured];
         if (ranges.Count == 0 && _scan.HasSeenGaps) integrity.HasGaps = true;
         if (Math.Max(_scan.NextOffset, _log.Start) >= _end.NextOffset || integrity.MayHaveGaps || _scan.HasSeenGaps) return ranges;
         var gap = new DamagedRange(_scan.NextOffset, _end.NextOffset, _end.Bytes, _end.Bytes, DamageKind.Gap);
@@ -167,6 +167,8 @@ internal sealed class SegmentCheck : IDisposable
         }
 
         if (_scan.AreEpochsWrong) EpochRepair.Again(_log);
+        if (_areAbortsKnown && _aborts is { IsRight: true, Corrections: [_, ..] corrections })
+            TransactionIndexRepair.Correct(_log, _segment, corrections);
         if (_aborts?.IsRight == true || !_areAbortsKnown) return;
         _log.Integrity.MarkUnknownAborts(_segment, _end.NextOffset);
         _log.Integrity.Report(DamageEventKind.Found, $"{_segment.PathOf(SegmentFiles.TransactionIndex)} is missing or wrong");

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Ottla.Log.Compaction;
 using Ottla.Log.Directories;
-using Ottla.Log.Epochs;
+using Ottla.Log.Producers;
 using Ottla.Log.Recovery;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Primitives;
@@ -16,20 +16,17 @@ internal enum RepairOutcome
     /// <summary>The segment was truncated, moved or deleted meanwhile, or has further damage.</summary>
     Changed,
 
-    /// <summary>The copied batches may differ from the lost ones.</summary>
+    /// <summary>The copied batches may differ from the lost ones, or do not fit into the segment.</summary>
     Unproven,
-
-    TooLarge,
 }
 
 /// <summary>Builds a new segment from a damaged one's good batches and copies of the others, and swaps it in as compaction does.</summary>
 /// <remarks>
 /// One thread at a time, beside the log's writer and its readers. The copies go to a temporary file first, so a repair that cannot complete
-/// writes little. A crash leaves either the old segment with its marks or the new one.
+/// writes little, and can continue later. A crash leaves either the old segment with its marks or the new one.
 /// </remarks>
 internal sealed class SegmentRepair : IDisposable
 {
-    private const string SpoolName = "ottla-repair.tmp";
     private const int CopyBytes = 1 << 20;
 
     private readonly HostedLog _hosted;
@@ -37,13 +34,20 @@ internal sealed class SegmentRepair : IDisposable
     private readonly Segment _damaged;
     private readonly DamagedRange[] _ranges;
     private readonly RangeCopy[] _copies;
+    private readonly List<SettledLoss> _losses = [];
     private readonly TolerantFile _file;
+    private readonly bool _needsProof;
     private readonly int _generation;
     private readonly long _logStart;
     private IStorageFile? _spool;
 
+    // The producers after this many bytes of the new segment. They are read only when offsets are given up.
+    private ProducerState? _producers;
+    private long _replayedBytes;
+
     /// <summary>The caller must have reserved the log at the cleaner.</summary>
-    public SegmentRepair(HostedLog hosted, LogState log, Segment damaged)
+    /// <param name="needsProof">False if no replica is healthy, so that any surviving batch is better than none.</param>
+    public SegmentRepair(HostedLog hosted, LogState log, Segment damaged, bool needsProof = true)
     {
         (_hosted, _log, _damaged) = (hosted, log, damaged);
         lock (hosted.Writer)
@@ -54,81 +58,77 @@ internal sealed class SegmentRepair : IDisposable
             _ranges = damaged.Damage;
         }
 
+        _needsProof = needsProof;
         _file = new(log, damaged, fromDisk: false);
-        _copies = Array.ConvertAll(_ranges, range => new RangeCopy(log, range, _file, _logStart));
+        _copies = Array.ConvertAll(_ranges, range => new RangeCopy(log, range, needsProof ? _file : null, _logStart));
     }
 
     /// <summary>The range to fetch next; null if all are there.</summary>
     public RangeCopy? Pending => Array.Find(_copies, copy => !copy.IsComplete);
 
-    private bool HasChanged => _log.Folder.IsClosed || _damaged.IsDeleted || _log.Durability.Generation != _generation
-        || _ranges.Length == 0 || !_damaged.Damage.SequenceEqual(_ranges);
+    public long CopiedBytes => _copies.Sum(copy => copy.Bytes);
+
+    /// <summary>If true, this repair is of no use any more.</summary>
+    public bool HasChanged => _log.Folder.IsClosed || _damaged.IsDeleted || _log.Durability.Generation != _generation
+        || _ranges.Length == 0 || !_damaged.Damage.SequenceEqual(_ranges) || _log.Start > Pending?.NextOffset;
+
+    private long IntactBytes => _damaged.Bytes - _ranges.Sum(range => (long)range.Bytes);
+
+    private string SpoolPath => _log.Folder.File($"ottla-repair-{_damaged.BaseOffset}.tmp");
 
     /// <summary>Takes a donor's response for the pending range, and returns whether it was of any use.</summary>
-    public bool Take(ReadOnlySpan<byte> records, Offset donorHighWatermark, bool sharesHistory)
+    public bool Take(DonorRecords records)
     {
         var copy = Pending!;
         var before = copy.NextOffset;
-        var output = new ArrayBufferWriter<byte>(Math.Max(1, records.Length));
-        copy.Take(records, donorHighWatermark, sharesHistory, output);
-        if (output.WrittenCount > 0)
-        {
-            _spool ??= _log.Context.Files.Open(_log.Folder.File(SpoolName), OpenFor.WritingOrCreating);
-            _spool.Write(_copies.Sum(each => each.Bytes) - output.WrittenCount, output.WrittenSpan);
-        }
-
+        var position = CopiedBytes;
+        var output = new ArrayBufferWriter<byte>(Math.Max(1, records.Bytes.Length));
+        copy.Take(records, output);
+        Spool(position, output.WrittenSpan);
         return copy.NextOffset > before;
     }
 
-    /// <summary>Whether the disk has room for the copies and the new segment. A repair must not be what fills it.</summary>
-    public bool HasSpace() => _hosted.Directory.Space().UsableBytes > _damaged.Bytes + _ranges.Sum(range => (long)range.Bytes);
+    /// <summary>Whether the disk has room for so many further bytes, and for the new segment that has them too.</summary>
+    public bool HasSpace(int furtherBytes) =>
+        StagedSegment.HasSpace(_hosted, neededBytes: IntactBytes + CopiedBytes + (2L * furtherBytes), heldBytes: CopiedBytes);
 
-    /// <summary>Notes that no replica has the pending range, so that readers no longer wait for it.</summary>
-    public void GiveUpPending()
+    /// <summary>Fills the pending range up to an offset with a gap, because no replica has those records.</summary>
+    public void GiveUp(long to)
     {
-        var lost = Pending!.Range;
-        using var locked = _hosted.Writer.EnterScope();
-        if (HasChanged || lost.HasNoCopy) return;
-        if (lost.Kind == DamageKind.Gap)
-        {
-            // All replicas have the same gap, so the topic was probably compacted earlier.
-            _damaged.Damage = [.. _ranges.Where(range => range != lost)];
-            _log.Integrity.AllowGaps();
-        }
-        else
-        {
-            _damaged.Damage = Array.ConvertAll(_ranges, range => range == lost ? range with { HasNoCopy = true } : range);
-        }
-
-        _log.Integrity.Report(DamageEventKind.Lost, $"no replica has offsets {lost.From} to {lost.To - 1}");
+        var copy = Pending!;
+        var output = new ArrayBufferWriter<byte>();
+        _losses.Add(new GapFiller(_log, copy.NextOffset, to).Write(ProducersAtPending(), output));
+        Spool(CopiedBytes, output.WrittenSpan);
+        copy.Skip(to, output.WrittenCount);
     }
 
     /// <param name="donors">For the message, such as "broker 2".</param>
-    public RepairOutcome Finish(string donors)
+    public RepairOutcome Finish(string donors, LogCleaner cleaner)
     {
         Invariant.That(Pending is null);
-        if (HasChanged) return RepairOutcome.Changed;
-        var hasDigest = _damaged.Digest.IsKnown && _copies.All(copy => copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart);
-        if (!hasDigest && !_copies.All(copy => copy.IsProven)) return RepairOutcome.Unproven;
-        if (_damaged.Bytes + _copies.Sum(copy => copy.Bytes - copy.Range.Bytes) > int.MaxValue) return RepairOutcome.TooLarge;
-        var baseOffset = _damaged.BaseOffset;
-        if (_copies.Any(copy => copy.Bytes > 0 && copy.NextOffset - 1 - baseOffset > int.MaxValue)) return RepairOutcome.TooLarge;
-        var repaired = new Segment(_log.Context, _log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None, SegmentFiles.Cleaned);
-        try
-        {
-            Assemble(repaired);
-            if (!TryIndex(repaired))
-            {
-                _damaged.Suspect();
-                return RepairOutcome.Unproven;
-            }
+        if (HasChanged)
+            return RepairOutcome.Changed;
 
-            return hasDigest && repaired.Digest != _damaged.Digest ? RepairOutcome.Unproven : Swap(repaired, donors);
-        }
-        finally
+        // After a loss, no replica has the whole segment to compare with.
+        var needsProof = _needsProof && _losses.Count == 0;
+        var hasDigest = needsProof && _damaged.Digest.IsKnown && _copies.All(HasSizeOfOriginal);
+        var isProven = hasDigest || _copies.All(copy => copy.IsProven && !(copy.HasGap && _log.Integrity.MayHaveGaps));
+        if ((needsProof && !isProven) || !FitsIntoSegment())
+            return RepairOutcome.Unproven;
+
+        using var staged = new StagedSegment(_hosted, _log, _damaged.BaseOffset);
+        Assemble(staged);
+        if (!staged.TryComplete(_damaged.End.NextOffset, LastWriteMs()))
         {
-            if (repaired.Stage == SegmentFiles.Cleaned && _hosted.Directory.IsOnline) repaired.Discard();
+            _damaged.Suspect();
+            return RepairOutcome.Unproven;
         }
+
+        if (hasDigest && staged.Segment.Digest != _damaged.Digest)
+            return RepairOutcome.Unproven;
+        if (!isProven)
+            cleaner.StartOver(_hosted);
+        return Swap(staged, donors, isExact: isProven && !_copies.Any(copy => copy.HasGap));
     }
 
     public void Dispose()
@@ -136,94 +136,132 @@ internal sealed class SegmentRepair : IDisposable
         _file.Dispose();
         if (_spool is null) return;
         _spool.Dispose();
-        _log.Context.Files.DeleteFile(_log.Folder.File(SpoolName));
+        _spool = null;
+        if (!_log.Folder.IsClosed) _log.Context.Files.DeleteFile(SpoolPath);
     }
 
-    private void Assemble(Segment repaired)
+    private bool HasSizeOfOriginal(RangeCopy copy) => copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasGap;
+
+    private bool FitsIntoSegment() => IntactBytes + CopiedBytes <= int.MaxValue
+        && !_copies.Any(copy => copy.Bytes > 0 && Math.Min(copy.NextOffset, copy.Range.To) - 1 - _damaged.BaseOffset > int.MaxValue);
+
+    /// <summary>A gap has no timestamp. It must not keep retention from deleting the segments after it.</summary>
+    private long LastWriteMs()
     {
-        repaired.Discard();
-        repaired.Create();
-        var buffer = new byte[Math.Min(CopyBytes, _damaged.Bytes + _copies.Sum(copy => copy.Bytes))];
+        var next = Array.Find(_log.Segments, later => later.BaseOffset > _damaged.BaseOffset && later is { Damage: [], Bytes: > 0 });
+        var nextTimestamp = _copies.Any(copy => copy.HasGap) ? next?.FirstTimestamp() ?? -1 : -1;
+        return nextTimestamp >= 0 ? Math.Min(nextTimestamp, _damaged.LastWriteMs) : _damaged.LastWriteMs;
+    }
+
+    private void Spool(long position, ReadOnlySpan<byte> batches)
+    {
+        if (batches.IsEmpty)
+            return;
+
+        _spool ??= _log.Context.Files.Open(SpoolPath, OpenFor.WritingOrCreating);
+        _spool.Write(position, batches);
+    }
+
+    /// <summary>The parts of the new segment in order, as far as they are there.</summary>
+    private IEnumerable<Piece> Pieces()
+    {
         var position = 0;
         var spooled = 0L;
         foreach (var copy in _copies)
         {
-            Append(_file, position, copy.Range.Position);
-            Append(_spool, spooled, spooled + copy.Bytes);
+            yield return new(_file, position, copy.Range.Position);
+            if (copy.Bytes > 0)
+                yield return new(_spool!, spooled, spooled + copy.Bytes);
+            if (!copy.IsComplete)
+                yield break;
+
             spooled += copy.Bytes;
             position = copy.Range.EndPosition;
         }
 
-        Append(_file, position, _damaged.Bytes);
-        repaired.Publish(repaired.End with { NextOffset = _damaged.End.NextOffset });
-
-        void Append(IStorageFile? source, long from, long to)
-        {
-            for (; from < to; from += buffer.Length)
-            {
-                var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, to - from));
-                piece.Span[source!.ReadFully(from, piece.Span)..].Clear();
-                repaired.Write([piece], piece.Length);
-                repaired.Publish(repaired.End with { Bytes = repaired.Bytes + piece.Length });
-            }
-        }
+        yield return new(_file, position, _damaged.Bytes);
     }
 
-    /// <summary>Verifies the new file as a whole, and makes it and its indexes durable.</summary>
-    private bool TryIndex(Segment repaired)
+    private ProducerState ProducersAtPending()
     {
-        using (var lease = repaired.Acquire())
-        using (var scan = new VerifyingScanner(lease.File, repaired.BaseOffset, repaired.End, CopyBytes))
+        var segments = _log.Segments;
+        _producers ??= TransactionIndexRepair.ProducersBefore(_log, segments, LogState.FloorIndex(segments, _damaged.BaseOffset));
+        var skipped = _replayedBytes;
+        foreach (var piece in Pieces())
         {
-            while (scan.TryNext())
+            var from = Math.Min(piece.From + skipped, piece.To);
+            skipped -= from - piece.From;
+            using var scan = new BatchScanner(piece.File, (int)from, (int)piece.To);
+            while (scan.Next())
             {
-                ref readonly var header = ref scan.Batch.Header;
-                var interval = _log.Settings.IndexIntervalBytes;
-                repaired.Index(header.LastOffset.Value, header.MaxTimestamp, scan.Batch.Position, header.SizeInBytes, interval);
-                repaired.Digest = repaired.Digest.With(header);
+                if (scan.Header.IsTransactional)
+                    ProducerHistory.Replay(scan, _producers, nowMs: 0);
             }
 
-            if (!scan.IsAtEnd) return false;
+            _replayedBytes += piece.To - from;
+        }
+
+        return _producers;
+    }
+
+    private void Assemble(StagedSegment staged)
+    {
+        var buffer = new byte[Math.Min(CopyBytes, IntactBytes + CopiedBytes)];
+        foreach (var piece in Pieces())
+        {
+            for (var position = piece.From; position < piece.To; position += buffer.Length)
+            {
+                var bytes = buffer.AsMemory(0, (int)Math.Min(buffer.Length, piece.To - position));
+                bytes.Span[piece.File.ReadFully(position, bytes.Span)..].Clear();
+                staged.Append(bytes);
+            }
         }
 
         if (_damaged.Parts.HasFlag(SegmentParts.TransactionIndex))
         {
             var entries = _log.Context.Files.ReadAll(_damaged.PathOf(SegmentFiles.TransactionIndex), Array.MaxLength);
-            TransactionIndexRepair.Install(_log, repaired, entries);
+            TransactionIndexRepair.Install(_log, staged.Segment, entries);
         }
-
-        repaired.Seal();
-        repaired.InheritLastWrite(_damaged);
-        repaired.Flush(isSealed: true);
-        return true;
     }
 
-    private RepairOutcome Swap(Segment repaired, string donors)
+    /// <param name="isExact">The new segment has the same batches as the old one had, so its transaction index is still right.</param>
+    private RepairOutcome Swap(StagedSegment staged, string donors, bool isExact)
     {
         using var locked = _hosted.Writer.EnterScope();
-        try
+
+        // A deleted topic's log is closed, so a new topic of the same name cannot get these records.
+        if (HasChanged)
+            return RepairOutcome.Changed;
+
+        if (!isExact && (staged.HasTransactions || _damaged.Parts.HasFlag(SegmentParts.TransactionIndex)))
         {
-            // A deleted topic's log is closed, so a new topic of the same name cannot get these records.
-            if (HasChanged || !SegmentReplacement.TryReplace(_log, [_damaged], repaired)) return RepairOutcome.Changed;
-        }
-        catch (IOException fault)
-        {
-            // Only a start can complete the renaming.
-            _hosted.Directory.Fail(fault);
-            throw;
+            _log.Integrity.MarkUnknownAborts(_damaged, _damaged.End.NextOffset);
+            _log.Integrity.Register!.Save();
         }
 
-        // Records that were given up, and then found after all, may have markers that the index lacks.
-        if (_ranges.Any(range => range.HasNoCopy)) _log.Integrity.MarkUnknownAborts(repaired, repaired.End.NextOffset);
+        if (!StagedSegment.TrySwap(_hosted, _log, [_damaged], [staged]))
+            return RepairOutcome.Changed;
+
+        foreach (var loss in _losses)
+            _log.Integrity.Report(DamageEventKind.Lost, loss.Description);
         foreach (var copy in _copies)
-        {
-            var how = copy.Bytes > 0 ? $"were copied from {donors}" : "are below the log start offset, and were dropped";
-            _log.Integrity.Report(DamageEventKind.Repaired, $"offsets {copy.Range.From} to {copy.Range.To - 1} {how}");
-        }
-
-        repaired.Suspect();
-        DamageStorage.Store(_log);
-        EpochRepair.Again(_log);
+            ReportCopy(copy, donors);
+        staged.Segment.Suspect();
         return RepairOutcome.Repaired;
     }
+
+    private void ReportCopy(RangeCopy copy, string donors)
+    {
+        var (from, to) = (copy.Range.From, copy.Range.To);
+        var lost = _losses.Where(loss => loss.From >= from && loss.To <= to).Sum(loss => loss.To - loss.From);
+        if (lost > 0 && lost == to - Math.Max(from, _logStart))
+            return;
+
+        var text = to <= from ? $"{copy.Range.Bytes} bytes after the last batch of {_damaged.PathOf(SegmentFiles.Log)} were removed"
+            : to <= _logStart ? $"offsets {from} to {to - 1} are below the log start offset, and were dropped"
+            : $"{(lost > 0 ? "the rest of " : "")}offsets {Math.Max(from, _logStart)} to {to - 1} were copied from {donors}";
+        _log.Integrity.Report(DamageEventKind.Repaired, text);
+    }
+
+    private readonly record struct Piece(IStorageFile File, long From, long To);
 }

@@ -27,10 +27,14 @@ internal sealed class TolerantFile : ReadOnlyFile
         {
             // A file that cannot be opened is not missing, so its records must not be skipped.
             Length = segment.Bytes;
+            HasFailed = true;
         }
     }
 
     public override long Length { get; }
+
+    /// <summary>Some bytes could not be read, so they may be intact.</summary>
+    public bool HasFailed { get; private set; }
 
     public override int Read(long position, Span<byte> buffer)
     {
@@ -55,6 +59,7 @@ internal sealed class TolerantFile : ReadOnlyFile
         }
         catch (IOException fault) when (!DiskFault.IsShortage(fault))
         {
+            HasFailed = true;
             return null;
         }
     }

@@ -18,9 +18,6 @@ internal sealed record DamagedRange(long From, long To, int Position, int EndPos
     /// <summary>Zero if the size of the lost batches is unknown.</summary>
     public int Bytes => EndPosition - Position;
 
-    /// <summary>All other replicas have reported that they lack the range too. A restart forgets that.</summary>
-    public bool HasNoCopy { get; init; }
-
     public static DamagedRange Covering(long baseOffset, SegmentEnd end, DamageKind kind) =>
         new(baseOffset, end.NextOffset, 0, end.Bytes, kind);
 

@@ -266,9 +266,12 @@ internal sealed class Segment
     public void NoteAppendWithoutTimestamp() => Volatile.Write(ref _lastWriteMs, _context.NowMs);
 
     /// <summary>Writer: a compacted segment keeps the last write time of the segment that its newest records came from.</summary>
-    public void InheritLastWrite(Segment original)
+    public void InheritLastWrite(Segment original) => SetLastWrite(original.LastWriteMs);
+
+    /// <summary>Writer: sets <see cref="LastWriteMs"/> and the modification time of the file.</summary>
+    public void SetLastWrite(long timestampMs)
     {
-        Volatile.Write(ref _lastWriteMs, original.LastWriteMs);
+        Volatile.Write(ref _lastWriteMs, timestampMs);
         lock (_folder) _context.Files.SetLastWriteTime(Path, DateTimeOffset.FromUnixTimeMilliseconds(_lastWriteMs));
     }
 

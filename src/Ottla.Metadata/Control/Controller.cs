@@ -160,5 +160,6 @@ public sealed class Controller
         _state.AppendedMs = NowMs;
         Acls.Replay(delta);
         Limits.Replay(delta);
+        Periodic.Replay(delta);
     }
 }

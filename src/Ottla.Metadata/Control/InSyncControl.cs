@@ -59,6 +59,13 @@ public sealed class InSyncControl
         var partition = topic.Partition(request.PartitionIndex);
         answer.ErrorCode = partition is null ? ErrorCode.UnknownTopicOrPartition : WhyNot(broker, partition, request, members);
         if (answer.ErrorCode != ErrorCode.None) return answer;
+        if (LeaderWithdrawal.Read(request.UnknownTags) is { } withdrawal)
+        {
+            var election = ElectionAfter(withdrawal, topic, request.PartitionIndex, partition!);
+            election?.AddTo(records, out _);
+            return Refused(request, election is null ? ErrorCode.IneligibleReplica : ErrorCode.NewLeaderElected);
+        }
+
         var after = new PartitionChange(_state, topic, request.PartitionIndex, partition!)
         {
             Election = _state.ElectionOf(topic), Isr = [.. members.Select(member => member.Id)],
@@ -77,6 +84,31 @@ public sealed class InSyncControl
         answer.LeaderRecoveryState = after.LeaderRecoveryState;
         answer.PartitionEpoch = after.PartitionEpoch;
         return answer;
+    }
+
+    /// <summary>Returns null if the leader must stay, because the reason for its withdrawal no longer holds.</summary>
+    /// <remarks>
+    /// A partition that waits needs no state of its own. Whenever one of its replicas returns, the last leader is elected again, compares
+    /// the logs, and withdraws once more if it must.
+    /// </remarks>
+    private PartitionChange? ElectionAfter(LeaderWithdrawal withdrawal, TopicImage topic, int number, PartitionRegistration partition)
+    {
+        bool CanTakeOver(int id) => id != partition.Leader && _state.Image.Cluster.CanServe(partition, id);
+        if (withdrawal.Reason == WithdrawalReason.Damaged)
+        {
+            var successors = withdrawal.Brokers.Intersect(partition.Isr).Where(CanTakeOver).ToList();
+            return successors.Count == 0 ? null : new(_state, topic, number, partition) { MayLead = successors.Contains };
+        }
+
+        if (withdrawal.Brokers.Any(CanTakeOver) || _state.ElectionOf(topic) == ElectionKind.Unclean)
+            return null;
+
+        return new(_state, topic, number, partition)
+        {
+            MayLead = CanTakeOver,
+            Isr = [.. partition.Isr.Where(id => id != partition.Leader)],
+            Unclean = partition.Leader,
+        };
     }
 
     private static AlterPartitionResponse.PartitionData Refused(AlterPartitionRequest.PartitionData partition, ErrorCode error) =>

@@ -72,6 +72,9 @@ internal sealed class PartitionChange
     /// <summary>A broker that stopped uncleanly: it may lack what was committed, so it is not eligible.</summary>
     public int? Unclean { get; init; }
 
+    /// <summary>An operator has asked for an unclean election (<see cref="PartitionRegistration.IsLossAccepted"/>).</summary>
+    public bool AcceptsLoss { get; init; }
+
     /// <summary>The record of the change; null where nothing changes.</summary>
     public PartitionChangeRecord? Build()
     {
@@ -132,7 +135,7 @@ internal sealed class PartitionChange
         if (leader == _partition.Leader) return;
         record.Leader = leader;
         if (_eligible.Contains(leader)) (Isr, _eligible) = ([leader], [.. _eligible.Where(id => id != leader)]);
-        if (!isUnclean) return;
+        if (!isUnclean && !(AcceptsLoss && leader != PartitionRegistration.NoLeader)) return;
         record.Isr = [leader];
         if (_partition.LeaderRecoveryState == 0) RecoveryState = 1;
     }
@@ -174,9 +177,19 @@ internal sealed class PartitionChange
 
     private void RememberLeader(PartitionChangeRecord record)
     {
-        if (_keepsElr && record.Leader == PartitionRegistration.NoLeader && _partition.LastKnownElr.Length == 0 && _partition.HasLeader)
-            record.LastKnownElr = [_partition.Leader];
-        else if ((record.Leader >= 0 || !_keepsElr) && _partition.LastKnownElr.Length > 0) record.LastKnownElr = [];
+        var leader = record.Leader == PartitionRegistration.NoLeaderChange ? _partition.Leader : record.Leader;
+        var lastKnown = _keepsElr ? LastKnownElrWith(leader) : [];
+        if (!lastKnown.AsSpan().SequenceEqual(_partition.LastKnownElr))
+            record.LastKnownElr = [.. lastKnown];
+    }
+
+    private int[] LastKnownElrWith(int leader)
+    {
+        if (leader == PartitionRegistration.NoLeader)
+            return _partition is { HasLeader: true, LastKnownElr: [] } ? [_partition.Leader] : _partition.LastKnownElr;
+
+        var isAccepted = AcceptsLoss || (_partition.IsLossAccepted && leader == _partition.Leader);
+        return isAccepted && RecoveryState != 0 && Replicas.Length > 1 ? [leader] : [];
     }
 
     private void Assign(PartitionChangeRecord record)

@@ -54,6 +54,16 @@ public sealed class PeriodicControl
         if (_state.NowMs >= NextNoOpMs) yield return MetadataDecision.Of([new(new NoOpRecord())], Done.Instance);
     }
 
+    /// <summary>Enabling unclean elections ends a partition's wait at once, and not only after the interval.</summary>
+    internal void Replay(MetadataDelta delta)
+    {
+        foreach (var resource in delta.ChangedConfigs)
+        {
+            if (_state.Image.Configs.Value(resource, "unclean.leader.election.enable") is not null)
+                _nextUncleanMs = Math.Min(_nextUncleanMs, _state.NowMs);
+        }
+    }
+
     /// <summary>Gives leaders to partitions that have none, where their topic takes one that may lack records.</summary>
     private MetadataDecision<Done> ElectUnclean() => Elect(
         ElectionKind.Unclean, (topic, partition) => !partition.HasLeader && _state.ElectionOf(topic) == ElectionKind.Unclean,

@@ -9,7 +9,7 @@ internal static class ClusterChanges
 {
     public static ClusterImage After(ClusterImage cluster, object record) => record switch
     {
-        RegisterBrokerRecord r => cluster with { Brokers = cluster.Brokers.SetItem(r.BrokerId, BrokerRegistration.From(r)) },
+        RegisterBrokerRecord r => cluster with { Brokers = cluster.Brokers.SetItem(r.BrokerId, Registered(cluster, r)) },
         UnregisterBrokerRecord r => cluster with { Brokers = cluster.Brokers.Remove(Known(cluster, r.BrokerId, r.BrokerEpoch, "unregistered").Id.Value) },
         FenceBrokerRecord r => Replace(cluster, Known(cluster, r.Id, r.Epoch, "fenced") with { Fenced = true }),
         UnfenceBrokerRecord r => Replace(cluster, Known(cluster, r.Id, r.Epoch, "unfenced") with { Fenced = false }),
@@ -18,6 +18,13 @@ internal static class ClusterChanges
         UnregisterControllerRecord r => cluster with { Controllers = cluster.Controllers.Remove(r.ControllerId) },
         _ => throw new InvariantException($"{record.GetType().Name} says nothing about a node"),
     };
+
+    private static BrokerRegistration Registered(ClusterImage cluster, RegisterBrokerRecord record)
+    {
+        var former = cluster.Broker(new(record.BrokerId));
+        var lastRun = former?.EpochOfRunBefore(record.IncarnationId) ?? BrokerEpoch.None;
+        return BrokerRegistration.From(record) with { PreviousEpoch = lastRun };
+    }
 
     private static BrokerRegistration Changed(BrokerRegistration broker, BrokerRegistrationChangeRecord change) => broker with
     {

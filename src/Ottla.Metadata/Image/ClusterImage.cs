@@ -38,6 +38,9 @@ public sealed record BrokerRegistration
     /// <summary>Directories that take no new replicas (KIP-1066); null before anything was said about it.</summary>
     public IReadOnlyList<Uuid>? CordonedDirectories { get; init; }
 
+    /// <summary>The epoch of the broker's previous run. It is in no record, so it is unknown for a registration from a snapshot.</summary>
+    internal BrokerEpoch PreviousEpoch { get; init; } = BrokerEpoch.None;
+
     public bool IsActive => !Fenced && !InControlledShutdown;
 
     /// <summary>All of its log directories are cordoned, so it accepts no new replicas.</summary>
@@ -67,6 +70,9 @@ public sealed record BrokerRegistration
             return open;
         }
     }
+
+    /// <summary>The epoch of the last run before the given one, which need not be registered yet.</summary>
+    internal BrokerEpoch EpochOfRunBefore(Uuid incarnation) => IncarnationId == incarnation ? PreviousEpoch : Epoch;
 
     internal static BrokerRegistration From(RegisterBrokerRecord record) => new()
     {

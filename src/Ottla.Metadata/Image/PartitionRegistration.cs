@@ -41,6 +41,13 @@ public sealed class PartitionRegistration
 
     public bool HasLeader => Leader >= 0;
 
+    /// <summary>An operator has elected the leader uncleanly, so it may lead without records that only offline replicas have.</summary>
+    /// <remarks>
+    /// The election of the last known leader also counts as unclean, but accepts no loss. Kafka's records have no field for the difference,
+    /// so an operator's election names the leader in <see cref="LastKnownElr"/> until it has recovered.
+    /// </remarks>
+    internal bool IsLossAccepted => HasLeader && LeaderRecoveryState != 0 && LastKnownElr is [var named] && named == Leader;
+
     public bool IsReassigning => AddingReplicas.Length > 0 || RemovingReplicas.Length > 0;
 
     public int PreferredReplica => Replicas.Length > 0 ? Replicas[0] : NoLeader;

@@ -47,5 +47,5 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
 
     /// <summary>The segments that wait for deletion. Any thread.</summary>
     public List<RemoteSegment> Obsolete(PartitionLog log, LeaderEpoch epoch) =>
-        RemoteRetention.Obsolete(Segments, Lineage.Of(log), log.LogStartOffset.Value, epoch, log.Settings, context.Host.NowMs);
+        RemoteRetention.Obsolete(Segments, Lineage.Of(log), log.State.RetainedStart, epoch, log.Settings, context.Host.NowMs);
 }

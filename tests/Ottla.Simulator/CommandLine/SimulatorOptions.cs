@@ -3,6 +3,7 @@ using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs;
 using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.Runs.Faults;
+using Ottla.Simulator.Runs.Recovery;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.CommandLine;
@@ -28,6 +29,7 @@ internal sealed record SimulatorOptions
           --second-fault    on five nodes, one broker pauses briefly and another fails; --health must not make the result worse
           --compaction      lets tombstones and markers expire, and compares each replica with a model; even seeds have long outages
           --damage          scrubs all logs every few seconds; even seeds damage files, and check that the replicas heal
+          --recovery        on five nodes, an operator cuts the power, deletes and restores files and retires a broker; all must recover
           --mirror          runs two clusters with a mirror and a promotion, with workloads and faults of its own
           --registry        registers schemas on all nodes, and checks that every node knows what was acknowledged
           --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
@@ -70,7 +72,7 @@ internal sealed record SimulatorOptions
         for (var at = 0; at < args.Count; at++)
         {
             var isFlag = args[at] is "--until-found" or "--shrink" or "--share-group" or "--tiered" or "--balancer"
-                or "--mirror" or "--registry" or "--health" or "--second-fault" or "--compaction" or "--damage" or "--loud";
+                or "--mirror" or "--registry" or "--health" or "--second-fault" or "--compaction" or "--damage" or "--recovery" or "--loud";
             if (!isFlag && at + 1 == args.Count) return null;
             var next = isFlag ? options.With(args[at]) : options.With(args[at], args[++at]);
             if (next is null) return null;
@@ -99,6 +101,7 @@ internal sealed record SimulatorOptions
         .. run.HasSecondFault ? ["--second-fault"] : Array.Empty<string>(),
         .. run.ExpiresTombstones ? ["--compaction"] : Array.Empty<string>(),
         .. run.Scrubs ? ["--damage"] : Array.Empty<string>(),
+        .. run.ChecksRecovery ? ["--recovery"] : Array.Empty<string>(),
         .. run.HasMirror ? ["--mirror"] : Array.Empty<string>(),
         .. run.HasRegistry ? ["--registry"] : Array.Empty<string>(),
         .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
@@ -115,6 +118,7 @@ internal sealed record SimulatorOptions
         "--second-fault" => this with { Run = Run with { HasSecondFault = true, Nodes = SecondFault.Nodes } },
         "--compaction" => this with { Run = Run with { ExpiresTombstones = true } },
         "--damage" => this with { Run = Run with { Scrubs = true } },
+        "--recovery" => this with { Run = Run with { ChecksRecovery = true, Nodes = RecoveryRun.Nodes } },
         "--mirror" => this with { Run = Run with { HasMirror = true } },
         "--registry" => this with { Run = Run with { HasRegistry = true } },
         "--balancer" => this with { Run = Run with { HasBalancer = true } },

@@ -14,7 +14,17 @@ internal sealed class DamageJudge
     /// <summary>Unflushed records may be gone then, although they were committed.</summary>
     public bool HasLostPower { get; set; }
 
+    /// <summary>All damage so far is repaired or settled, so none of it may be reported again.</summary>
+    public void Clear()
+    {
+        DamagedPartitions.Clear();
+        HasLostPower = false;
+    }
+
     public bool IsJustified(string line) => MayAffectAll
         || DamagedPartitions.Contains(line.Split(' ')[0])
-        || (HasLostPower && line.Contains("missing at the end", StringComparison.Ordinal));
+        || (HasLostPower && IsAboutLostEnd(line));
+
+    private static bool IsAboutLostEnd(string line) =>
+        line.Contains("missing at the end", StringComparison.Ordinal) || line.Contains("will be reused", StringComparison.Ordinal);
 }

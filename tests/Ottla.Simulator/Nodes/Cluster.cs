@@ -48,6 +48,9 @@ internal sealed class Cluster : IWorld
 
     public MemoryJudge Memory { get; }
 
+    /// <summary>Committed records are destroyed on purpose, so a model of the run replaces <see cref="ReplicationJudge"/>.</summary>
+    public bool LosesRecords { get; init; }
+
     /// <summary>Elections of the quorum that were won.</summary>
     public int Elections => _quorum.Leaders;
 
@@ -112,11 +115,13 @@ internal sealed class Cluster : IWorld
         {
             if (node.TakeVoteWritten() && _quorum.LookAtDisk(node) is { } onDisk) return onDisk;
             if (node.Process?.TakeActed() != true) continue;
-            if ((_quorum.Look(node) ?? _replication.Look(node) ?? _fencing.Look(node) ?? _applied.Look(node)) is { } wrong) return wrong;
+            if ((_quorum.Look(node) ?? LookAtReplicas(node) ?? _fencing.Look(node) ?? _applied.Look(node)) is { } wrong) return wrong;
         }
 
         return Memory.Look();
     }
+
+    private string? LookAtReplicas(ClusterNode node) => LosesRecords ? null : _replication.Look(node);
 
     private sealed class Troubles(IReadOnlyList<IDisposable> each) : IDisposable
     {

@@ -200,6 +200,12 @@ internal enum Plant
     /// <summary>The log start offset is inferred from the segments that are left.</summary>
     LogStartInferred,
 
+    /// <summary>A replica that waits for the end of its log stays the leader. This and the next need `--recovery`.</summary>
+    WaitingLeaderStays,
+
+    /// <summary>Offsets that no replica has remain damage for good.</summary>
+    LossNeverSettled,
+
     /// <summary>The responses of two pipelined Produce requests change places.</summary>
     PipelineReorders,
 }

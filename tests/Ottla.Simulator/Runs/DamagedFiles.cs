@@ -15,7 +15,6 @@ namespace Ottla.Simulator.Runs;
 internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<string?>, Task<bool>> heals)
 {
     private const int ScrubIntervalMs = 3_000;
-    private const int RepairMsMax = 15_000;
     private const int ZeroedBytesMax = 300;
 
     public static IEnumerable<(string Name, string Value)> BrokerConfigs =>
@@ -41,26 +40,19 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
             }
 
             await cluster.Pass(2 * ScrubIntervalMs).ConfigureAwait(false);
-            if (victim.IsCompacted) await ReplaceUnlessRepaired(victim).ConfigureAwait(false);
             if (!await heals(() => ProblemOf(victim)).ConfigureAwait(false)) return;
         }
     }
 
-    /// <summary>Does what the alert asks for, where other faults have left a compacted replica that cannot be repaired.</summary>
-    public async Task ReplaceUnrepairable()
+    /// <summary>Names a replica whose known damage is not repaired, or returns null.</summary>
+    public string? FindDamagedReplica()
     {
-        var victims =
+        var damaged =
             from node in cluster.Nodes
             from replica in node.Server?.Partitions.All ?? []
-            where replica.Log is { Settings.Compact: true, Integrity.IsDamaged: true }
-            orderby $"{replica.Name}"
-            select new Victim(node, replica.Name, IsCompacted: true);
-        foreach (var victim in victims.ToList())
-        {
-            using var trouble = cluster.TroubleAll();
-            await ReplaceUnlessRepaired(victim).ConfigureAwait(false);
-            if (!await heals(() => ProblemOf(victim)).ConfigureAwait(false)) return;
-        }
+            where replica.Log?.Integrity.IsDamaged == true
+            select $"{replica.Name} on {node.Host} is not repaired";
+        return damaged.Order(StringComparer.Ordinal).FirstOrDefault();
     }
 
     private Victim Choose()
@@ -71,7 +63,7 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
             .OrderBy(replica => $"{replica.Name}", StringComparer.Ordinal)
             .ToList();
         var chosen = replicas[Random.Next(replicas.Count)];
-        return new(node, chosen.Name, chosen.Log!.Settings.Compact);
+        return new(node, chosen.Name);
     }
 
     /// <summary>Damage can be served until a pass finds it, so a leader's segment is checked as if the pass came now.</summary>
@@ -167,17 +159,6 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
             victim.Node.Disk.DeleteFile(file);
     }
 
-    /// <summary>The documented repair for a compacted range that no donor provably has.</summary>
-    private async Task ReplaceUnlessRepaired(Victim victim)
-    {
-        if (ProblemOf(victim) is not null) await cluster.Pass(RepairMsMax).ConfigureAwait(false);
-        if (victim.Replica?.Log?.Integrity.IsDamaged != true) return;
-        await victim.Node.Stop().ConfigureAwait(false);
-        cluster.Note("gets a new replica of", victim.Node.Host, victim.Folder);
-        victim.Node.Disk.DeleteDirectory(victim.Folder);
-        victim.Node.Start();
-    }
-
     private string? ProblemOf(Victim victim)
     {
         var where = $"{victim.Node.Host}:{victim.Folder}";
@@ -187,7 +168,7 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
         return unreadable;
     }
 
-    private sealed record Victim(ClusterNode Node, TopicPartition Partition, bool IsCompacted)
+    private sealed record Victim(ClusterNode Node, TopicPartition Partition)
     {
         public Partition? Replica => Node.Server?.Partitions.Find(Partition);
 

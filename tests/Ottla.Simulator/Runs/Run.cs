@@ -8,6 +8,7 @@ using Ottla.Simulator.Network;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.Runs.Faults;
+using Ottla.Simulator.Runs.Recovery;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.Runs;
@@ -38,7 +39,7 @@ internal sealed record RunOptions(int Seed)
     public Pace PaceOfSeed => Seed / 2 % BriskOneOf == 0 ? World.Pace.Brisk : World.Pace.Calm;
 
     /// <summary>Whether the run has SASL and ACLs. Planted faults are searched without them.</summary>
-    public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None && !HasSecondFault;
+    public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None && !HasSecondFault && !ChecksRecovery;
 
     /// <summary>Adds a share group to the workload. Without it, a seed draws the same numbers as if share groups did not exist.</summary>
     public bool HasShareGroup { get; init; }
@@ -74,10 +75,13 @@ internal sealed record RunOptions(int Seed)
     public bool Demotes { get; init; }
 
     /// <summary>Whether <see cref="SickBrokers"/> replaces the usual faults.</summary>
-    public bool HasSickBrokers => Demotes && Seed % 2 == 0 && !HasSecondFault && !Scrubs;
+    public bool HasSickBrokers => Demotes && Seed % 2 == 0 && !HasSecondFault && !Scrubs && !ChecksRecovery;
 
     /// <summary>Whether <see cref="SecondFault"/> replaces the usual faults and workloads.</summary>
     public bool HasSecondFault { get; init; }
+
+    /// <summary>Whether <see cref="RecoveryRun"/> replaces the usual faults and workloads.</summary>
+    public bool ChecksRecovery { get; init; }
 
     /// <summary>Plays a <see cref="Mirrors.MirrorRun"/> instead.</summary>
     public bool HasMirror { get; init; }
@@ -146,10 +150,14 @@ internal sealed class Run : IDisposable
         _grows = options.Grows && (!layout.IsDynamic || layout.HasAutoJoin);
         if (_grows) layout = layout.With(ArchiveGrowth.BrokerConfigs);
         if (options.HasSecondFault) layout = layout.With(SecondFault.BrokerConfigs);
+        if (options.ChecksRecovery) layout = layout.With(RecoveryRun.BrokerConfigs);
         if (options.Scrubs) layout = layout.With(DamagedFiles.BrokerConfigs);
         if (options.HasLongOutages) layout = layout.With(CompactionOutages.BrokerConfigs);
         layout = layout.With([("ottla.health.enable", $"{options.Demotes}"), .. options.HasSickBrokers ? SickBrokers.BrokerConfigs : []]);
-        _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed);
+        _cluster = new Cluster(_universe, network, layout, options.Plant, options.Pace ?? options.PaceOfSeed)
+        {
+            LosesRecords = options.ChecksRecovery,
+        };
         _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
         (_table, _queue) = (new Table(_cluster, Balances) { ChangesProducers = options.HasLongOutages }, new WorkQueue(_cluster, Jobs));
         _shareGroup = options.HasShareGroup ? new QueueWorkload(_cluster, _history) : null;
@@ -192,6 +200,12 @@ internal sealed class Run : IDisposable
         {
             var scenario = new SecondFault(_cluster, problem => Within(HealMsMax, () => problem() is null, () => problem()!));
             await scenario.Run().ConfigureAwait(false);
+            return;
+        }
+
+        if (_options.ChecksRecovery)
+        {
+            await new RecoveryRun(_cluster, Ends).Run().ConfigureAwait(false);
             return;
         }
 
@@ -240,7 +254,7 @@ internal sealed class Run : IDisposable
         if (_options.Demotes && !await DemotionsEnd().ConfigureAwait(false)) return;
         access.IsToStop = true;
         if (!await Within(HealMsMax, _lastLook.IsHealthy, () => $"not all is led and in sync ({_lastLook.Ailment})").ConfigureAwait(false)) return;
-        await damage.ReplaceUnrepairable().ConfigureAwait(false);
+        if (!await Heals(damage.FindDamagedReplica).ConfigureAwait(false)) return;
         if (_options.HasBalancer && !await DrainsAndRefills().ConfigureAwait(false)) return;
         var acknowledged = _history.Acknowledged;
         if (!await Within(HealMsMax, () => _history.Acknowledged > acknowledged, "nothing more was acknowledged").ConfigureAwait(false)) return;
@@ -274,6 +288,14 @@ internal sealed class Run : IDisposable
         if (await AreAsOne().ConfigureAwait(false) && (await _lastLook.OfGroup().ConfigureAwait(false) ?? _cluster.Memory.LookAtRest()) is { } wrong) _universe.Find(wrong);
         if (registry is not null) await registry.CheckAll().ConfigureAwait(false);
         if (_archive is not null) await JudgeArchive(_archive).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until a problem has ended, which a broker's probation can delay.</summary>
+    private Task<bool> Ends(Func<Task<string?>> findProblem)
+    {
+        string? problem = null;
+        var limitMs = _options.Demotes ? ProbationMsMax : HealMsMax;
+        return Within(limitMs, async () => (problem = await findProblem().ConfigureAwait(false)) is null, () => problem!);
     }
 
     private async Task<bool> Heals(Func<string?> problem) =>

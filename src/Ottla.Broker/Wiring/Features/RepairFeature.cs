@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Repairing;
+using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
@@ -17,6 +18,7 @@ internal sealed class RepairFeature : BrokerFeature
     private readonly BrokerLinks _links;
     private readonly RepairLane[] _lanes;
     private readonly Scrubbers _scrubbers;
+    private readonly IsrChanges _withdrawals;
     private volatile bool _hasPartitions;
 
     public RepairFeature(NodeParts node, ReplicationFeature replication)
@@ -25,11 +27,22 @@ internal sealed class RepairFeature : BrokerFeature
         _monitor = logs.Damage;
         if (node.Controller.DamageAtStart is { } damage) _monitor.Record(DamageEventKind.Found, new(TopicName.ClusterMetadata, 0), damage);
         _links = node.LinksFor("repair");
-        var donors = new Donors(_links, node.Cluster, _stopping.Token);
-        IRepair[] repairs = [new EndRestoration(donors), new GapInquiry(donors, node.Host.Time), new RangeRepair(donors, logs.Cleaner)];
+        var time = node.Host.Time;
+        var donors = new Donors(_links, node.Cluster, time, _stopping.Token);
+        var send = IsrChanges.Through(node.Member.Own, node.Stopping);
+        _withdrawals = new(send, () => (node.Settings.NodeId, node.OwnEpoch()), time, node.Host.Fault);
+        var withdrawals = new Withdrawals(_withdrawals);
+        var acceptedLosses = new AcceptedLosses(replication.Partitions);
+        IRepair[] repairs =
+        [
+            new EndRestoration(donors, withdrawals, node.Cluster),
+            new StartConfirmation(donors),
+            new GapInquiry(donors, time),
+            new RangeRepair(donors, withdrawals, logs.Cleaner, acceptedLosses, time),
+        ];
         _lanes = Array.ConvertAll(repairs, repair => new RepairLane(repair, replication.Partitions, logs.Threads, node.Host));
         _scrubbers = new(logs, node.Settings.Node.Scrub);
-        Service = new(_scrubbers, _lanes, _monitor, node.Host.Time, node.Security.Audit);
+        Service = new(_scrubbers, _lanes, acceptedLosses, _monitor, time, node.Security.Audit);
         replication.EverySecond += Tick;
     }
 
@@ -37,12 +50,20 @@ internal sealed class RepairFeature : BrokerFeature
 
     public override IEnumerable<IMetricSource> MetricSources() => [new DamageMetrics(Service, _scrubbers, _monitor)];
 
-    public override void AfterPublish(MetadataImage image, MetadataDelta delta) => _hasPartitions = true;
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta)
+    {
+        _hasPartitions = true;
+
+        // A newly elected replica is unavailable until its log is compared, so that does not wait for the next tick.
+        if (_monitor.TakeRepairRequest())
+            TickLanes(isRequested: true);
+    }
 
     public override async Task StopWork()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_lanes.Select(lane => lane.Idle)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_lanes.Select(lane => lane.Stop())).ConfigureAwait(false);
+        _withdrawals.Stop();
         await _scrubbers.Stop().ConfigureAwait(false);
         _links.Dispose();
     }
@@ -51,7 +72,12 @@ internal sealed class RepairFeature : BrokerFeature
     {
         if (!_hasPartitions) return;
         _scrubbers.Tick();
-        var isRequested = _monitor.TakeRepairRequest();
+        Service.Tick();
+        TickLanes(_monitor.TakeRepairRequest());
+    }
+
+    private void TickLanes(bool isRequested)
+    {
         foreach (var lane in _lanes) lane.Tick(isRequested, _stopping.Token);
     }
 }

@@ -203,6 +203,8 @@ internal sealed class ReplicationFeature : BrokerFeature
     /// <summary>With the first image: opens the logs in the directories, and sets aside those that belong to no topic.</summary>
     private void OpenLogs(MetadataImage image)
     {
+        if (image.Cluster.Broker(_node.Cluster.Self) is { } self)
+            _storage.Logs.FindOutdated(self.EpochOfRunBefore(_node.Member.Incarnation));
         _storage.Logs.Load(partition => _policies.For(partition.Topic, image).Log);
         _storage.Logs.RemoveStrays((partition, topicId) =>
             image.Topics.Find(partition.Topic) is { } topic && (topicId.IsZero || topicId == topic.Id)

@@ -21,10 +21,15 @@ internal static class DamageChecks
                 where names.Contains(entry.Name)
                 from line in entry.Value?.Split('\n') ?? []
                 select entry.Name == ScrubSettings.DamageName
-                    ? Finding.Bad($"on broker {broker}, {line}", "check its disk, and run ottla scrub to look for further damage")
+                    ? Finding.Bad($"on broker {broker}, {line}", AdviceFor(line))
                     : new Finding(Verdict.Remark, $"on broker {broker}, {line}"));
         }
 
         return findings;
     }
+
+    /// <summary>A partition that waits for an offline replica, as after a power loss, says nothing about the disk.</summary>
+    private static string AdviceFor(string line) => line.Contains(" is damaged: ", StringComparison.Ordinal)
+        ? "check its disk, and run ottla scrub to look for further damage"
+        : "start the brokers that it waits for, and accept the loss only if they are gone for good";
 }

@@ -26,9 +26,8 @@ internal static class PartitionChecks
         if (offline.Count > 0)
         {
             findings.Add(Finding.Bad($"{offline.Count} partition(s) have no leader and cannot be read or written: {NameList.Of(offline)}",
-                "start the brokers that hold their replicas; if those are permanently lost, ottla leader-election "
-                + "--election-type unclean elects any replica and loses records, so first stop any broker whose disk was replaced, "
-                + "or run it with process.roles=controller if the quorum needs it"));
+                "start the brokers that hold their replicas; if those are lost for good, ottla leader-election --election-type unclean "
+                + "continues with the records that the running replicas have"));
         }
 
         if (behind.Count > 0)

@@ -8,7 +8,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Cli.Tools.Scrubbing;
 
 /// <summary>Starts a pass on one broker and polls it.</summary>
-internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<string> topics)
+internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<string> topics, bool acceptsLoss)
 {
     /// <summary>One closed connection may be an idle one that was ended.</summary>
     private const int FailuresMax = 3;
@@ -34,9 +34,10 @@ internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<st
         try
         {
             var connection = await admin.Calls.Cluster.Node(broker, Purpose.Data, cancellation);
-            var request = new ScrubRequest(Starts: Status?.HasStarted != true, topics);
+            var request = new ScrubRequest(Starts: Status?.HasStarted != true, topics) { AcceptsLoss = acceptsLoss };
             Status = ScrubStatus.Parse(await _envelope.Send(connection, request.Format(), cancellation));
             _failures = 0;
+            if (request.Starts && !Status.HasStarted) Problem = "it runs an older Ottla, which has no --accept-loss";
             if (IsOver && Status.Progress.Skipped > 0) Problem = "a log directory is offline or full, or it has no file descriptors left";
             return [.. Status.Events.Where(_shown.Add)];
         }

@@ -14,12 +14,14 @@ internal sealed class Scrub : OptionTool
     private readonly Option _server;
     private readonly Option _config;
     private readonly Option _topics;
+    private readonly Option _acceptLoss;
 
     public Scrub()
     {
         _server = Parser.Value("bootstrap-server", "String: host:port", "The brokers to bootstrap from, as HOST:PORT,...", required: true);
         _config = Parser.Value("command-config", "String: config file", "Properties file for the client.");
         _topics = Parser.Value("topics", "String: topics", "Names or regular expressions, separated by commas. By default, all topics.");
+        _acceptLoss = Parser.Flag("accept-loss", "Gives up for good the damaged records that no online replica has. It needs --topics.");
     }
 
     protected override bool IsOurs => true;
@@ -30,6 +32,9 @@ internal sealed class Scrub : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
+        var acceptsLoss = options.Has(_acceptLoss);
+        if (acceptsLoss && options.Text(_topics) is null)
+            throw new ToolException("--accept-loss deletes records, so name the topics with --topics.");
         using var admin = Clients.Admin(options.Text(_server)!, options.Text(_config), context);
         var cluster = await admin.DescribeAll(context.Cancelled);
         var online = cluster.Brokers.Keys.ToHashSet();
@@ -44,7 +49,7 @@ internal sealed class Scrub : OptionTool
             brokers = topics.SelectMany(name => cluster.Topics[name].Partitions).SelectMany(partition => partition.Replicas);
         }
 
-        var scrubs = brokers.Intersect(online).Order().Select(broker => new BrokerScrub(admin, broker, topics)).ToList();
+        var scrubs = brokers.Intersect(online).Order().Select(broker => new BrokerScrub(admin, broker, topics, acceptsLoss)).ToList();
         await Follow(scrubs, context);
         return Summarize(scrubs, [.. brokers.Except(online).Order()], context) ? 0 : 1;
     }

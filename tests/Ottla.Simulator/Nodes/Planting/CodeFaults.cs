@@ -5,6 +5,7 @@ using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Net;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Broker.SchemaRegistry;
 using Ottla.Broker.Shares.DeadLettering;
@@ -94,6 +95,8 @@ internal static class CodeFaults
             with { And = Patch.Behind(typeof(MissingLogs), "HasLostEnds", typeof(ReplicationFaults), nameof(ReplicationFaults.No)) },
         [Plant.PipelineReorders] = Patch.Before<ResponsePipeline>("Add", typeof(ReplicationFaults), nameof(ReplicationFaults.SwapResults)),
         [Plant.LogStartInferred] = Patch.Behind<SegmentInventory>("Expected", typeof(LogFaults), nameof(LogFaults.FromFirstFound)),
+        [Plant.WaitingLeaderStays] = Patch.Before<Withdrawals>("Request", typeof(ReplicationFaults), nameof(ReplicationFaults.Skip)),
+        [Plant.LossNeverSettled] = Patch.Before<LossInquiry>("Decide", typeof(LogFaults), nameof(LogFaults.KeepWaiting)),
         [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>("Lock", typeof(ShareFaults), nameof(ShareFaults.HalfLock)),
         [Plant.ShareRangesNotStored] = Patch.Behind<InFlightRecords>("TakeChanges", typeof(ShareFaults), nameof(ShareFaults.WithoutRanges)),
         [Plant.DeadLettersNotWritten] = Patch.Before<DeadLetterWriter>("Produce", typeof(ShareFaults), nameof(ShareFaults.SkipWrite)),

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Coordination;
+using Ottla.Broker.Repairing;
 using Ottla.Log.Integrity;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Primitives;
@@ -16,6 +17,12 @@ internal static class LogFaults
 
     public static void FromFirstFound(List<ListedSegment> __result, Segment[] found) =>
         __result.RemoveAll(listed => listed.BaseOffset < found[0].BaseOffset);
+
+    public static bool KeepWaiting(ref Task<LossVerdict> __result)
+    {
+        __result = Task.FromResult(new LossVerdict("no replica has the records"));
+        return false;
+    }
 
     public static void NoneAborted(ref IReadOnlyList<AbortedTransaction> aborted) => aborted = [];
 }

@@ -1,0 +1,140 @@
+using Ottla.Broker.Fetching;
+using Ottla.Log.Recovery;
+using Ottla.Log.Scrubbing;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Repairing;
+
+/// <summary>The repair of one log, across its attempts. One attempt runs at a time.</summary>
+/// <remarks>
+/// For each damaged segment, it tries in this order: a patch that provably equals the lost batches, a new copy from a healthy replica, and
+/// a patch from whatever has survived. The last is taken only if no replica is healthy and none is awaited.
+/// </remarks>
+internal sealed class LogRepair(RepairContext context)
+{
+    private readonly Dictionary<Segment, SegmentPatch> _patches = [];
+    private ReplicaRecopy? _recopy;
+    private int _recopies;
+
+    public RepairContext Context => context;
+
+    private IEnumerable<Segment> DamagedSegments => context.Log.State.Segments.Where(segment => segment.Damage.Length > 0);
+
+    public async Task<RepairResult> Run()
+    {
+        context.BeginTurn();
+        await context.Disk.Call(new StartRepair(context.Hosted, context.Log.State).DropBelowStart).ConfigureAwait(false);
+        var result = _recopy is null ? await RepairSegments().ConfigureAwait(false) : await ContinueRecopy().ConfigureAwait(false);
+        await context.Disk.Call(() => AbortIndexRebuild.TryRun(context.Log.State, context.Hosted.Writer)).ConfigureAwait(false);
+        return result;
+    }
+
+    /// <summary>The in-sync replicas that could lead instead of this one without hiding or skipping records.</summary>
+    public async Task<int[]> FindSuccessors()
+    {
+        if (DamagedSegments.SelectMany(segment => segment.Damage).FirstOrDefault() is not { } range)
+            return [];
+
+        var offset = new Offset(Math.Max(range.From, context.Log.LocalLogStartOffset.Value));
+        var replies = await Probe(offset).ConfigureAwait(false);
+        var mayHaveGaps = context.Log.Integrity.MayHaveGaps;
+        var successors =
+            from reply in replies
+            where IsHealthy(reply) && context.IsInSync(reply.Broker) && (mayHaveGaps || !(reply.FirstOffset > offset))
+            select reply.Broker;
+        return [.. successors];
+    }
+
+    /// <summary>Deletes the copies that are not complete.</summary>
+    public async Task Release()
+    {
+        await ReleasePatches(_ => true).ConfigureAwait(false);
+        await ReleaseRecopy().ConfigureAwait(false);
+    }
+
+    private static bool IsHealthy(DonorReply reply) => reply.Error == ErrorCode.None && reply.Notice?.HasDamagedSegments != true;
+
+    private async Task<RepairResult> RepairSegments()
+    {
+        await ReleasePatches(segment => segment.IsDeleted || segment.Damage.Length == 0).ConfigureAwait(false);
+        var firstResult = RepairResult.Ended;
+        foreach (var segment in DamagedSegments.Where(segment => !segment.IsDeleted))
+        {
+            if (!_patches.TryGetValue(segment, out var patch))
+                _patches[segment] = patch = new(context, segment);
+
+            var result = patch.HasFailed
+                ? await Escalate(segment, patch).ConfigureAwait(false)
+                : await patch.Run(mayGiveUp: DamagedSegments.FirstOrDefault() == segment).ConfigureAwait(false);
+            if (result.HasMore)
+                return result;
+            if (firstResult.Obstacle is null)
+                firstResult = result;
+        }
+
+        return firstResult;
+    }
+
+    private async Task<RepairResult> Escalate(Segment segment, SegmentPatch patch)
+    {
+        var log = context.Log.State;
+        var copy = await context.Disk.Call(() => new LogRecopy(context.Hosted, log, segment)).ConfigureAwait(false);
+        var replies = await Probe(new(copy.NextOffset)).ConfigureAwait(false);
+        var complete = Array.FindAll(replies, reply => IsHealthy(reply) && reply.HighWatermark.Value >= copy.End);
+        if (complete.Length > 0)
+        {
+            // A copy that has failed is followed by one from the next replica.
+            _recopy = new(context, copy, complete[_recopies++ % complete.Length].Broker);
+            return RepairResult.Paused;
+        }
+
+        if (Array.Find(replies, MayBecomeSource) is { } awaited)
+        {
+            var wayOut = context.Donors.IsOffline(context.Partition, awaited.Broker)
+                ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
+                : "";
+            return new($"it must be copied again from a healthy replica, but {awaited.Problem}{wayOut}");
+        }
+
+        var hadProof = patch.NeedsProof;
+        patch.DropProof();
+        return hadProof ? RepairResult.Paused : new("the surviving batches do not form a valid segment");
+    }
+
+    private bool MayBecomeSource(DonorReply reply)
+    {
+        if (context.Donors.IsOffline(context.Partition, reply.Broker))
+            return !context.IsLossAccepted;
+        if (reply.Notice?.HasDamagedSegments == true || reply.Error == ErrorCode.OffsetOutOfRange)
+            return false;
+        return reply.Error != ErrorCode.None || context.IsInSync(reply.Broker);
+    }
+
+    private Task<DonorReply[]> Probe(Offset offset) => Task.WhenAll(
+        context.Donors.Of(context.Partition).Select(broker => context.Donors.Fetch(context.Partition, broker, offset, RepairRead.BelowHighWatermark)));
+
+    private async Task<RepairResult> ContinueRecopy()
+    {
+        var result = await _recopy!.Run().ConfigureAwait(false);
+        if (_recopy.IsOver)
+            await ReleaseRecopy().ConfigureAwait(false);
+        return result;
+    }
+
+    private async Task ReleaseRecopy()
+    {
+        var recopy = _recopy;
+        _recopy = null;
+        await (recopy?.Release() ?? Task.CompletedTask).ConfigureAwait(false);
+    }
+
+    private async Task ReleasePatches(Func<Segment, bool> isUnused)
+    {
+        foreach (var (segment, patch) in _patches.Where(entry => isUnused(entry.Key)).ToList())
+        {
+            _patches.Remove(segment);
+            await patch.Release().ConfigureAwait(false);
+        }
+    }
+}

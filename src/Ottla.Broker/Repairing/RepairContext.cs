@@ -1,0 +1,50 @@
+using Ottla.Broker.Replication;
+using Ottla.Log;
+using Ottla.Log.Compaction;
+using Ottla.Log.Directories;
+using Ottla.Runtime;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Repairing;
+
+/// <summary>What the steps of one damaged log's repair share.</summary>
+internal sealed class RepairContext(Partition partition, HostedLog hosted, EventLoop disk)
+{
+    public const string NoSpace = "the disk has too little free space for a copy. Delete topics or records, never files";
+
+    /// <summary>A repair pauses after this time, so that a large one does not hold up the others.</summary>
+    private const int TurnMs = 2_000;
+
+    private long _turnEndMs;
+
+    public Partition Partition => partition;
+
+    public HostedLog Hosted => hosted;
+
+    public PartitionLog Log { get; } = hosted.Log;
+
+    public EventLoop Disk => disk;
+
+    public required Donors Donors { get; init; }
+
+    public required LogCleaner Cleaner { get; init; }
+
+    public required AcceptedLosses AcceptedLosses { get; init; }
+
+    public required TimeProvider Time { get; init; }
+
+    public bool IsTurnOver => Time.MonotonicMs() >= _turnEndMs;
+
+    public bool IsLossAccepted => AcceptedLosses.Covers(partition);
+
+    public string AcceptLossCommand => $"ottla scrub --accept-loss --topics {partition.Name.Topic}";
+
+    public string HowToAcceptLoss => $"To give up these records, run {AcceptLossCommand}";
+
+    public void BeginTurn() => _turnEndMs = Time.MonotonicMs() + TurnMs;
+
+    public bool IsInSync(int broker) => partition.Registration?.Isr.Contains(broker) == true;
+
+    /// <summary>Whether the donor is known to have the same records as this replica up to an offset.</summary>
+    public bool SharesHistory(int broker, long upTo) => IsInSync(broker) && IsInSync(Donors.Self) && upTo <= hosted.HighWatermark.Value;
+}

@@ -1,0 +1,70 @@
+using Ottla.Broker.Fetching;
+using Ottla.Broker.Replication;
+using Ottla.Log.Scrubbing;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Repairing;
+
+/// <summary>Feeds a <see cref="LogRecopy"/> from one replica, as long as that replica removes no tombstone or marker.</summary>
+internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int donor)
+{
+    private RemovalNotice? _firstRemovals;
+
+    /// <summary>The copy is complete or must begin again. The caller must then call <see cref="Release"/>.</summary>
+    public bool IsOver { get; private set; }
+
+    public async Task<RepairResult> Run()
+    {
+        while (!copy.IsComplete)
+        {
+            if (await FetchNext().ConfigureAwait(false) is { } result)
+                return result;
+            if (context.IsTurnOver && !copy.IsComplete)
+                return RepairResult.Paused;
+        }
+
+        IsOver = true;
+        var removedUpTo = _firstRemovals?.UpTo.Value ?? 0;
+        await context.Disk.Call(() => copy.Finish($"broker {donor}", removedUpTo, context.Cleaner)).ConfigureAwait(false);
+        return RepairResult.Ended;
+    }
+
+    public Task Release() => context.Disk.Call(copy.Dispose);
+
+    /// <summary>Returns null if the copy has advanced.</summary>
+    private async Task<RepairResult?> FetchNext()
+    {
+        var offset = copy.NextOffset;
+        var reply = await context.Donors.Fetch(context.Partition, donor, new(offset), RepairRead.BelowHighWatermark).ConfigureAwait(false);
+        if (copy.HasChanged)
+            return End(RepairResult.Ended);
+
+        if (!reply.Records.IsEmpty)
+        {
+            _firstRemovals ??= reply.Removals;
+            if (HasRemovedSinceFirstFetch(reply.Removals, offset))
+                return End(RepairResult.Ended);
+            if (!await context.Disk.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false))
+                return End(new(RepairContext.NoSpace));
+
+            var records = reply.AsRecords(context.SharesHistory(donor, copy.End));
+            if (await context.Disk.Call(() => copy.Take(records)).ConfigureAwait(false))
+                return null;
+            await context.Donors.Fetch(context.Partition, donor, new(offset), RepairRead.AfterInvalidRecords).ConfigureAwait(false);
+        }
+
+        // A donor that has restarted counts its removals anew, so only a running one can continue.
+        var blocked = new RepairResult($"it copies the log again, but at offset {offset}, {reply.Problem}");
+        var canContinue = reply is { Records.IsEmpty: true, Error: ErrorCode.None or ErrorCode.ThrottlingQuotaExceeded };
+        return canContinue && context.IsInSync(donor) ? blocked : End(blocked);
+    }
+
+    private bool HasRemovedSinceFirstFetch(RemovalNotice removals, long offset) =>
+        removals.UpTo.Value > offset && (removals.UpTo, removals.Version) != (_firstRemovals!.Value.UpTo, _firstRemovals.Value.Version);
+
+    private RepairResult End(RepairResult result)
+    {
+        IsOver = true;
+        return result;
+    }
+}

@@ -1,0 +1,160 @@
+using Ottla.Broker.Fetching;
+using Ottla.Broker.Replication.Waiting;
+using Ottla.Log.Scrubbing;
+using Ottla.Log.Segments;
+
+namespace Ottla.Broker.Repairing;
+
+/// <summary>Fetches the damaged ranges of one segment, and settles the loss of what no replica has.</summary>
+/// <remarks>It keeps what it has fetched between attempts. It takes each piece from the first replica that has it.</remarks>
+internal sealed class SegmentPatch(RepairContext context, Segment segment)
+{
+    private readonly LossInquiry _inquiry = new(context);
+    private readonly StartRepair _start = new(context.Hosted, context.Log.State);
+    private readonly SortedSet<int> _usedDonors = [];
+    private SegmentRepair? _repair;
+    private RecheckOutcome? _recheck;
+    private int _unprovenCopies;
+
+    /// <summary>False once no replica is healthy.</summary>
+    public bool NeedsProof { get; private set; } = true;
+
+    /// <summary>The replicas of a compacted log differ, so each gets a turn as the first donor before the patch has failed.</summary>
+    public bool HasFailed => _unprovenCopies >= Math.Max(1, context.Donors.Of(context.Partition).Length);
+
+    public void DropProof()
+    {
+        NeedsProof = false;
+        _unprovenCopies = 0;
+    }
+
+    /// <param name="mayGiveUp">False while an earlier segment is damaged, because the open transactions are unknown then.</param>
+    public async Task<RepairResult> Run(bool mayGiveUp)
+    {
+        if (_repair?.HasChanged == true)
+            await Release().ConfigureAwait(false);
+        _repair ??= await context.Disk.Call(() => new SegmentRepair(context.Hosted, context.Log.State, segment, NeedsProof)).ConfigureAwait(false);
+        var result = await Collect(_repair, mayGiveUp).ConfigureAwait(false) ?? await Finish(_repair).ConfigureAwait(false);
+        if (_repair?.CopiedBytes == 0)
+            await Release().ConfigureAwait(false);
+        return result;
+    }
+
+    public async Task Release()
+    {
+        if (_repair is not { } repair)
+            return;
+
+        _repair = null;
+        _usedDonors.Clear();
+        await context.Disk.Call(repair.Dispose).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns null once all ranges are complete.</summary>
+    private async Task<RepairResult?> Collect(SegmentRepair repair, bool mayGiveUp)
+    {
+        var brokers = context.Donors.Of(context.Partition);
+        var first = Math.Min(_unprovenCopies, brokers.Length);
+        brokers = [.. brokers[first..], .. brokers[..first]];
+        List<DonorReply> useless = [];
+        while (repair.Pending is { } copy)
+        {
+            if (useless.Count == brokers.Length)
+            {
+                if (await SettleLoss(repair, useless, mayGiveUp).ConfigureAwait(false) is { } result)
+                    return result;
+                useless.Clear();
+                continue;
+            }
+
+            var broker = brokers[useless.Count];
+            var reply = await context.Donors.Fetch(context.Partition, broker, new(copy.NextOffset), RepairRead.ToLogEnd).ConfigureAwait(false);
+            if (!reply.Records.IsEmpty && !await HasSpace(repair, reply.Records.Length).ConfigureAwait(false))
+                return new(RepairContext.NoSpace);
+
+            var records = reply.AsRecords(context.SharesHistory(broker, copy.Range.To));
+            if (!await context.Disk.Call(() => repair.Take(records)).ConfigureAwait(false))
+            {
+                useless.Add(reply);
+                continue;
+            }
+
+            brokers = [broker, .. brokers.Except([broker])];
+            _usedDonors.Add(broker);
+            useless.Clear();
+            if (context.IsTurnOver && repair.Pending is not null)
+                return RepairResult.Paused;
+        }
+
+        return null;
+    }
+
+    private async Task<RepairResult> Finish(SegmentRepair repair)
+    {
+        if (!await HasSpace(repair, furtherBytes: 0).ConfigureAwait(false))
+            return new(RepairContext.NoSpace);
+
+        var sources = string.Join(" and ", _usedDonors.Select(broker => $"broker {broker}"));
+        var outcome = await context.Disk.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
+        await Release().ConfigureAwait(false);
+        if (outcome != RepairOutcome.Unproven)
+            return RepairResult.Ended;
+
+        _unprovenCopies++;
+        return RepairResult.Paused;
+    }
+
+    /// <summary>Frees the space that the copy holds if there is too little for the rest.</summary>
+    private async Task<bool> HasSpace(SegmentRepair repair, int furtherBytes)
+    {
+        if (await context.Disk.Call(() => repair.HasSpace(furtherBytes)).ConfigureAwait(false))
+            return true;
+
+        await Release().ConfigureAwait(false);
+        return false;
+    }
+
+    /// <summary>Handles an offset that no replica has supplied. Returns null if the repair can continue after it.</summary>
+    private async Task<RepairResult?> SettleLoss(SegmentRepair repair, List<DonorReply> replies, bool mayGiveUp)
+    {
+        var log = context.Log;
+        var copy = repair.Pending!;
+        var isRemoteKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.IsLoaded(log) == true;
+        if (await context.Disk.Call(() => _start.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
+            return RepairResult.Paused;
+
+        var verdict = await _inquiry.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
+        if (verdict.Obstacle is not null)
+            return new(verdict.Obstacle);
+        if (!isRemoteKnown && !context.IsLossAccepted)
+            return new($"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}");
+        if (!mayGiveUp)
+            return new("an earlier segment must be repaired first");
+        if (copy.Range.Kind == DamageKind.Corrupt && await Recheck().ConfigureAwait(false) is { } result)
+            return result;
+
+        var isAtStart = copy.NextOffset == log.LogStartOffset.Value && verdict.LackingUpTo <= context.Hosted.HighWatermark.Value;
+        if (isAtStart && isRemoteKnown)
+        {
+            await context.Disk.Call(() => _start.Skip(copy.NextOffset, verdict.LackingUpTo, !verdict.WasDeleted)).ConfigureAwait(false);
+            context.Partition.Fetches.Wake(FetchSignal.Both);
+            return segment.IsDeleted ? RepairResult.Ended : RepairResult.Paused;
+        }
+
+        await context.Disk.Call(() => repair.GiveUp(verdict.LackingUpTo)).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>Returns null if the corrupt bytes may be given up.</summary>
+    private async Task<RepairResult?> Recheck()
+    {
+        if (_recheck != RecheckOutcome.Confirmed)
+            _recheck = await context.Disk.Call(() => DamageRecheck.Run(context.Hosted, context.Log.State, segment)).ConfigureAwait(false);
+        if (_recheck == RecheckOutcome.Narrowed)
+            return RepairResult.Paused;
+
+        return _recheck == RecheckOutcome.Unreadable && !context.IsLossAccepted
+            ? new($"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}")
+            : null;
+    }
+}

@@ -1,0 +1,32 @@
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Importing;
+
+/// <summary>Batches without records that occupy lost offsets. They are replicated, uploaded and read like any other batch.</summary>
+internal static class GapBatch
+{
+    /// <param name="to">Exclusive.</param>
+    public static byte[] Create(long from, long to, LeaderEpoch epoch) => Create(from, to, epoch, LeaderEpoch.None);
+
+    /// <summary>Returns the part of another replica's gap between two offsets. Null for other batches, and for a gap that fits.</summary>
+    /// <remarks>Replicas have different segments and ends, so a gap can straddle a boundary that no batch of records does.</remarks>
+    public static byte[]? Clip(in BatchHeader header, long from, long to)
+    {
+        var first = Math.Max(from, header.BaseOffset.Value);
+        var next = Math.Min(to, header.NextOffset.Value);
+        var fits = first == header.BaseOffset.Value && next == header.NextOffset.Value;
+        if (!ImportBatches.IsGap(header) || fits || first >= next)
+            return null;
+
+        return Create(first, next, header.PartitionLeaderEpoch, ImportBatches.SourceEpochOf(header));
+    }
+
+    private static byte[] Create(long from, long to, LeaderEpoch epoch, LeaderEpoch sourceEpoch)
+    {
+        var batch = ImportBatches.Gap(checked((int)(to - from)), sourceEpoch);
+        BatchHeader.SetBaseOffset(batch, new(from));
+        BatchHeader.SetPartitionLeaderEpoch(batch, epoch);
+        return batch;
+    }
+}

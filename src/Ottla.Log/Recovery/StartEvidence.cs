@@ -1,0 +1,32 @@
+using Ottla.Log.Segments;
+
+namespace Ottla.Log.Recovery;
+
+/// <summary>Checks a log start offset that comes from a checkpoint without a checksum, or from the first segment that is left.</summary>
+/// <remarks>
+/// Followers delete everything below their leader's start, so a wrong one would spread. Retention and DeleteRecords also trim
+/// `leader-epoch-checkpoint`, in Kafka too. If that file begins earlier, the start is unconfirmed, and the other replicas decide.
+/// </remarks>
+internal static class StartEvidence
+{
+    /// <summary>Returns the earliest offset at which the log may really start, or null if its start is confirmed.</summary>
+    public static long? FindEarlierStart(LogState log, Segment[] segments, in KnownOfLog known)
+    {
+        var firstBase = segments[0].BaseOffset;
+        var start = log.Settings.IsTiered ? known.LogStart : Math.Max(known.LogStart, firstBase);
+
+        // The name of the start file shows which segments retention has deleted.
+        var confirmed = known.IsListCurrent && !log.Settings.IsTiered ? firstBase : 0;
+        if (start <= confirmed || !log.Integrity.HasOtherReplicas || Array.TrueForAll(segments, segment => segment.Bytes == 0))
+            return null;
+
+        var firstEpochOffset = log.HasEpochFile ? log.ReadFirstEpochOffset() ?? start : 0;
+        if (firstEpochOffset >= start)
+            return null;
+
+        var earlier = Math.Max(firstEpochOffset, confirmed);
+        LogMessages.StartUnconfirmed(log.Context.Logger, log.Folder.Path, start, earlier);
+        log.Context.Damage!.RequestRepair();
+        return earlier;
+    }
+}

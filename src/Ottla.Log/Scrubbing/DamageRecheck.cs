@@ -1,0 +1,52 @@
+using Ottla.Log.Directories;
+using Ottla.Log.Recovery;
+using Ottla.Log.Segments;
+
+namespace Ottla.Log.Scrubbing;
+
+internal enum RecheckOutcome
+{
+    Confirmed,
+
+    /// <summary>The segment's damage was replaced by less, so its repair must begin again.</summary>
+    Narrowed,
+
+    /// <summary>The disk or the file's permissions refuse reads, so the records may be intact.</summary>
+    Unreadable,
+}
+
+/// <summary>Reads a corrupt segment from the disk once more before records are given up, so that no intact batch is dropped.</summary>
+internal static class DamageRecheck
+{
+    private const int BufferBytes = 1 << 20;
+
+    public static RecheckOutcome Run(HostedLog hosted, LogState log, Segment segment)
+    {
+        var known = segment.Damage;
+        using var file = new TolerantFile(log, segment, fromDisk: true);
+        using var scan = new VerifyingScanner(file, segment.BaseOffset, segment.End, BufferBytes) { LogStart = log.Start };
+        while (scan.Next())
+        {
+        }
+
+        if (file.HasFailed)
+            return RecheckOutcome.Unreadable;
+
+        // A check marks the whole segment if it cannot locate a change, which is harmless only while another replica has it.
+        var isWhole = known is [var only] && only == DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt);
+        if (!isWhole || scan.Damage.SequenceEqual(known))
+            return RecheckOutcome.Confirmed;
+
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || segment.IsDeleted || segment.Damage != known)
+            return RecheckOutcome.Narrowed;
+
+        segment.Damage = [.. scan.Damage];
+        segment.Digest = default;
+        log.ForgetHints();
+        if (scan.Damage.Count == 0)
+            log.Integrity.Report(DamageEventKind.Repaired, $"all batches of {segment.Path} are valid, and no replica has others");
+        DamageStorage.Store(log);
+        return RecheckOutcome.Narrowed;
+    }
+}

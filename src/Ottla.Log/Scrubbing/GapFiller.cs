@@ -1,0 +1,120 @@
+using System.Buffers;
+using Ottla.Log.Importing;
+using Ottla.Log.Producers;
+using Ottla.Log.Reading;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>Offsets that no replica has. The end is exclusive.</summary>
+/// <param name="AssumedAborts">The number of transactions whose outcome was lost with them.</param>
+internal sealed record SettledLoss(long From, long To, int AssumedAborts = 0)
+{
+    public string Description => $"no replica has offsets {From} to {To - 1}, so consumers skip them"
+        + (AssumedAborts > 0 ? $". {AssumedAborts} transaction(s) whose markers may have been among them count as aborted" : "");
+}
+
+/// <summary>Builds the batches that take the place of lost offsets: a gap, and a marker for each transaction that ended there.</summary>
+/// <remarks>
+/// Without its marker, an aborted transaction would take the outcome of its producer's next one, and its records would become visible.
+/// The outcome comes from the transaction indexes and the next producer snapshot. If those are lost too, the transaction is aborted.
+/// </remarks>
+internal sealed class GapFiller(LogState log, long start, long to)
+{
+    /// <summary>In the order in which transactions get the offsets of a gap that is too small for all.</summary>
+    private enum Outcome
+    {
+        Aborted,
+        Unknown,
+        Committed,
+        EndsLater,
+    }
+
+    /// <param name="producers">The state at the first lost offset.</param>
+    public SettledLoss Write(ProducerState producers, IBufferWriter<byte> output)
+    {
+        Invariant.That(start < to);
+        var ended = FindEnded(producers);
+        var offset = to - ended.Count;
+        WriteGap(offset, output);
+        foreach (var (producer, outcome) in ended)
+        {
+            var marker = ControlRecord.EndTransactionMarker(
+                committed: outcome == Outcome.Committed, new(producer.ProducerId), producer.Epoch, Math.Max(producer.CoordinatorEpoch, 0),
+                Math.Max(producer.LastTimestamp, 0), log.Epochs.EpochAt(new(offset)));
+            BatchHeader.SetBaseOffset(marker, new(offset++));
+            output.Write(marker);
+        }
+
+        return new(start, to, ended.Count(transaction => transaction.Outcome == Outcome.Unknown));
+    }
+
+    /// <summary>Each leader epoch gets its own batch, so that the epochs can still be rebuilt from the log.</summary>
+    private void WriteGap(long end, IBufferWriter<byte> output)
+    {
+        var epochStarts = log.Epochs.Entries.Select(entry => entry.StartOffset.Value).ToList();
+        for (var first = start; first < end;)
+        {
+            var nextEpoch = epochStarts.FirstOrDefault(offset => offset > first, long.MaxValue);
+            var next = Math.Min(Math.Min(end, nextEpoch), first + int.MaxValue);
+            output.Write(GapBatch.Create(first, next, log.Epochs.EpochAt(new(first))));
+            first = next;
+        }
+    }
+
+    private List<(ProducerEntry Producer, Outcome Outcome)> FindEnded(ProducerState producers)
+    {
+        var open = producers.Entries.Where(producer => producer.TransactionFirstOffset >= log.OverallStart).ToList();
+        if (open.Count == 0)
+            return [];
+
+        var snapshot = FindLaterSnapshot();
+        var ended =
+            from producer in open
+            let outcome = OutcomeOf(producer, snapshot)
+            where outcome != Outcome.EndsLater
+            orderby outcome, producer.TransactionFirstOffset
+            select (producer, outcome);
+        return [.. ended.Take((int)Math.Min(to - start, int.MaxValue))];
+    }
+
+    private Outcome OutcomeOf(ProducerEntry producer, LaterSnapshot? snapshot)
+    {
+        var first = producer.TransactionFirstOffset;
+        foreach (var aborted in AbortedLookup.Find(log, first, first + 1))
+        {
+            if (aborted.ProducerId.Value == producer.ProducerId)
+                return aborted.LastOffset.Value < to ? Outcome.Aborted : Outcome.EndsLater;
+        }
+
+        if (snapshot is null)
+            return Outcome.Unknown;
+        if (snapshot.Producers.Find(later => later.ProducerId == producer.ProducerId)?.TransactionFirstOffset is >= 0 and var open && open <= first)
+            return Outcome.EndsLater;
+
+        var hasLostIndexes = log.Integrity.UnknownAborts is { } unknown && unknown.To > start && unknown.SegmentBase < snapshot.Offset;
+        return hasLostIndexes ? Outcome.Unknown : Outcome.Committed;
+    }
+
+    /// <summary>Returns null if there is none, or if it may have been built without the lost batches.</summary>
+    private LaterSnapshot? FindLaterSnapshot()
+    {
+        if (log.Integrity.UnknownAborts?.To == long.MaxValue)
+            return null;
+
+        foreach (var segment in log.Segments.Where(segment => segment.BaseOffset >= to))
+        {
+            var path = segment.PathOf(SegmentFiles.ProducerSnapshot);
+            var files = log.Context.Files;
+            if (files.FileExists(path) && ProducerSnapshot.Parse(files.ReadAll(path, ProducerSnapshot.FileBytesMax), out _) is { } producers)
+                return new(segment.BaseOffset, producers);
+        }
+
+        return null;
+    }
+
+    private sealed record LaterSnapshot(long Offset, List<ProducerEntry> Producers);
+}

@@ -1,0 +1,199 @@
+using System.Buffers;
+using Ottla.Log.Compaction;
+using Ottla.Log.Directories;
+using Ottla.Log.Importing;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>Copies closed segments again from one healthy replica, for damage that cannot be patched.</summary>
+/// <remarks>
+/// A log that may have been compacted gets all its closed segments from one state of the donor, because a mix of two states could bring
+/// deleted keys back. The copy is built beside the log, which keeps replicating and keeps its files until the whole copy is verified.
+/// One thread at a time. The caller must have reserved the log at the cleaner.
+/// </remarks>
+internal sealed class LogRecopy : IDisposable
+{
+    private readonly HostedLog _hosted;
+    private readonly LogState _log;
+    private readonly Segment[] _originals;
+    private readonly List<StagedSegment> _staged = [];
+    private readonly ArrayBufferWriter<byte> _unwritten = new();
+    private readonly int _generation;
+    private readonly long _start;
+
+    /// <summary>The index of the original whose offsets are being copied.</summary>
+    private int _current;
+
+    public LogRecopy(HostedLog hosted, LogState log, Segment damaged)
+    {
+        _hosted = hosted;
+        _log = log;
+        lock (hosted.Writer)
+        {
+            _generation = log.Durability.Generation;
+            _originals = log.Integrity.MayHaveGaps && damaged != log.Active ? log.Segments[..^1] : [damaged];
+            _start = Math.Max(_originals[0].BaseOffset, log.Start);
+            End = _originals[^1].End.NextOffset;
+        }
+
+        NextOffset = _start;
+    }
+
+    /// <summary>The offset to fetch next.</summary>
+    public long NextOffset { get; private set; }
+
+    /// <summary>The offset after the last one that is copied.</summary>
+    public long End { get; }
+
+    public bool IsComplete => NextOffset >= End;
+
+    /// <summary>If true, this copy is of no use any more.</summary>
+    public bool HasChanged => _log.Folder.IsClosed || _log.Durability.Generation != _generation || _log.Start > NextOffset
+        || Array.Exists(_originals, original => original.IsDeleted);
+
+    public bool HasSpace(int furtherBytes) =>
+        StagedSegment.HasSpace(_hosted, furtherBytes, heldBytes: _staged.Sum(staged => (long)staged.Segment.Bytes));
+
+    /// <summary>Takes the committed batches that continue the copy, and returns whether there were any.</summary>
+    /// <exception cref="InvalidDataException">A segment of the copy has failed its verification.</exception>
+    public bool Take(DonorRecords records)
+    {
+        var before = NextOffset;
+        var reader = new BatchReader(records.Bytes.Span, checkCrc: true);
+        while (!IsComplete && reader.Next() && TryTake(records, reader.Header, reader.Current))
+        {
+        }
+
+        WriteBatches();
+        return NextOffset > before;
+    }
+
+    /// <param name="removedUpTo">The donor may lack tombstones and markers below this offset.</param>
+    public RepairOutcome Finish(string donor, long removedUpTo, LogCleaner cleaner)
+    {
+        Invariant.That(IsComplete);
+        if (HasChanged)
+            return RepairOutcome.Changed;
+
+        AdvanceTo(End - 1);
+        CompleteLast(End);
+        cleaner.StartOver(_hosted);
+        using var locked = _hosted.Writer.EnterScope();
+        if (HasChanged || !TrySwap(removedUpTo))
+            return RepairOutcome.Changed;
+
+        _log.Integrity.Report(DamageEventKind.Repaired, $"offsets {_start} to {End - 1} were copied again from {donor}");
+        return RepairOutcome.Repaired;
+    }
+
+    public void Dispose() => _staged.ForEach(staged => staged.Dispose());
+
+    private bool TryTake(DonorRecords records, in BatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        var skipsOffsets = header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
+        if (header.LastOffset.Value < NextOffset || (skipsOffsets && !_log.Integrity.MayHaveGaps))
+            return false;
+
+        // Compaction has removed the rest, unless the offset, which is outside the CRC, was changed.
+        if (header.BaseOffset.Value >= End && header.BaseOffset <= records.HighWatermark)
+        {
+            NextOffset = End;
+            return true;
+        }
+
+        if (header.NextOffset > records.HighWatermark || !records.BelongsTo(_log, header))
+            return false;
+
+        var first = Math.Max(header.BaseOffset.Value, NextOffset);
+        AdvanceTo(first);
+        var segmentEnd = _originals[_current].End.NextOffset;
+        var clipped = GapBatch.Clip(header, NextOffset, segmentEnd);
+        var earliest = NextOffset == _start ? _originals[0].BaseOffset : NextOffset;
+        if (clipped is null && (header.BaseOffset.Value < earliest || header.NextOffset.Value > segmentEnd))
+            return false;
+
+        NextOffset = Math.Min(header.NextOffset.Value, segmentEnd);
+        Add(clipped ?? batch, clipped is null ? header.BaseOffset.Value : first);
+        return NextOffset == header.NextOffset.Value;
+    }
+
+    /// <summary>Every original gets a replacement with its base offset, so that an interrupted swap can be completed by name.</summary>
+    private void AdvanceTo(long offset)
+    {
+        if (_staged.Count == 0)
+            Begin(_originals[0].BaseOffset);
+        while (_originals[_current].End.NextOffset <= offset)
+        {
+            Begin(_originals[_current + 1].BaseOffset);
+            _current++;
+        }
+    }
+
+    /// <summary>A less compacted donor can have more bytes than fit into one segment.</summary>
+    private void Add(ReadOnlySpan<byte> batch, long baseOffset)
+    {
+        var segment = _staged[^1].Segment;
+        var bytes = (long)segment.Bytes + _unwritten.WrittenCount;
+        var isFull = bytes > 0 && bytes + batch.Length > Math.Max(_log.Settings.SegmentBytes, _originals[_current].Bytes);
+        if (isFull || NextOffset - 1 - segment.BaseOffset > int.MaxValue)
+            Begin(baseOffset);
+        _unwritten.Write(batch);
+    }
+
+    private void Begin(long baseOffset)
+    {
+        if (_staged.Count > 0)
+            CompleteLast(baseOffset);
+        _staged.Add(new(_hosted, _log, baseOffset));
+    }
+
+    private void CompleteLast(long nextOffset)
+    {
+        WriteBatches();
+        var staged = _staged[^1];
+        if (!staged.TryComplete(nextOffset, _originals[_current].LastWriteMs))
+            throw new InvalidDataException($"{staged.Segment.Path} is invalid after it was copied");
+        staged.Segment.CloseHandles();
+    }
+
+    private void WriteBatches()
+    {
+        if (_unwritten.WrittenCount == 0)
+            return;
+
+        _staged[^1].Append(_unwritten.WrittenMemory);
+        _unwritten.ResetWrittenCount();
+    }
+
+    private bool TrySwap(long removedUpTo)
+    {
+        var integrity = _log.Integrity;
+        var hadAborts = Array.Exists(_originals, original => original.Parts.HasFlag(SegmentParts.TransactionIndex));
+        if (hadAborts || _staged.Exists(staged => staged.HasTransactions))
+            integrity.MarkUnknownAborts(_originals[0], End);
+        if (!integrity.MayHaveGaps)
+        {
+            integrity.Register!.Save();
+            return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
+        }
+
+        // Followers and moves that are copying this log must not continue with the new state.
+        integrity.HasGaps = true;
+        integrity.Register!.Save();
+        var removals = _log.Removals;
+        removals.Announce(Math.Min(removedUpTo, End), _generation);
+        removals.Copies++;
+        removals.BeginRemoval();
+        try
+        {
+            return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
+        }
+        finally
+        {
+            removals.EndRemoval();
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using Ottla.Log.Compaction;
+using Ottla.Log.Directories;
+using Ottla.Log.Epochs;
+using Ottla.Log.Recovery;
+using Ottla.Log.Segments;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>A segment that a repair builds beside the log. It has the file names of a compaction, so a crash discards it.</summary>
+internal sealed class StagedSegment : IDisposable
+{
+    private const int ScanBytes = 1 << 20;
+
+    /// <summary>A repair leaves as much space free as it needs itself, up to this amount.</summary>
+    private const long HeadroomBytesMax = 1L << 30;
+
+    private readonly HostedLog _hosted;
+    private readonly LogState _log;
+
+    public StagedSegment(HostedLog hosted, LogState log, long baseOffset)
+    {
+        _hosted = hosted;
+        _log = log;
+        Segment = new(log.Context, log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None, SegmentFiles.Cleaned);
+        Segment.Discard();
+        Segment.Create();
+    }
+
+    public Segment Segment { get; }
+
+    /// <summary>Known after <see cref="TryComplete"/>.</summary>
+    public bool HasTransactions { get; private set; }
+
+    /// <summary>Whether a repair may write more. It must never be what fills a disk.</summary>
+    /// <param name="heldBytes">What the repair has written already.</param>
+    public static bool HasSpace(HostedLog hosted, long neededBytes, long heldBytes) =>
+        hosted.Directory.Space().UsableBytes > neededBytes + Math.Min(heldBytes + neededBytes, HeadroomBytesMax);
+
+    /// <summary>Puts complete segments in the place of the originals, all or none. The caller must hold the writer lock.</summary>
+    public static bool TrySwap(HostedLog hosted, LogState log, Segment[] originals, IEnumerable<StagedSegment> replacements)
+    {
+        try
+        {
+            if (!SegmentReplacement.TryReplace(log, originals, [.. replacements.Select(staged => staged.Segment)]))
+                return false;
+        }
+        catch (IOException fault)
+        {
+            // Only a start can complete the renaming.
+            hosted.Directory.Fail(fault);
+            throw;
+        }
+
+        DamageStorage.Store(log);
+        EpochRepair.Again(log);
+        return true;
+    }
+
+    public void Append(ReadOnlyMemory<byte> bytes)
+    {
+        if (bytes.IsEmpty)
+            return;
+
+        Segment.Write([bytes], bytes.Length);
+        Segment.Publish(Segment.End with { Bytes = Segment.Bytes + bytes.Length });
+    }
+
+    /// <summary>Verifies the file as a whole, and makes it and its offset and time indexes durable.</summary>
+    public bool TryComplete(long nextOffset, long lastWriteMs)
+    {
+        Segment.Publish(Segment.End with { NextOffset = nextOffset });
+        using (var lease = Segment.Acquire())
+        using (var scan = new VerifyingScanner(lease.File, Segment.BaseOffset, Segment.End, ScanBytes))
+        {
+            while (scan.TryNext())
+            {
+                ref readonly var header = ref scan.Batch.Header;
+                var interval = _log.Settings.IndexIntervalBytes;
+                Segment.Index(header.LastOffset.Value, header.MaxTimestamp, scan.Batch.Position, header.SizeInBytes, interval);
+                Segment.Digest = Segment.Digest.With(header);
+                HasTransactions |= header.IsTransactional;
+            }
+
+            if (!scan.IsAtEnd)
+                return false;
+        }
+
+        Segment.Seal();
+        Segment.SetLastWrite(lastWriteMs);
+        Segment.Flush(isSealed: true);
+        return true;
+    }
+
+    public void Dispose()
+    {
+        if (Segment.Stage != SegmentFiles.Cleaned)
+            return;
+
+        // A closed log's folder may have a new owner, and the next start removes the files.
+        if (_hosted.Directory.IsOnline && !_log.Folder.IsClosed)
+            Segment.Discard();
+        else
+            Segment.CloseHandles();
+    }
+}

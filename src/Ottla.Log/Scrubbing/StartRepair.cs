@@ -1,0 +1,124 @@
+using Ottla.Log.Directories;
+using Ottla.Log.Epochs;
+using Ottla.Log.Recovery;
+using Ottla.Log.Retention;
+using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>Repairs that move the start of a log. Each takes the writer lock, and does nothing if the log has changed meanwhile.</summary>
+internal sealed class StartRepair(HostedLog hosted, LogState log)
+{
+    /// <summary>Deletes the segments below the start without waiting for retention, if one of them is damaged.</summary>
+    public void DropBelowStart()
+    {
+        using var locked = hosted.Writer.EnterScope();
+        var count = LogState.FloorIndex(log.Segments, log.Start);
+        if (log.Folder.IsClosed || log.Segments.Take(count).All(segment => segment.Damage.Length == 0))
+            return;
+
+        LogRetention.DeleteOldest(log, count, areInRemoteStorage: log.OverallStart < log.Start);
+        DamageStorage.Store(log);
+        log.Integrity.Report(DamageEventKind.Repaired, $"the damaged offsets are below its log start offset {log.Start}, and were dropped");
+    }
+
+    /// <summary>Lets the log start after its first offsets, which no replica has.</summary>
+    /// <param name="isLoss">False if the other replicas have deleted those offsets on purpose.</param>
+    public void Skip(long from, long to, bool isLoss)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || log.OverallStart != from || to > hosted.HighWatermark.Value)
+            return;
+
+        log.Owner.DeleteRecords(new(to));
+        hosted.Directory.HasNewLogStarts = true;
+        var count = LogState.FloorIndex(log.Segments, to);
+        if (count > 0)
+            LogRetention.DeleteOldest(log, count, areInRemoteStorage: false);
+        if (isLoss)
+            log.Integrity.Report(DamageEventKind.Lost, $"no replica has offsets {from} to {to - 1}, so it now starts at offset {to}");
+        else
+            log.Integrity.Report(DamageEventKind.Repaired, $"it starts at offset {to}, as the other replicas do");
+    }
+
+    /// <summary>Moves the local start past a segment's damage, as far as remote storage has all records up to there.</summary>
+    public bool TryLeaveToRemoteStorage(Segment segment)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || segment.IsDeleted || segment == log.Active || !log.Settings.IsTiered || log.RemoteCopies is null)
+            return false;
+
+        var copiedEnd = Offset.Min(log.RemoteCopies.CopiedEnd(log.Owner, new(log.Start)), hosted.HighWatermark).Value;
+        var start = Math.Min(copiedEnd, segment.End.NextOffset);
+        if (start <= log.Start || (start < segment.End.NextOffset && !TrySplit(segment, start)))
+            return false;
+
+        LogRetention.DeleteOldest(log, LogState.FloorIndex(log.Segments, start), areInRemoteStorage: true);
+        hosted.Directory.HasNewLogStarts = true;
+        DamageStorage.Store(log);
+        log.Integrity.Report(DamageEventKind.Repaired, $"the offsets below {start} are read from remote storage");
+        return true;
+    }
+
+    /// <summary>Ends an unconfirmed start. The log starts at the given offset if that is earlier, and fetches what it lacks.</summary>
+    /// <param name="lowestStart">The lowest start of the other replicas.</param>
+    public void Settle(long lowestStart)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || !log.IsStartUnconfirmed)
+            return;
+
+        var wrongStart = log.OverallStart;
+        LogRetention.ConfirmStart(log, lowestStart);
+        if (!log.IsStartUnconfirmed)
+            return;
+
+        var start = log.RetainedStart;
+        log.Integrity.Report(DamageEventKind.Found, $"it started at offset {wrongStart}, although no records were deleted after {start}");
+        Lower(start);
+        log.RetainFrom(long.MaxValue);
+        hosted.Directory.HasNewLogStarts = true;
+        log.Integrity.Report(DamageEventKind.Repaired, $"it starts at offset {start} again, as another replica does");
+        DamageStorage.Store(log);
+        EpochRepair.Again(log);
+    }
+
+    private void Lower(long start)
+    {
+        var firstBase = log.Segments[0].BaseOffset;
+        if (start >= firstBase || log.Settings.IsTiered)
+        {
+            if (log.Settings.IsTiered)
+                log.StartRemoteAt(start);
+            log.LowerStartTo(Math.Max(start, firstBase));
+            return;
+        }
+
+        var placeholder = CreatePlaceholder(start, firstBase);
+        log.LowerStartTo(start, placeholder);
+        log.Integrity.MarkUnknownAborts(placeholder, firstBase);
+    }
+
+    /// <summary>The local start must be the base offset of a segment, so the missing end of one becomes a segment of its own.</summary>
+    private bool TrySplit(Segment segment, long offset)
+    {
+        var end = segment.End.NextOffset;
+        var isMissingFromThere = segment.Damage is [.., { Kind: not DamageKind.Corrupt } last] && last.From < offset && last.To == end;
+        if (!isMissingFromThere)
+            return false;
+
+        log.Split(segment, CreatePlaceholder(offset, end));
+        return true;
+    }
+
+    private Segment CreatePlaceholder(long from, long to)
+    {
+        var placeholder = new Segment(log.Context, log.Folder, from, new(to, 0), SegmentParts.None);
+        log.Durability.NoteNewNames();
+        placeholder.Create();
+        placeholder.HasDurableIndexes = true;
+        placeholder.Damage = [DamagedRange.Covering(from, placeholder.End, DamageKind.Missing)];
+        return placeholder;
+    }
+}

@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Metadata.Control;
+
+internal enum WithdrawalReason : byte
+{
+    /// <summary>The leader's log is damaged. The brokers are in-sync replicas whose logs are not.</summary>
+    Damaged = 1,
+
+    /// <summary>The leader lacks the end of its log. The brokers are offline replicas that may have it.</summary>
+    AwaitsReplicas = 2,
+}
+
+/// <summary>A leader's request to give up its leadership. It is a tagged field of a partition in AlterPartition.</summary>
+/// <remarks>The rest of that request changes nothing, so a controller that does not know the field ignores it.</remarks>
+internal sealed record LeaderWithdrawal(WithdrawalReason Reason, int[] Brokers)
+{
+    private const int Tag = 10_001;
+
+    public static LeaderWithdrawal? Read(List<UnknownTag>? tags)
+    {
+        var bytes = tags is null ? [] : tags.Find(static tag => tag.Tag == Tag).Data.Span;
+        if (bytes.IsEmpty || !Enum.IsDefined((WithdrawalReason)bytes[0]))
+            return null;
+
+        var brokers = new int[(bytes.Length - 1) / sizeof(int)];
+        for (var i = 0; i < brokers.Length; i++)
+            brokers[i] = BinaryPrimitives.ReadInt32BigEndian(bytes[PositionOf(i)..]);
+        return new((WithdrawalReason)bytes[0], brokers);
+    }
+
+    public List<UnknownTag> Write()
+    {
+        var bytes = new byte[PositionOf(Brokers.Length)];
+        bytes[0] = (byte)Reason;
+        for (var i = 0; i < Brokers.Length; i++)
+            BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(PositionOf(i)), Brokers[i]);
+        return [new(Tag, bytes)];
+    }
+
+    private static int PositionOf(int index) => 1 + (index * sizeof(int));
+}

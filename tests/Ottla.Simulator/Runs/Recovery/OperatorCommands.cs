@@ -1,0 +1,99 @@
+using Ottla.Client.Admin;
+using Ottla.Client.Connections;
+using Ottla.Configuration.Settings;
+using Ottla.Log.Scrubbing;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+using Ottla.Simulator.Nodes;
+using ConfigResource = Ottla.Client.Admin.ConfigResource;
+
+namespace Ottla.Simulator.Runs.Recovery;
+
+/// <summary>What an operator sees and does through the admin API, as the tools do it.</summary>
+internal sealed class OperatorCommands(Cluster cluster)
+{
+    private const int ConsumerBytesPerSecond = 3_000;
+    private const int FillerTopicsMax = 100;
+
+    private static readonly string[] _alarms =
+        [ScrubSettings.DamageName, LimitSettings.ReachedName, HealthSettings.AlertsName, CleanerStatus.WaitingName];
+
+    /// <summary>All partitions, as the node with the newest metadata knows them.</summary>
+    public IEnumerable<(TopicPartition Name, PartitionRegistration State)> Partitions =>
+        from topic in cluster.Nodes.Select(node => node.Server?.Controller.Image ?? MetadataImage.Empty)
+            .MaxBy(image => image.Provenance.EndOffset.Value)!.Topics.ByName.Values
+        from number in Enumerable.Range(0, topic.PartitionCount)
+        select (new TopicPartition(topic.Name, number), topic.Partition(number)!);
+
+    public Task Create(IReadOnlyList<NewTopic> topics) => WithAdmin(async admin =>
+    {
+        foreach (var result in await admin.CreateTopics(topics).ConfigureAwait(false))
+            result.ThrowIfFailed();
+    });
+
+    public Task Elect(ElectionType type) => WithAdmin(admin => admin.Replicas.ElectLeaders(type, null));
+
+    public Task Reassign(IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> targets) => WithAdmin(async admin =>
+    {
+        foreach (var result in (await admin.Replicas.Reassign(targets, mayChangeFactor: true).ConfigureAwait(false)).Values)
+            result.ThrowIfFailed();
+    });
+
+    public Task SetDefaultQuota(bool isSet) => WithAdmin(admin => admin.Quotas.Alter(
+        [new("client-id", null)], new Dictionary<string, double?> { ["consumer_byte_rate"] = isSet ? ConsumerBytesPerSecond : null }));
+
+    /// <summary>Creates topics until the limit on partitions refuses one, and returns their names.</summary>
+    public async Task<List<string>> ReachPartitionLimit()
+    {
+        List<string> names = [];
+        await WithAdmin(async admin =>
+        {
+            while (names.Count < FillerTopicsMax)
+            {
+                var topic = new NewTopic($"filler-{names.Count}") { Partitions = 2, ReplicationFactor = (short)cluster.Nodes.Count };
+                if ((await admin.CreateTopics([topic]).ConfigureAwait(false))[0].Error == ErrorCode.PolicyViolation)
+                    return;
+                names.Add(topic.Name);
+            }
+
+            cluster.Find("the limit on partitions refuses nothing");
+        }).ConfigureAwait(false);
+        return names;
+    }
+
+    public Task Delete(IReadOnlyList<string> topics) => WithAdmin(admin => admin.DeleteTopics(topics));
+
+    /// <summary>`ottla scrub --accept-loss`.</summary>
+    public Task AcceptLoss(string topic) => WithAdmin(async admin =>
+    {
+        var request = new ScrubRequest(Starts: true, new HashSet<string> { topic }) { AcceptsLoss = true };
+        foreach (var broker in (await admin.DescribeAll(CancellationToken.None).ConfigureAwait(false)).Brokers.Keys.Order())
+        {
+            var connection = await admin.Calls.Cluster.Node(broker, Client.Clusters.Purpose.Data, CancellationToken.None).ConfigureAwait(false);
+            await new ServiceEnvelope(ScrubRequest.Service).Send(connection, request.Format(), CancellationToken.None).ConfigureAwait(false);
+        }
+    });
+
+    /// <summary>The first alarm that `ottla doctor` would get from a broker, or null.</summary>
+    public async Task<string?> FindAlarm(IEnumerable<ClusterNode> nodes)
+    {
+        string? alarm = null;
+        await WithAdmin(async admin =>
+        {
+            foreach (var node in nodes)
+            {
+                var broker = new ConfigResource(ConfigResourceType.Broker, $"{node.Id}");
+                var entries = (await admin.DescribeConfigs([broker], _alarms, CancellationToken.None).ConfigureAwait(false))[0].Entries;
+                alarm ??= entries.Where(entry => !string.IsNullOrEmpty(entry.Value)).Select(entry => $"{node.Host}: {entry.Value}").FirstOrDefault();
+            }
+        }).ConfigureAwait(false);
+        return alarm;
+    }
+
+    private async Task WithAdmin(Func<AdminClient, Task> action)
+    {
+        var (options, platform) = cluster.Client("admin");
+        using var admin = new AdminClient(options, platform);
+        await action(admin).ConfigureAwait(false);
+    }
+}
