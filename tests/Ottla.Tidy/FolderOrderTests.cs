@@ -96,8 +96,8 @@ public sealed class FolderOrderTests
             "ActiveProducer.cs BatchListing.cs CorruptBatchException.cs DiskReserve.cs LogMessages.cs LogRecovery.cs LogSettings.cs",
             "QuotaWindow.cs ByteBudget.cs SegmentFacts.cs TimestampedOffset.cs TransactionVerification.cs PendingBatch.cs",
             "DamageMonitor.cs Segments/SegmentFiles.cs Segments/SegmentParts.cs Tiering/IRemoteCopies.cs",
-            "Checkpoints/", "Handles/", "LogSlice.cs HighWatermark.cs", "Retention/FileDeletions.cs", "LogContext.cs", "Segments/",
-            "Epochs/", "Importing/", "Producers/",
+            "Checkpoints/", "Handles/", "LogSlice.cs HighWatermark.cs", "Retention/FileDeletions.cs", "LogContext.cs", "Importing/",
+            "Segments/", "Epochs/", "Producers/",
             "LogState.cs Durability/ Integrity/ Removals/ Reading/ReadHints.cs "
                 + "Producers/ProducerExpiry.cs Producers/ProducerFence.cs Producers/ProducerHistory.cs Producers/ProducerShedding.cs",
             "Epochs/EpochRepair.cs",

@@ -19,7 +19,7 @@ internal enum RepairRead : byte
 
 /// <summary>What a replica adds to its response to a repair.</summary>
 /// <param name="LastEpoch">The leader epoch of its last record.</param>
-/// <param name="DamagedUpTo">The end of its own damage at the fetch offset; 0 if it has none there.</param>
+/// <param name="DamagedUpTo">It has no intact batch from the fetch offset up to here, because of damage; otherwise 0.</param>
 /// <param name="HasDamagedSegments">Whether it has known damage anywhere. Null from a version that cannot settle a loss.</param>
 internal sealed record DonorNotice(LeaderEpoch LastEpoch, long DamagedUpTo, bool? HasDamagedSegments);
 
@@ -38,7 +38,7 @@ internal static class RepairTags
         var bytes = new byte[NoticeBytes + 1];
         bytes[NoticeBytes] = log.Integrity.HasDamagedSegments ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32BigEndian(bytes, log.State.LoadedEpochs?.EpochAt(log.LogEndOffset - 1).Value ?? LeaderEpoch.None.Value);
-        BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(sizeof(int)), log.Integrity.DamageAt(fetchOffset.Value)?.To ?? 0);
+        BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(sizeof(int)), EndOfBlockingDamage(log, fetchOffset));
         return new(Tag, bytes);
     }
 
@@ -52,6 +52,27 @@ internal static class RepairTags
         var lastEpoch = new LeaderEpoch(BinaryPrimitives.ReadInt32BigEndian(bytes));
         var damagedUpTo = BinaryPrimitives.ReadInt64BigEndian(bytes[sizeof(int)..]);
         return new(lastEpoch, damagedUpTo, bytes.Length > NoticeBytes ? bytes[NoticeBytes] != 0 : null);
+    }
+
+    /// <summary>In a compacted log, a read also meets later damage if no batch is left before it.</summary>
+    private static long EndOfBlockingDamage(PartitionLog log, Offset from)
+    {
+        if (log.Integrity.FirstDamageFrom(from.Value) is not { } range)
+            return 0;
+        if (range.From <= from.Value)
+            return range.To;
+
+        try
+        {
+            var before = log.Read(from, maxBytes: 1, new HighWatermark(new(range.From)), atLeastOneBatch: true);
+            before.Records?.Dispose();
+            return before is { Error: ErrorCode.None, Records: null } ? range.To : 0;
+        }
+        catch (IOException)
+        {
+            // The fetch itself has met the fault and reported it.
+            return 0;
+        }
     }
 
     private static ReadOnlySpan<byte> Find(List<UnknownTag>? tags) => tags is null ? [] : tags.Find(static tag => tag.Tag == Tag).Data.Span;

@@ -27,6 +27,9 @@ internal sealed record DonorReply(int Broker, ErrorCode Error)
 
     public Offset? FirstOffset => BatchHeader.TryRead(Records.Span, out var first) ? first.BaseOffset : null;
 
+    public static string ProblemsOf(IEnumerable<DonorReply> replies) =>
+        string.Join(", and ", replies.OrderBy(reply => reply.Broker).Select(reply => reply.Problem));
+
     public DonorRecords AsRecords(bool sharesHistory) => new(Records, HighWatermark, sharesHistory);
 
     /// <summary>Why it was of no use.</summary>
@@ -54,7 +57,7 @@ internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, TimeP
     /// <summary>After this, the caller gets the throttle as an error, and continues later.</summary>
     private const int ThrottledMsMax = 30_000;
 
-    /// <summary>A replica learns of a new leader epoch a moment after this one. So many times it is asked again, at this interval.</summary>
+    /// <summary>A replica that has not learned of the new leader epoch yet is asked again this often.</summary>
     private const int MetadataRetries = 20;
 
     private const int RetryMs = 100;
@@ -140,7 +143,9 @@ internal sealed class Donors(BrokerLinks links, PublishedMetadata cluster, TimeP
         using var answer = await link.Send(NodeApis.Fetch, request, TimeoutMs, stopping).ConfigureAwait(false);
         if (!answer.HasMessage) return (new(broker, ErrorCode.BrokerNotAvailable), 0);
         var throttleMs = answer.Message.ThrottleTimeMs;
-        if (answer.Message.Responses is not [{ Partitions: [var data] }]) return (new(broker, ErrorCode.ThrottlingQuotaExceeded), throttleMs);
+        if (answer.Message.Responses is not [{ Partitions: [var data] }])
+            return (new(broker, ErrorCode.ThrottlingQuotaExceeded), throttleMs);
+
         var reply = new DonorReply(broker, data.ErrorCode)
         {
             Records = data.Records.Memory.ToArray(),

@@ -6,17 +6,23 @@ using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Repairing;
 
-/// <summary>Before an elected replica leads, fetches what the others have beyond its log end. They would otherwise truncate to it.</summary>
+/// <summary>Fetches what the others have beyond an elected replica's log end, because they truncate to it once it leads.</summary>
 /// <remarks>
 /// A replica without a lost end takes what the reachable ones have. One with a lost end also needs the offline ones, unless the loss is
 /// accepted. It then withdraws, so that the partition has no leader while it waits.
 /// </remarks>
-internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, PublishedMetadata cluster) : IRepair
+internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, PublishedMetadata cluster, TimeProvider time) : IRepair
 {
+    /// <summary>How long a replica that may lead keeps asking an online one that fails to supply its longer log.</summary>
+    private const int PatienceMs = 15_000;
+
+    private readonly Dictionary<Partition, (LeaderEpoch Epoch, long UntilMs)> _patience = [];
+
     /// <summary>After a crash of the whole cluster, every partition is unavailable until its logs are compared.</summary>
     public int Parallelism => 32;
 
@@ -49,10 +55,13 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
             if (await TryFollow(target, position, offers, mayLead).ConfigureAwait(false))
                 continue;
 
-            // A throttled replica is there, and is worth the wait.
-            var awaited = offers.Where(offer => offer.MayHaveMore && (!mayLead || offer.IsThrottled)).Select(offer => offer.Reply).ToList();
-            if (awaited.Count > 0 && lost is not null)
-                return Wait(target, awaited);
+            var awaited = offers.Where(offer => offer.MayHaveMore).ToList();
+            if (awaited.Count > 0 && !mayLead)
+                return Wait(target, awaited.ConvertAll(offer => offer.Reply));
+
+            awaited.RemoveAll(offer => !IsWorthRetrying(partition, offer, position));
+            if (awaited.Count > 0 && HasPatience(target))
+                return new(DonorReply.ProblemsOf(awaited.Select(offer => offer.Reply)));
 
             await (partition.Follower.FlushIfDue() ?? Task.CompletedTask).ConfigureAwait(false);
             await disk.Run(() => hosted.TryWithWriter(() => Settle(target, hosted, offers))).ConfigureAwait(false);
@@ -61,12 +70,15 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
 
         var offline = donors.Of(partition).Where(broker => donors.IsOffline(partition, broker)).ToList();
         return HasWithdrawn(partition) && offline.Count > 0
-            ? new(ProblemsOf(offline.Select(broker => new DonorReply(broker, ErrorCode.BrokerNotAvailable))))
+            ? new(DonorReply.ProblemsOf(offline.Select(broker => new DonorReply(broker, ErrorCode.BrokerNotAvailable))))
             : RepairResult.Ended;
     }
 
-    private static string ProblemsOf(IEnumerable<DonorReply> replies) =>
-        string.Join(", and ", replies.OrderBy(reply => reply.Broker).Select(reply => reply.Problem));
+    public Task Release(Partition partition)
+    {
+        lock (_patience) _patience.Remove(partition);
+        return Task.CompletedTask;
+    }
 
     private static void Settle(Target target, HostedLog hosted, Offer[] offers)
     {
@@ -78,10 +90,29 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
             return;
 
         var end = hosted.Log.LogEndOffset;
-        if (lost.IsKnown)
-            hosted.SettleLostEnd(end < lost.To ? $"no available replica has offsets {end} to {lost.To - 1}, which will be reused" : null);
-        else
-            hosted.SettleLostEnd(offers.Any(offer => offer.MayHaveMore) ? $"any offsets from {end} on that only offline replicas have" : null);
+        string? loss = null;
+        if (lost.IsKnown && end < lost.To)
+            loss = $"no available replica has offsets {end} to {lost.To - 1}, which will be reused";
+        else if (!lost.IsKnown && offers.Any(offer => offer.MayHaveMore))
+            loss = $"the offsets from {end} on will be reused, although an unavailable replica may have them";
+        hosted.SettleLostEnd(loss);
+    }
+
+    /// <summary>A replica that has not responded at all is retried only by an empty log, which would make it discard everything.</summary>
+    private bool IsWorthRetrying(Partition partition, Offer offer, FollowerPosition own)
+    {
+        var mayRecover = !donors.IsOffline(partition, offer.Reply.Broker) && offer.Reply.Error != ErrorCode.TopicAuthorizationFailed;
+        return mayRecover && (offer.Bounds.End > own.LogEnd || own.LogEnd == Offset.Zero);
+    }
+
+    private bool HasPatience(Target target)
+    {
+        lock (_patience)
+        {
+            if (!_patience.TryGetValue(target.Partition, out var patience) || patience.Epoch != target.Epoch)
+                _patience[target.Partition] = patience = (target.Epoch, time.MonotonicMs() + PatienceMs);
+            return time.MonotonicMs() < patience.UntilMs;
+        }
     }
 
     private bool HasWithdrawn(Partition partition) =>
@@ -98,13 +129,13 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
             : partition.Registration?.LeaderRecoveryState > 0;
     }
 
-    /// <summary>The controller elects this replica again when a broker returns. Nothing tells it when an online one starts to respond.</summary>
+    /// <summary>It withdraws only for offline brokers, because only their return makes the controller elect it again.</summary>
     private RepairResult Wait(Target target, List<DonorReply> awaited)
     {
         int[] brokers = [.. awaited.Select(reply => reply.Broker)];
         if (brokers.All(broker => donors.IsOffline(target.Partition, broker)))
             withdrawals.Request(target.Partition, target.Epoch, WithdrawalReason.AwaitsReplicas, brokers);
-        return new(ProblemsOf(awaited));
+        return new(DonorReply.ProblemsOf(awaited));
     }
 
     private async Task<Offer> Survey(Partition partition, int broker, FollowerPosition own, LostEnd? lost)
@@ -121,7 +152,8 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
         var reply = await donors.Fetch(partition, broker, own.LogEnd, RepairRead.BelowHighWatermark, own.LastEpoch).ConfigureAwait(false);
         var continues = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
         var isNewer = reply.Notice is { } notice ? notice.LastEpoch > own.LastEpoch : isLonger;
-        return new(reply, bounds, MayHaveMore: isLonger && continues) { Supersedes = isOlderCopy && isNewer && reply.Divergence is not null };
+        var supersedes = isOlderCopy && isNewer && reply.Divergence is not null;
+        return new(reply, bounds, MayHaveMore: isLonger && continues) { Supersedes = supersedes };
     }
 
     /// <summary>Any replica's committed records will do. Above their high watermarks, only the most recent log is the right one.</summary>
@@ -177,8 +209,6 @@ internal sealed class EndRestoration(Donors donors, Withdrawals withdrawals, Pub
     {
         /// <summary>The local log is an older copy with an end that was truncated later.</summary>
         public bool Supersedes { get; init; }
-
-        public bool IsThrottled => Reply.Error == ErrorCode.ThrottlingQuotaExceeded;
     }
 
     /// <summary>The local replica, which acts as a follower in the epoch for which it was elected.</summary>

@@ -24,7 +24,7 @@ internal interface IRepair
     /// <summary>Any thread.</summary>
     bool IsNeeded(Partition partition);
 
-    /// <summary>Sentences for the operator about a partition that needs this repair. There are none for a routine check. Any thread.</summary>
+    /// <summary>Sentences for the operator about a partition that needs it. There are none for a routine check. Any thread.</summary>
     IEnumerable<string> Describe(Partition partition, string? obstacle);
 
     Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk);
@@ -32,6 +32,9 @@ internal interface IRepair
     /// <summary>Releases what earlier attempts have kept, because the partition no longer needs the repair or the broker stops.</summary>
     Task Release(Partition partition) => Task.CompletedTask;
 
-    static string DescribeDamage(Partition partition, string finding, string? obstacle) =>
-        $"{partition.Name} is damaged: {finding}. {(obstacle is null ? "It is being repaired" : $"It cannot be repaired yet: {obstacle}")}.";
+    static string DescribeDamage(Partition partition, string finding, string? obstacle)
+    {
+        var state = obstacle is null ? "It is being repaired" : $"It cannot be repaired yet: {obstacle}";
+        return $"{partition.Name} is damaged: {finding}. {state}.";
+    }
 }

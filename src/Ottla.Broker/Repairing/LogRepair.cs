@@ -112,7 +112,8 @@ internal sealed class LogRepair(RepairContext context)
     }
 
     private Task<DonorReply[]> Probe(Offset offset) => Task.WhenAll(
-        context.Donors.Of(context.Partition).Select(broker => context.Donors.Fetch(context.Partition, broker, offset, RepairRead.BelowHighWatermark)));
+        from broker in context.Donors.Of(context.Partition)
+        select context.Donors.Fetch(context.Partition, broker, offset, RepairRead.BelowHighWatermark));
 
     private async Task<RepairResult> ContinueRecopy()
     {

@@ -56,7 +56,7 @@ internal sealed class LossInquiry(RepairContext context)
 
     private string DescribeWait(long offset, List<DonorReply> awaited)
     {
-        var problems = $"it needs offset {offset} from another replica, but {string.Join(", and ", awaited.Select(reply => reply.Problem))}";
+        var problems = $"it needs offset {offset} from another replica, but {DonorReply.ProblemsOf(awaited)}";
         var areAllOffline = awaited.TrueForAll(reply => context.Donors.IsOffline(context.Partition, reply.Broker));
         return areAllOffline ? $"{problems}. {context.HowToAcceptLoss}" : problems;
     }
@@ -79,7 +79,7 @@ internal sealed class LossInquiry(RepairContext context)
         return bounds.End.Value <= offset ? new(null, long.MaxValue) : null;
     }
 
-    /// <summary>A later first offset is a hole in a log of Apache Kafka. Ottla checks its segment, because the offset may be wrong.</summary>
+    /// <summary>A later first offset is a hole in a Kafka log. An Ottla replica checks its segment, since it may be corrupt.</summary>
     private async Task<LossVerdict?> FindHole(DonorReply reply, long offset)
     {
         var mayHaveHoles = reply.Notice is null || reply.Removals.HasGaps;

@@ -9,8 +9,8 @@ namespace Ottla.Broker.Repairing;
 
 /// <summary>Repairs logs with damaged segments or transaction indexes. A leader that is not repaired at once hands over.</summary>
 /// <remarks>Its lane calls it for one partition at a time. A log stays reserved at the cleaner until its repair is released.</remarks>
-internal sealed class RangeRepair(Donors donors, Withdrawals withdrawals, LogCleaner cleaner, AcceptedLosses acceptedLosses, TimeProvider time)
-    : IRepair
+internal sealed class RangeRepair(
+    Donors donors, Withdrawals withdrawals, LogCleaner cleaner, AcceptedLosses acceptedLosses, TimeProvider time) : IRepair
 {
     /// <summary>A repair that takes less time is not worth a change of the leader.</summary>
     private const int HandOverAfterMs = 1_500;
@@ -23,7 +23,9 @@ internal sealed class RangeRepair(Donors donors, Withdrawals withdrawals, LogCle
     {
         var segments = partition.Log?.State.Segments ?? [];
         var findings = segments.SelectMany(segment => segment.Damage.Select(range => range.Describe(segment.Path)));
-        return findings.DefaultIfEmpty("a transaction index is incomplete").Select(finding => IRepair.DescribeDamage(partition, finding, obstacle));
+        return findings
+            .DefaultIfEmpty("a transaction index is incomplete")
+            .Select(finding => IRepair.DescribeDamage(partition, finding, obstacle));
     }
 
     public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk)
@@ -76,7 +78,13 @@ internal sealed class RangeRepair(Donors donors, Withdrawals withdrawals, LogCle
             return entry.Repair;
 
         await Release(partition).ConfigureAwait(false);
-        var context = new RepairContext(partition, hosted, disk) { Donors = donors, Cleaner = cleaner, AcceptedLosses = acceptedLosses, Time = time };
+        var context = new RepairContext(partition, hosted, disk)
+        {
+            Donors = donors,
+            Cleaner = cleaner,
+            AcceptedLosses = acceptedLosses,
+            Time = time,
+        };
         if (!cleaner.TryReserve(context.Log))
             return null;
 

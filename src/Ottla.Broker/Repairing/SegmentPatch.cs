@@ -2,6 +2,7 @@ using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Log.Scrubbing;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Repairing;
 
@@ -33,7 +34,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         if (_repair?.HasChanged == true)
             await Release().ConfigureAwait(false);
-        _repair ??= await context.Disk.Call(() => new SegmentRepair(context.Hosted, context.Log.State, segment, NeedsProof)).ConfigureAwait(false);
+        _repair ??= await context.Disk.Call(Begin).ConfigureAwait(false);
         var result = await Collect(_repair, mayGiveUp).ConfigureAwait(false) ?? await Finish(_repair).ConfigureAwait(false);
         if (_repair?.CopiedBytes == 0)
             await Release().ConfigureAwait(false);
@@ -49,6 +50,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         _usedDonors.Clear();
         await context.Disk.Call(repair.Dispose).ConfigureAwait(false);
     }
+
+    private SegmentRepair Begin() => new(context.Hosted, context.Log.State, segment, NeedsProof);
 
     /// <summary>Returns null once all ranges are complete.</summary>
     private async Task<RepairResult?> Collect(SegmentRepair repair, bool mayGiveUp)
@@ -68,7 +71,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             }
 
             var broker = brokers[useless.Count];
-            var reply = await context.Donors.Fetch(context.Partition, broker, new(copy.NextOffset), RepairRead.ToLogEnd).ConfigureAwait(false);
+            var offset = new Offset(copy.NextOffset);
+            var reply = await context.Donors.Fetch(context.Partition, broker, offset, RepairRead.ToLogEnd).ConfigureAwait(false);
             if (!reply.Records.IsEmpty && !await HasSpace(repair, reply.Records.Length).ConfigureAwait(false))
                 return new(RepairContext.NoSpace);
 

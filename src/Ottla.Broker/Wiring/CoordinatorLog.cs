@@ -11,7 +11,7 @@ namespace Ottla.Broker.Wiring;
 /// <remarks>
 /// Any thread; appends and reads of one partition come from its shard's loop alone. Nothing is shared between calls: a read's bytes, and
 /// the keys and values that are copied out of them, belong to whoever asked. Failure: an append that the disk or the partition refuses is
-/// an error; a log that can't be read to its end must not pass for a shorter one (groups would lose what they have committed, transactions their end).
+/// an error; a log that cannot be read to its end must not pass for a shorter one, or groups and transactions would lose their state.
 /// Damage makes the load wait for a repair or an accepted loss, and any other failure throws.
 /// </remarks>
 /// <param name="find">The partition of that number, if this broker hosts it.</param>

@@ -16,7 +16,7 @@ internal static class GapBatch
         var first = Math.Max(from, header.BaseOffset.Value);
         var next = Math.Min(to, header.NextOffset.Value);
         var fits = first == header.BaseOffset.Value && next == header.NextOffset.Value;
-        if (!ImportBatches.IsGap(header) || fits || first >= next)
+        if (!GapHeader.Matches(header) || fits || first >= next)
             return null;
 
         return Create(first, next, header.PartitionLeaderEpoch, ImportBatches.SourceEpochOf(header));

@@ -15,9 +15,6 @@ internal static class ImportBatches
     /// <summary>A controller that allocates 100,000 IDs a second reaches this after 89 years.</summary>
     public const long FirstProducerId = 1L << 48;
 
-    /// <summary>Tells a gap from a batch that compaction has emptied, whose base timestamp is -1.</summary>
-    private const long BaseTimestampOfGap = 0;
-
     /// <summary>An ID that was imported before moves up again, so it stays distinct from the IDs of the cluster in between.</summary>
     public static long MapProducerId(long id) =>
         id <= long.MaxValue - FirstProducerId ? id + FirstProducerId : id - (long.MaxValue / 2);
@@ -41,15 +38,13 @@ internal static class ImportBatches
         BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(BatchHeader.LengthPosition), BatchHeader.Size - BatchHeader.OverheadBytes);
         batch[BatchHeader.MagicPosition] = BatchHeader.MagicLatest;
         BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(BatchHeader.LastOffsetDeltaPosition), offsets - 1);
-        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.BaseTimestampPosition), BaseTimestampOfGap);
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.BaseTimestampPosition), GapHeader.BaseTimestamp);
         BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.MaxTimestampPosition), BatchHeader.NoTimestamp);
         BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(BatchHeader.ProducerIdPosition), ProducerId.None.Value);
         BinaryPrimitives.WriteInt16BigEndian(batch.AsSpan(BatchHeader.ProducerEpochPosition), BatchHeader.None);
         SetSourceEpoch(batch, sourceEpoch);
         return batch;
     }
-
-    public static bool IsGap(in BatchHeader header) => header is { RecordCount: 0, BaseTimestamp: BaseTimestampOfGap };
 
     /// <summary>Builds a batch of the records from one offset up to another. Null if there are none.</summary>
     /// <exception cref="MalformedMessageException">The batch cannot be decoded.</exception>

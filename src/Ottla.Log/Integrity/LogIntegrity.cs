@@ -57,13 +57,15 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>A sole replica serves corrupt bytes as Kafka does, because no repair can be expected.</summary>
     public bool BlocksReads(DamagedRange range) => range.To > log.Start && (range.Kind != DamageKind.Corrupt || HasOtherReplicas);
 
-    public DamagedRange? DamageAt(long offset) =>
-        _wasDamaged ? Array.Find(SegmentAt(offset).Damage, range => range.From <= offset && offset < range.To) : null;
+    /// <summary>The first damaged range that ends after the offset.</summary>
+    public DamagedRange? FirstDamageFrom(long offset) =>
+        _wasDamaged ? log.Segments.SelectMany(segment => segment.Damage).FirstOrDefault(range => offset < range.To) : null;
 
     /// <summary>Has the segment with this offset checked, unless its damage there is known.</summary>
     public void Suspect(long offset)
     {
-        if (DamageAt(offset) is null) SegmentAt(offset).Suspect();
+        var isKnown = FirstDamageFrom(offset)?.From <= offset;
+        if (!isKnown) SegmentAt(offset).Suspect();
     }
 
     /// <summary>Returns true if the fault concerns one file of this log, and is no reason to give up the disk.</summary>
@@ -101,8 +103,8 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>Replaces the known damage of a segment, and reports what is new.</summary>
     public void Mark(Segment segment, IReadOnlyList<DamagedRange> ranges)
     {
-        if (ranges is [.., var last] && ZeroPadding.TryRemove(segment, last))
-            ranges = [.. ranges.SkipLast(1)];
+        if (ranges is [var only] && ZeroPadding.TryRemove(segment, only))
+            ranges = [];
 
         // Other bytes that belong to no offset show that the segment has changed in a way that cannot be located.
         if (ranges.Any(range => range.To <= range.From))

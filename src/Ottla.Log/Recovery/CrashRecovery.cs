@@ -137,7 +137,7 @@ internal static class CrashRecovery
             {
                 // of older messages only the last offset is known
                 if (scan.Header.Magic < BatchHeader.MagicLatest) continue;
-                if (scan.Header.BaseOffset.Value == next && ImportBatches.IsGap(scan.Header)) continue;
+                if (scan.Header.BaseOffset.Value == next && GapHeader.Matches(scan.Header)) continue;
                 if (scan.Header.BaseOffset.Value > next || scan.Header.RecordCount <= scan.Header.LastOffsetDelta) return true;
             }
         }

@@ -4,10 +4,10 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Log.Scrubbing;
 
 /// <summary>Batches that another replica has sent to a repair.</summary>
-/// <param name="SharesHistory">Both replicas are in sync, so the donor's committed batches are right even if the local epochs are not.</param>
+/// <param name="SharesHistory">Both are in sync, so the donor's committed batches are right even if the local epochs are not.</param>
 internal sealed record DonorRecords(ReadOnlyMemory<byte> Bytes, Offset HighWatermark, bool SharesHistory)
 {
-    /// <summary>Whether the batch is one that the log had at those offsets. Two logs with the same epoch at an offset agree there.</summary>
+    /// <summary>Whether the log had this batch. Two logs with the same epoch at an offset agree there.</summary>
     public bool BelongsTo(LogState log, in BatchHeader header)
     {
         var isCommitted = header.NextOffset <= HighWatermark;

@@ -92,7 +92,9 @@ internal sealed class GapFiller(LogState log, long start, long to)
 
         if (snapshot is null)
             return Outcome.Unknown;
-        if (snapshot.Producers.Find(later => later.ProducerId == producer.ProducerId)?.TransactionFirstOffset is >= 0 and var open && open <= first)
+
+        var later = snapshot.Producers.Find(entry => entry.ProducerId == producer.ProducerId);
+        if (later is { TransactionFirstOffset: >= 0 } && later.TransactionFirstOffset <= first)
             return Outcome.EndsLater;
 
         var hasLostIndexes = log.Integrity.UnknownAborts is { } unknown && unknown.To > start && unknown.SegmentBase < snapshot.Offset;
@@ -108,8 +110,9 @@ internal sealed class GapFiller(LogState log, long start, long to)
         foreach (var segment in log.Segments.Where(segment => segment.BaseOffset >= to))
         {
             var path = segment.PathOf(SegmentFiles.ProducerSnapshot);
-            var files = log.Context.Files;
-            if (files.FileExists(path) && ProducerSnapshot.Parse(files.ReadAll(path, ProducerSnapshot.FileBytesMax), out _) is { } producers)
+            if (!log.Context.Files.FileExists(path))
+                continue;
+            if (ProducerSnapshot.Parse(log.Context.Files.ReadAll(path, ProducerSnapshot.FileBytesMax), out _) is { } producers)
                 return new(segment.BaseOffset, producers);
         }
 

@@ -81,8 +81,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
 
     private void Take(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
     {
-        var isGap = ImportBatches.IsGap(header);
-        _isUncompacted &= (isGap || !VerifyingScanner.LacksRecords(header)) && !FollowsGap(header);
+        _isUncompacted &= !VerifyingScanner.LacksRecords(header) && !FollowsGap(header);
         _nextOffset = header.NextOffset.Value;
         var local = LocalHeader();
         var wasRemovedHere = log.Integrity.MayHaveGaps && local?.BaseOffset > header.LastOffset && local?.LastOffset.Value < range.To;
@@ -93,7 +92,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         }
 
         _matchesHeaders &= local?.BaseOffset == header.BaseOffset && local?.Crc == header.Crc;
-        HasGap |= isGap && !_matchesHeaders;
+        HasGap |= GapHeader.Matches(header) && !_matchesHeaders;
         output.Write(batch);
         Bytes += header.SizeInBytes;
     }

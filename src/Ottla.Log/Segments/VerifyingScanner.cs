@@ -1,4 +1,5 @@
 using Ottla.Log.Checkpoints;
+using Ottla.Log.Importing;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -93,7 +94,7 @@ internal sealed class VerifyingScanner(IStorageFile file, long baseOffset, Segme
 
     /// <summary>Whether compaction has removed records from inside the batch.</summary>
     public static bool LacksRecords(in BatchHeader header) =>
-        header.Magic == BatchHeader.MagicLatest && header.RecordCount <= header.LastOffsetDelta;
+        header.Magic == BatchHeader.MagicLatest && header.RecordCount <= header.LastOffsetDelta && !GapHeader.Matches(header);
 
     /// <summary>Of the older message formats, only the last offset is known.</summary>
     private bool FollowsGap(in BatchHeader header) =>

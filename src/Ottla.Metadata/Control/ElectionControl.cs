@@ -65,14 +65,18 @@ public sealed class ElectionControl
             return new(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{number}");
         var isFine = kind == ElectionKind.Preferred ? partition.Leader == partition.PreferredReplica : !MayWait(partition);
         if (isFine) return new(ErrorCode.ElectionNotNeeded);
-        var election = new PartitionChange(_state, topic, number, partition) { Election = kind, AcceptsLoss = kind == ElectionKind.Unclean };
+        var election = new PartitionChange(_state, topic, number, partition)
+        {
+            Election = kind,
+            AcceptsLoss = kind == ElectionKind.Unclean,
+        };
         election.AddTo(records, out var change);
         if (change is null)
             return new(kind == ElectionKind.Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable);
         return Verdict.Ok;
     }
 
-    /// <summary>A last known leader that is still comparing logs may wait for a replica, just as a partition without a leader does.</summary>
+    /// <summary>A last known leader that is still comparing logs may wait for a replica too.</summary>
     private bool MayWait(PartitionRegistration partition) => !partition.HasLeader
         || (_state.KeepsElr && partition is { LeaderRecoveryState: not 0, IsLossAccepted: false, Replicas.Length: > 1 });
 

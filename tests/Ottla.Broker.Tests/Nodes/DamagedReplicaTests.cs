@@ -53,7 +53,7 @@ public sealed class DamagedReplicaTests
     }
 
     [Fact, Long]
-    public async Task The_last_leader_fetches_its_lost_end_before_it_leads_again()
+    public async Task The_last_leader_waits_without_leading_and_fetches_its_lost_end()
     {
         await using var cluster = await Start(scrubIntervalMs: 0);
         var (topic, whole) = await Fill(cluster);
@@ -61,7 +61,8 @@ public sealed class DamagedReplicaTests
         cluster.DiskOf(2).Replace(Segment, whole.AsSpan(0, whole.Length / 2));
         await cluster.Start(2);
         using var client = await cluster.Connect(2);
-        await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition.LeaderId == 2);
+        await Patience.Until(() => cluster.Warnings().Contains("but broker 3 is offline, and broker 4 is offline"));
+        await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition.LeaderId == -1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await client.Produce(topic, Batch.Of("too early"), acks: 1)).ErrorCode);
         await cluster.Start(3);
         await cluster.Start(4);
@@ -70,7 +71,7 @@ public sealed class DamagedReplicaTests
     }
 
     [Fact, Long]
-    public async Task A_leader_that_has_lost_all_evidence_of_its_start_deletes_nothing_and_names_the_start_of_the_others()
+    public async Task A_leader_that_has_lost_all_evidence_of_its_start_deletes_nothing_and_adopts_the_start_of_the_others()
     {
         await using var cluster = await TestCluster.Start(["controller", "broker", "broker", "broker"], ("log.segment.bytes", "1048576"));
         var (topic, _) = await Fill(cluster, valueLength: 600_000);
@@ -88,12 +89,56 @@ public sealed class DamagedReplicaTests
         await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition.LeaderId == 2);
         await cluster.Start(3);
         await cluster.Start(4);
-        await Patience.Until(() => cluster.Warnings().Contains("the other replicas start at offset 2"));
-        Assert.Equal(1, (await cluster.Metrics(2))["ottla_log_damaged_partitions"]);
-
-        await DeleteRecords(cluster, upTo: 2);
         await Patience.Until(() => cluster.Metrics(2), metrics => metrics["ottla_log_damaged_partitions"] == 0);
+        await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition.IsrNodes.Count == 3);
         for (var offset = 2; offset < Records; offset++) Assert.Equal($"{offset}", (await client.Values(topic, offset))[0].TrimEnd());
+        Assert.Equal(ErrorCode.OffsetOutOfRange, (await client.Fetch(topic, 1)).ErrorCode);
+        Assert.Equal(0, (await cluster.Metrics(2))["ottla_log_damage_lost_total"]);
+    }
+
+    [Fact, Long]
+    public async Task An_empty_replica_that_is_elected_uncleanly_first_copies_a_running_one()
+    {
+        await using var cluster = await Start(scrubIntervalMs: 0);
+        var (_, whole) = await Fill(cluster);
+        foreach (var broker in (int[])[2, 3, 4]) await cluster.Stop(broker);
+        cluster.DiskOf(2).DeleteDirectory("/data/t-0");
+        cluster.DiskOf(2).DeleteFile("/data/replication-offset-checkpoint");
+        await cluster.Start(2);
+        await cluster.Start(3);
+        using var client = await cluster.Connect(2);
+        await Patience.Until(() => client.Ask<MetadataResponse>(new MetadataRequest(), 12), metadata => metadata.Brokers.Count == 2);
+        await client.Ask<ElectLeadersResponse>(new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null }, 2);
+        await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition is { LeaderId: 2, IsrNodes.Count: 2 });
+        await UntilAllHave(cluster, whole);
+    }
+
+    [Fact]
+    public async Task A_batch_that_is_corrupt_on_all_replicas_becomes_the_same_gap_on_each()
+    {
+        await using var cluster = await Start(scrubIntervalMs: 1);
+        var (topic, _) = await Fill(cluster);
+        foreach (var broker in _brokers) ChangeBatch(cluster, broker, offset: 3);
+        await Patience.Until(() => cluster.Metrics(2), metrics => metrics["ottla_log_damage_lost_total"] == 1);
+        await UntilAllHave(cluster, cluster.DiskOf(2).ReadAll(Segment, int.MaxValue));
+        using var client = await cluster.Connect(2);
+        Assert.Equal(["0", "1", "2", "4", "5"], await client.Values(topic));
+        Assert.Equal(0, (await cluster.Metrics(3))["ottla_log_damage_lost_total"]);
+    }
+
+    [Fact, Long]
+    public async Task A_leader_that_has_no_space_for_its_repair_hands_over()
+    {
+        await using var cluster = await Start(scrubIntervalMs: 1);
+        var (_, whole) = await Fill(cluster, valueLength: 600_000);
+        var disk = cluster.DiskOf(2);
+        disk.CapacityBytes = disk.UsedBytes + whole.Length;
+        ChangeBatch(cluster, 2, offset: 1);
+        using var client = await cluster.Connect(3);
+        await Patience.Until(() => cluster.Warnings().Contains("too little free space"));
+        await Patience.Until(() => client.FirstPartitionOf("t"), partition => partition.LeaderId > 2);
+        disk.CapacityBytes = disk.UsedBytes + (10L * whole.Length);
+        await UntilAllHave(cluster, whole);
     }
 
     private static async Task DeleteRecords(TestCluster cluster, long upTo)

@@ -105,8 +105,9 @@ public sealed class CoordinatorLogTests
             one[0] ^= 0x55;
             file.Write(at, one);
         }
-        var refused = Assert.Throws<MalformedMessageException>(() => _log.Read(0, E0, Offset.None));
-        Assert.Contains("offset 1", refused.Message, StringComparison.Ordinal);
+        var read = _log.Read(0, E0, Offset.None);
+        Assert.Equal(ErrorCode.KafkaStorageError, read.Error);
+        Assert.Empty(read.Batches);
     }
 
     [Fact]

@@ -103,11 +103,41 @@ internal sealed class DamageFixture
 
     public byte[] DonorFrom(long offset) => [.. Donor.Skip((int)offset).SelectMany(batch => batch)];
 
+    public DonorRecords RecordsFrom(long offset, long highWatermark = 20, bool sharesHistory = false) =>
+        new(DonorFrom(offset), new(highWatermark), sharesHistory);
+
     public RepairOutcome Repair()
     {
         using var repair = BeginRepair();
-        while (repair.Pending is { } copy) Assert.True(repair.Take(DonorFrom(copy.NextOffset), new(20), sharesHistory: false));
-        return repair.Finish("broker 2");
+        while (repair.Pending is { } copy) Assert.True(repair.Take(RecordsFrom(copy.NextOffset)));
+        return repair.Finish("broker 2", Directories.Cleaner);
+    }
+
+    /// <summary>Settles all damage as lost.</summary>
+    public void GiveUp()
+    {
+        while (Damage.Any())
+        {
+            using var repair = BeginRepair();
+            while (repair.Pending is { } copy) repair.GiveUp(copy.Range.To);
+            Assert.Equal(RepairOutcome.Repaired, repair.Finish("", Directories.Cleaner));
+        }
+
+        Assert.True(AbortIndexRebuild.TryRun(Log.State, Hosted.Writer));
+    }
+
+    /// <summary>Neither restarts nor a scrub find anything.</summary>
+    public void AssertStaysHealthy()
+    {
+        foreach (var isClean in (bool[])[false, true])
+        {
+            Directories.Tick();
+            Disk.TryFlushVolume("/");
+            Restart(isClean);
+            Scrub();
+            Assert.Empty(Directories.Damage.Recent);
+            Assert.False(Log.Integrity.IsDamaged);
+        }
     }
 
     public ErrorCode ErrorAt(long offset, bool readsCommitted = false)

@@ -2,6 +2,7 @@ using Ottla.Log.Integrity;
 using Ottla.Log.Segments;
 using Ottla.Log.Tests.Directories;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 using static Ottla.Log.Tests.Scrubbing.DamageFixture;
 
 namespace Ottla.Log.Tests.Scrubbing;
@@ -180,13 +181,55 @@ public sealed class LostFileTests
     {
         _replica.HasOtherReplicas = false;
         _replica.Restart(isClean: true, () => Array.ForEach([0L, 10L], _replica.DeleteSegment));
+        _replica.GiveUp();
         Assert.Equal([5, 7, 8, 9, 15, 16, 17, 18, 19], _replica.Log.Records().Select(record => record.Offset));
         Assert.Collection(
-            _replica.Directories.Damage.Recent,
+            _replica.Directories.Damage.Recent.Where(happened => happened.Kind == DamageEventKind.Lost),
             first => Assert.StartsWith("weather-0 has lost records: offsets 0 to 4 are missing", first.Summary),
-            second => Assert.StartsWith("weather-0 has lost records: offsets 10 to 14 are missing", second.Summary));
-        _replica.Restart(isClean: false);
+            second => Assert.StartsWith("weather-0 has lost records: no replica has offsets 10 to 14", second.Summary));
+        _replica.AssertStaysHealthy();
+    }
+
+    [Fact]
+    public void A_folder_that_was_copied_from_another_replica_is_judged_by_its_own_list()
+    {
+        var other = new DamageFixture();
+        other.Restart(isClean: true, () => other.DeleteSegment(10));
+        other.GiveUp();
+        other.Directories.Close(DirectoriesFixture.Epoch);
+        _replica.Restart(isClean: true, () =>
+        {
+            _replica.Disk.DeleteDirectory(Folder);
+            _replica.Disk.CreateDirectory(Folder);
+            foreach (var path in other.Disk.List(Folder).Select(file => $"{Folder}/{file.Name}"))
+                _replica.Disk.Replace(path, other.Disk.ReadAll(path, int.MaxValue));
+        });
         _replica.Scrub();
+        Assert.Empty(_replica.Directories.Damage.Recent);
+    }
+
+    [Fact]
+    public void A_truncation_below_the_checkpointed_high_watermark_is_no_lost_end_after_a_crash()
+    {
+        _replica.Hosted.LowerHighWatermark(new(12));
+        _replica.Log.TruncateTo(new(12));
+        _replica.Restart(isClean: false);
+        Assert.Null(_replica.Hosted.LostEnd);
+        Assert.Empty(_replica.Directories.Damage.Recent);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, true)]
+    public void A_directory_from_before_the_last_run_has_a_lost_end_that_outlasts_a_crash(int laterRuns, bool isOutdated)
+    {
+        _replica.Directories.Close(DirectoriesFixture.Epoch);
+        var directories = _replica.Node.Build();
+        directories.Damage.HasOtherReplicas = _ => true;
+        directories.FindOutdated(new(DirectoriesFixture.Epoch.Value + laterRuns));
+        directories.Load(_ => _replica.Node.Settings);
+        _replica.Restart(isClean: false);
+        Assert.Equal(isOutdated, _replica.Hosted.LostEnd is { IsKnown: false });
         Assert.Empty(_replica.Directories.Damage.Recent);
     }
 
@@ -197,6 +240,7 @@ public sealed class LostFileTests
         {
             _replica.Disk.DeleteFile($"{MetadataFolder}/{_replica.Node.Names(MetadataFolder).Single(name => name.EndsWith(".deleted"))}");
             _replica.DeleteSegment(0);
+            _replica.Disk.Replace(EpochFile, "0\n1\n0 5\n"u8);
         });
         _replica.Restart(isClean: false);
         _replica.Scrub();

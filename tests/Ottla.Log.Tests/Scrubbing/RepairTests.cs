@@ -36,14 +36,17 @@ public sealed class RepairTests
     {
         using var repair = BeginRepairOfOneBatch();
         _replica.Donor[11][position] ^= 4;
-        Assert.False(repair.Take(_replica.DonorFrom(11), new(20), sharesHistory: false));
+        Assert.False(repair.Take(_replica.RecordsFrom(11)));
     }
 
     [Fact]
-    public void Records_above_the_high_watermark_of_the_donor_are_refused()
+    public void Records_above_the_high_watermark_of_the_donor_need_the_local_epoch()
     {
         using var repair = BeginRepairOfOneBatch();
-        Assert.False(repair.Take(_replica.DonorFrom(11), new(11), sharesHistory: true));
+        _replica.Donor[11][15] ^= 4;
+        Assert.False(repair.Take(_replica.RecordsFrom(11, highWatermark: 11, sharesHistory: true)));
+        _replica.Donor[11][15] ^= 4;
+        Assert.True(repair.Take(_replica.RecordsFrom(11, highWatermark: 11, sharesHistory: true)));
     }
 
     [Theory]
@@ -52,10 +55,10 @@ public sealed class RepairTests
     public void A_deletion_or_truncation_during_a_repair_cancels_the_swap(bool isDeleted)
     {
         using var repair = BeginRepairOfOneBatch();
-        Assert.True(repair.Take(_replica.DonorFrom(11), new(20), sharesHistory: true));
+        Assert.True(repair.Take(_replica.RecordsFrom(11)));
         if (isDeleted) _replica.Directories.Delete(DirectoriesFixture.P(0));
         else _replica.Log.TruncateTo(new(13));
-        Assert.Equal(RepairOutcome.Changed, repair.Finish("broker 2"));
+        Assert.Equal(RepairOutcome.Changed, repair.Finish("broker 2", _replica.Directories.Cleaner));
     }
 
     [Fact]
@@ -92,6 +95,21 @@ public sealed class RepairTests
         Resize(bytesBeforeEnd: 300, added);
         _replica.Scrub();
         _replica.AssertHeals();
+    }
+
+    [Fact]
+    public void A_range_of_unknown_size_needs_space_for_what_is_copied()
+    {
+        _replica.Restart(isClean: false, () =>
+        {
+            _replica.DeleteSegment(0);
+            _replica.Disk.DeleteFile($"{DamageFixture.Folder}/ottla-segments");
+        });
+        using var repair = _replica.BeginRepair();
+        Assert.Equal(0, repair.Pending!.Range.Bytes);
+        _replica.Disk.CapacityBytes = _replica.Disk.UsedBytes + 100_000;
+        Assert.True(repair.HasSpace(furtherBytes: 1_000));
+        Assert.False(repair.HasSpace(furtherBytes: 40_000));
     }
 
     [Fact]

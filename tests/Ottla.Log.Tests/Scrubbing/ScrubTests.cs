@@ -39,6 +39,35 @@ public sealed class ScrubTests
         Assert.NotEqual(wrong, _replica.Disk.ReadAll(path, int.MaxValue));
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void Zeros_after_the_last_batch_are_not_damage(bool isClean, bool hasList)
+    {
+        _replica.Restart(isClean, () =>
+        {
+            _replica.Change(PathOf(10), file => file.Write(file.Length, new byte[4096]));
+            if (!hasList) _replica.Disk.DeleteFile($"{Folder}/ottla-segments");
+        });
+        _replica.Scrub();
+        Assert.Empty(_replica.Directories.Damage.Recent);
+        Assert.Equal(_replica.Donor[14], _replica.Log.ReadToEnd(new(14), 1 << 20, true).Bytes());
+        Assert.Equal(_replica.Values, _replica.Log.Values());
+    }
+
+    [Fact]
+    public void A_stable_offset_that_a_Kafka_follower_has_written_is_lowered_without_an_alarm()
+    {
+        var path = PathOf(5, ".txnindex");
+        var right = _replica.Disk.ReadAll(path, int.MaxValue);
+        _replica.Restart(isClean: true, () => _replica.Flip(path, right.Length - 1, bits: 8));
+        _replica.Scrub();
+        Assert.Empty(_replica.Directories.Damage.Recent);
+        Assert.Equal(right, _replica.Disk.ReadAll(path, int.MaxValue));
+    }
+
     [Fact]
     public void A_zeroed_block_over_two_batches_spares_their_neighbors()
     {

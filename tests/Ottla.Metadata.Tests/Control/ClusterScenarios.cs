@@ -576,7 +576,7 @@ public sealed class ClusterScenarios
           + broker 1 fenced
         elect unclean b-0
           b-0 ok
-          + change b-0 leader 2 isr 2 eligible nobody last nobody recovery 1
+          + change b-0 leader 2 isr 2 eligible nobody last 2 recovery 1
         isr a-0 by 2 1,2 recovering
           INVALID_REQUEST
         isr a-0 by 2 2
@@ -594,7 +594,7 @@ public sealed class ClusterScenarios
         """);
 
     [Fact]
-    public void A_topic_that_comes_to_take_less_gets_its_leader_when_that_is_looked_at_next() => Scenario.Check(
+    public void A_topic_gets_its_leader_as_soon_as_it_allows_unclean_elections() => Scenario.Check(
         new Brain(settings: Brain.Settings with { SessionTimeoutMs = 1_000_000_000 }),
         """
         register 2
@@ -619,9 +619,6 @@ public sealed class ClusterScenarios
           + config topic a unclean.leader.election.enable=true
         tick
           next at 300000
-        at 300000
-        tick
-          next at 600000
           + change a-0 leader 2 isr 2 eligible nobody last nobody recovery 1
         """);
 

@@ -35,7 +35,7 @@ internal sealed class RepairFeature : BrokerFeature
         var acceptedLosses = new AcceptedLosses(replication.Partitions);
         IRepair[] repairs =
         [
-            new EndRestoration(donors, withdrawals, node.Cluster),
+            new EndRestoration(donors, withdrawals, node.Cluster, time),
             new StartConfirmation(donors),
             new GapInquiry(donors, time),
             new RangeRepair(donors, withdrawals, logs.Cleaner, acceptedLosses, time),

@@ -10,7 +10,7 @@ namespace Ottla.Simulator.Runs.Recovery;
 /// <param name="eventually">Waits until the problem is null.</param>
 internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCommands commands, Func<Func<string?>, Task<bool>> eventually)
 {
-    private const string MetadataFolder = "/__cluster_metadata-0/";
+    private const string MetadataFolder = "__cluster_metadata-0";
 
     /// <summary>By then, the checkpoints and segment lists are on the disk.</summary>
     private const int CheckpointMs = 3_000;
@@ -26,7 +26,7 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
 
     private Random Random => cluster.Random;
 
-    /// <summary>The power fails, and one broker never returns. Returns the documented command for the partitions that wait for it.</summary>
+    /// <summary>The power fails, and one broker never returns. Returns the documented command.</summary>
     public async Task<Func<Task>> RetireInPowerCut(ClusterNode retired)
     {
         if (Random.Next(2) == 0)
@@ -48,14 +48,15 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
     private static void DeleteSegment(ClusterNode node, string path)
     {
         var prefix = Path.ChangeExtension(path, null);
-        foreach (var file in node.FilesOf(Path.GetDirectoryName(path)!).Where(file => file.StartsWith(prefix, StringComparison.Ordinal)).ToList())
+        var files = node.FilesOf(Path.GetDirectoryName(path)!).ToList();
+        foreach (var file in files.Where(file => file.StartsWith(prefix, StringComparison.Ordinal)))
             node.Disk.DeleteFile(file);
     }
 
     private static void Copy(MemoryFileSystem source, string from, MemoryFileSystem target, string to)
     {
         target.CreateDirectory(to);
-        foreach (var entry in source.List(from).Where(entry => !$"{from}/{entry.Name}/".EndsWith(MetadataFolder, StringComparison.Ordinal)))
+        foreach (var entry in source.List(from).Where(entry => entry.Name != MetadataFolder))
         {
             if (entry.IsDirectory)
                 Copy(source, $"{from}/{entry.Name}", target, $"{to}/{entry.Name}");
@@ -128,7 +129,7 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
         await Start(nodes).ConfigureAwait(false);
     }
 
-    /// <summary>The broker stops last and starts first, so the controller wants it to lead. Its metadata log is not part of the copy.</summary>
+    /// <summary>The broker stops last and starts first, so the controller wants it to lead. It keeps its metadata log.</summary>
     private async Task RestoreDirectory()
     {
         var topic = Pick();
@@ -136,7 +137,7 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
         await node.Stop().ConfigureAwait(false);
         var backup = node.Backup();
         node.Start();
-        await eventually(() => FindOutOfSync() ?? (node.Server is null ? $"{node.Host} is not up" : null)).ConfigureAwait(false);
+        await eventually(() => node.Server is null ? $"{node.Host} is not up" : commands.FindUnhealthyPartition()).ConfigureAwait(false);
         await WriteAll().ConfigureAwait(false);
         var others = topic.Replicas.Except([node]).ToArray();
         await Halt(others).ConfigureAwait(false);
@@ -145,7 +146,7 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
         cluster.Note("is restored from a copy", node.Host);
         foreach (var directory in cluster.Layout.LogDirs)
         {
-            foreach (var entry in node.Disk.List(directory).Where(entry => !MetadataFolder.Contains(entry.Name, StringComparison.Ordinal)).ToList())
+            foreach (var entry in node.Disk.List(directory).Where(entry => entry.Name != MetadataFolder).ToList())
             {
                 if (entry.IsDirectory)
                     node.Disk.DeleteDirectory($"{directory}/{entry.Name}");
@@ -230,11 +231,9 @@ internal sealed class Accidents(Cluster cluster, ModelTopic[] topics, OperatorCo
     {
         int[] brokers = [.. cluster.Nodes.Select(node => node.Id)];
         Random.Shuffle(brokers);
-        return commands.Reassign(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [Pick().Partition] = brokers[..RecoveryRun.Replicas] });
+        var target = brokers[..RecoveryRun.Replicas];
+        return commands.Reassign(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [Pick().Partition] = target });
     }
-
-    private string? FindOutOfSync() =>
-        commands.Partitions.Where(each => each.State.Isr.Length < each.State.Replicas.Length).Select(each => $"{each.Name} is not in sync").FirstOrDefault();
 
     private ModelTopic Pick() => topics[Random.Next(topics.Length)];
 

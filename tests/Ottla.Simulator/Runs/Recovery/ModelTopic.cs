@@ -125,7 +125,8 @@ internal sealed class ModelTopic(Cluster cluster, TopicKind kind)
         return kind == TopicKind.Compacted && large is not null ? $"{Partition} is not compacted on {large.Host}" : null;
     }
 
-    public long UploadedEnd() => kind == TopicKind.Tiered && Leader is { Log: { } log, Remote: { } remote } ? remote.CopiedEnd(log).Value : 0;
+    public long UploadedEnd() =>
+        kind == TopicKind.Tiered && Leader is { Log: { } log, Remote: { } remote } ? remote.CopiedEnd(log).Value : 0;
 
     private StoredLog Stored(ClusterNode node) => StoredLog.Read(node.Disk, node.Host, FolderOn(node), hasText: true, out _);
 

@@ -6,6 +6,7 @@ using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Simulator.Nodes;
 using ConfigResource = Ottla.Client.Admin.ConfigResource;
+using Purpose = Ottla.Client.Clusters.Purpose;
 
 namespace Ottla.Simulator.Runs.Recovery;
 
@@ -24,6 +25,15 @@ internal sealed class OperatorCommands(Cluster cluster)
             .MaxBy(image => image.Provenance.EndOffset.Value)!.Topics.ByName.Values
         from number in Enumerable.Range(0, topic.PartitionCount)
         select (new TopicPartition(topic.Name, number), topic.Partition(number)!);
+
+    public string? FindUnhealthyPartition()
+    {
+        var unhealthy =
+            from each in Partitions
+            where !each.State.HasLeader || each.State.IsReassigning || each.State.Isr.Length < each.State.Replicas.Length
+            select $"{each.Name} has leader {each.State.Leader} and the ISR [{string.Join(',', each.State.Isr)}]";
+        return unhealthy.FirstOrDefault();
+    }
 
     public Task Create(IReadOnlyList<NewTopic> topics) => WithAdmin(async admin =>
     {
@@ -67,10 +77,11 @@ internal sealed class OperatorCommands(Cluster cluster)
     public Task AcceptLoss(string topic) => WithAdmin(async admin =>
     {
         var request = new ScrubRequest(Starts: true, new HashSet<string> { topic }) { AcceptsLoss = true };
+        var envelope = new ServiceEnvelope(ScrubRequest.Service);
         foreach (var broker in (await admin.DescribeAll(CancellationToken.None).ConfigureAwait(false)).Brokers.Keys.Order())
         {
-            var connection = await admin.Calls.Cluster.Node(broker, Client.Clusters.Purpose.Data, CancellationToken.None).ConfigureAwait(false);
-            await new ServiceEnvelope(ScrubRequest.Service).Send(connection, request.Format(), CancellationToken.None).ConfigureAwait(false);
+            var connection = await admin.Calls.Cluster.Node(broker, Purpose.Data, CancellationToken.None).ConfigureAwait(false);
+            await envelope.Send(connection, request.Format(), CancellationToken.None).ConfigureAwait(false);
         }
     });
 
@@ -84,7 +95,8 @@ internal sealed class OperatorCommands(Cluster cluster)
             {
                 var broker = new ConfigResource(ConfigResourceType.Broker, $"{node.Id}");
                 var entries = (await admin.DescribeConfigs([broker], _alarms, CancellationToken.None).ConfigureAwait(false))[0].Entries;
-                alarm ??= entries.Where(entry => !string.IsNullOrEmpty(entry.Value)).Select(entry => $"{node.Host}: {entry.Value}").FirstOrDefault();
+                if (entries.FirstOrDefault(entry => !string.IsNullOrEmpty(entry.Value)) is { } raised)
+                    alarm ??= $"{node.Host}: {raised.Value}";
             }
         }).ConfigureAwait(false);
         return alarm;

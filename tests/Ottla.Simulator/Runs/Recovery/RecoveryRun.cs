@@ -3,7 +3,7 @@ using Ottla.Simulator.Nodes;
 
 namespace Ottla.Simulator.Runs.Recovery;
 
-/// <summary>Checks that a cluster recovers from each of its operator's <see cref="Accidents"/>, also under quotas, limits and full disks.</summary>
+/// <summary>Checks that a cluster recovers from each of the <see cref="Accidents"/>, also under quotas, limits and full disks.</summary>
 /// <remarks>
 /// After each accident, and at most one documented command, every partition must serve all records that have survived, accept writes,
 /// compact and upload, and no alarm may remain. A partition that waits must have no leader. No untouched log may be called damaged.
@@ -70,7 +70,7 @@ internal sealed class RecoveryRun(Cluster cluster, Func<Func<Task<string?>>, Tas
                 break;
             case 1:
                 var fillers = await _commands.ReachPartitionLimit().ConfigureAwait(false);
-                await Eventually(FindUnhealthyPartition).ConfigureAwait(false);
+                await Eventually(_commands.FindUnhealthyPartition).ConfigureAwait(false);
                 await accident().ConfigureAwait(false);
                 await Eventually(() => Remaining.All(node => node.Server is not null) ? null : "a node is not up").ConfigureAwait(false);
                 await _commands.Delete(fillers).ConfigureAwait(false);
@@ -106,9 +106,9 @@ internal sealed class RecoveryRun(Cluster cluster, Func<Func<Task<string?>>, Tas
             return false;
 
         await command().ConfigureAwait(false);
-        var targets = _commands.Partitions.Where(each => each.State.Replicas.Contains(retired.Id)).ToDictionary(
-            each => each.Name,
-            IReadOnlyList<int>? (each) => [.. each.State.Replicas.Except([retired.Id]).Union(Remaining.Select(node => node.Id)).Take(Replicas)]);
+        Dictionary<TopicPartition, IReadOnlyList<int>?> targets = [];
+        foreach (var (name, state) in _commands.Partitions.Where(each => each.State.Replicas.Contains(retired.Id)))
+            targets[name] = [.. state.Replicas.Except([retired.Id]).Union(Remaining.Select(node => node.Id)).Take(Replicas)];
         await _commands.Reassign(targets).ConfigureAwait(false);
         return true;
     }
@@ -148,16 +148,9 @@ internal sealed class RecoveryRun(Cluster cluster, Func<Func<Task<string?>>, Tas
         if (Remaining.FirstOrDefault(node => node.Server is null) is { } down)
             return $"{down.Host} is not up";
 
-        return FindUnhealthyPartition() ?? FindLeaderThatDoesNotServe() ?? await _commands.FindAlarm(Remaining).ConfigureAwait(false);
-    }
-
-    private string? FindUnhealthyPartition()
-    {
-        var unhealthy =
-            from each in _commands.Partitions
-            where !each.State.HasLeader || each.State.IsReassigning || each.State.Isr.Length < each.State.Replicas.Length
-            select $"{each.Name} has leader {each.State.Leader} and the ISR [{string.Join(',', each.State.Isr)}]";
-        return unhealthy.FirstOrDefault();
+        return _commands.FindUnhealthyPartition()
+            ?? FindLeaderThatDoesNotServe()
+            ?? await _commands.FindAlarm(Remaining).ConfigureAwait(false);
     }
 
     private string? FindLeaderThatDoesNotServe()

@@ -1,0 +1,79 @@
+using System.Text;
+using Ottla.Log.Scrubbing;
+using Ottla.Runtime.Files;
+using static Ottla.Log.Tests.Scrubbing.DamageFixture;
+
+namespace Ottla.Log.Tests.Scrubbing;
+
+public sealed class UnconfirmedStartTests
+{
+    private const string Checkpoint = "/a/log-start-offset-checkpoint";
+
+    private readonly DamageFixture _replica = new();
+
+    private (long Served, long Retained) Start => (_replica.Log.LogStartOffset.Value, _replica.Log.State.RetainedStart);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_changed_checkpoint_deletes_nothing_and_yields_to_another_replica(bool isClean)
+    {
+        DeleteRecordsAndChangeCheckpoint(isClean, to: 12);
+        _replica.Directories.ApplyRetention();
+        _replica.Restart(isClean);
+        Assert.Equal((12, 2), Start);
+        Settle(lowestStart: 0);
+        Assert.Equal((2, 2), Start);
+        Assert.Equal(_replica.Values[2..], _replica.Log.Values());
+    }
+
+    [Fact]
+    public void A_checkpoint_beyond_the_end_does_not_empty_the_log()
+    {
+        DeleteRecordsAndChangeCheckpoint(isClean: true, to: 92);
+        Assert.Equal((2, 2), Start);
+        Assert.Equal(_replica.Values[2..], _replica.Log.Values());
+    }
+
+    [Fact]
+    public void A_start_that_the_other_replicas_share_is_confirmed_without_an_alarm()
+    {
+        CleanUp();
+        Settle(lowestStart: 5);
+        Assert.Equal((5, 5), Start);
+        _replica.AssertStaysHealthy();
+    }
+
+    [Fact]
+    public void First_segments_that_a_cleanup_has_deleted_with_all_notes_are_fetched_again()
+    {
+        CleanUp();
+        Assert.Equal((5, 0), Start);
+        Settle(lowestStart: 0);
+        _replica.AssertHeals();
+    }
+
+    [Fact]
+    public void Deleted_records_stay_deleted_after_a_power_loss()
+    {
+        _replica.Log.DeleteRecords(new(7));
+        _replica.Directories.WriteCheckpoints();
+        _replica.Restart(isClean: false);
+        Assert.Equal((7, 7), Start);
+    }
+
+    private void Settle(long lowestStart) => new StartRepair(_replica.Hosted, _replica.Log.State).Settle(lowestStart);
+
+    private void CleanUp() => _replica.Restart(isClean: false, () =>
+    {
+        _replica.Disk.DeleteFile($"{MetadataFolder}/{_replica.Node.Names(MetadataFolder).Single(name => name.EndsWith(".deleted"))}");
+        _replica.DeleteSegment(0);
+    });
+
+    private void DeleteRecordsAndChangeCheckpoint(bool isClean, int to)
+    {
+        _replica.Log.DeleteRecords(new(2));
+        _replica.Directories.WriteCheckpoints();
+        _replica.Restart(isClean, () => _replica.Disk.Replace(Checkpoint, Encoding.ASCII.GetBytes($"0\n1\nweather 0 {to}\n")));
+    }
+}
