@@ -58,7 +58,7 @@ public sealed class LogDirectory
         Flushes = new(context.Time, StalledWritesMax);
         Deletions = new FileDeletions(context.Files, context.Time);
         Context = context with { Deletions = Deletions, Truncated = NoteTruncated, Rolled = Rolled.Add, EpochBegan = WithNewEpochs.Add };
-        Maintenance = new(context.Time, stalledMax: 1);
+        Maintenance = new(context.Time, stalledMax: 1) { RestartsAtEachFsync = true };
         FreeSpace = new(context.Files, path, context.Reserve);
         _callNames = ($"a write to {path}", $"a read from {path}", $"an fsync or other file operation in {path}");
     }

@@ -24,7 +24,15 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// <summary>For this long after a slow operation, a fast one that wrote nothing is no sign of recovery.</summary>
     private static readonly TimeSpan _doubt = TimeSpan.FromSeconds(5);
 
+    /// <summary>The activity in which this thread has last begun an operation that can include many fsyncs.</summary>
+    [ThreadStatic]
+    private static DiskActivity? _ofThisThread;
+
     private readonly long[] _started = new long[Slots];
+
+    /// <summary>The ID of each slot's thread. Null unless <see cref="RestartsAtEachFsync"/> is set.</summary>
+    private readonly int[]? _threads;
+
     private readonly long _stallTicks = (long)(Stall.TotalSeconds * time.TimestampFrequency);
     private long _lastStall;
     private long _lastSlow;
@@ -32,6 +40,12 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private long _longestTicks = -1;
     private long _bytes;
     private long _unsaturatedUntil;
+
+    /// <summary>An operation's age counts from its last completed fsync, so that a series of slow ones is not taken for a hang.</summary>
+    internal bool RestartsAtEachFsync
+    {
+        init => _threads = value ? new int[Slots] : null;
+    }
 
     public long SlowCount => Volatile.Read(ref _slowCount);
 
@@ -86,7 +100,15 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         var now = Math.Max(1, time.GetTimestamp());
         for (int slot = Environment.CurrentManagedThreadId * SlotStride, left = Slots; left > 0; slot++, left--)
         {
-            if (Interlocked.CompareExchange(ref _started[slot & (Slots - 1)], now, 0) == 0) return new(this, slot & (Slots - 1), now);
+            var index = slot & (Slots - 1);
+            if (Interlocked.CompareExchange(ref _started[index], now, 0) != 0) continue;
+            if (_threads is not null)
+            {
+                _threads[index] = Environment.CurrentManagedThreadId;
+                _ofThisThread = this;
+            }
+
+            return new(this, index, now);
         }
 
         return new(this, -1, now);
@@ -107,11 +129,30 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         return new(longest < 0 ? null : ToMs(longest), pendingMs, Interlocked.Exchange(ref _bytes, 0));
     }
 
+    /// <summary>The calling thread has completed an fsync.</summary>
+    internal static void NoteFsync() => _ofThisThread?.RestartOperationsOfThisThread();
+
+    private void RestartOperationsOfThisThread()
+    {
+        var now = Math.Max(1, time.GetTimestamp());
+        for (var slot = 0; slot < Slots; slot++)
+        {
+            var started = Volatile.Read(ref _started[slot]);
+            if (started != 0 && _threads![slot] == Environment.CurrentManagedThreadId)
+                Interlocked.CompareExchange(ref _started[slot], now, started);
+        }
+    }
+
     private long ToMs(long ticks) => (long)time.GetElapsedTime(0, ticks).TotalMilliseconds;
 
     private void End(int slot, long started, bool isEmpty)
     {
-        if (slot >= 0) Volatile.Write(ref _started[slot], 0);
+        if (slot >= 0)
+        {
+            _threads?[slot] = 0;
+            Volatile.Write(ref _started[slot], 0);
+        }
+
         var now = time.GetTimestamp();
         if (isEmpty && now - started < _stallTicks && IsWithin(Volatile.Read(ref _lastSlow), _doubt)) return;
         if (now - started > Volatile.Read(ref _longestTicks)) Volatile.Write(ref _longestTicks, now - started);

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Runtime.Platform;
 
@@ -18,6 +19,7 @@ internal static partial class FileFlush
     {
         if (!OperatingSystem.IsWindows()) Call(FSync, file);
         if (!OperatingSystem.IsLinux()) RandomAccess.FlushToDisk(file);
+        DiskActivity.NoteFsync();
     }
 
     /// <summary>Flushes the bytes and the length. On Linux, a change of only the file's times then costs no journal commit.</summary>
@@ -26,6 +28,7 @@ internal static partial class FileFlush
     {
         if (OperatingSystem.IsLinux()) Call(FDataSync, file);
         else ToDisk(file);
+        DiskActivity.NoteFsync();
     }
 
     private static void Call(Func<SafeHandle, int> flush, SafeHandle file)

@@ -1,4 +1,5 @@
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Runtime.Tests.Files;
 
@@ -11,4 +12,40 @@ public sealed class DiskActivityTests
     [InlineData(100, 100 << 20, true)]
     public void A_large_write_may_take_longer_before_it_counts_as_a_stall(int ms, long bytes, bool isStall) =>
         Assert.Equal(isStall, DiskActivity.IsStall(TimeSpan.FromMilliseconds(ms), bytes));
+
+    [Fact]
+    public void An_operation_is_only_as_old_as_its_own_last_fsync()
+    {
+        var time = new SetClock();
+        var activity = new DiskActivity(time, stalledMax: 1) { RestartsAtEachFsync = true };
+        using var file = File.OpenHandle(Path.GetTempFileName(), access: FileAccess.Write, options: FileOptions.DeleteOnClose);
+        using (activity.Begin())
+        {
+            time.Ms += 20_000;
+            var other = new Thread(() =>
+            {
+                using (activity.Begin()) FileFlush.DataToDisk(file);
+            });
+            other.Start();
+            other.Join();
+            Assert.Equal(20_000, activity.PendingMs);
+
+            FileFlush.DataToDisk(file);
+            time.Ms += 1_500;
+            Assert.Equal(1_500, activity.PendingMs);
+        }
+
+        FileFlush.DataToDisk(file);
+        time.Ms += 1_500;
+        Assert.Equal(0, activity.PendingMs);
+    }
+
+    private sealed class SetClock : TimeProvider
+    {
+        public long Ms { get; set; } = 1;
+
+        public override long TimestampFrequency => 1_000;
+
+        public override long GetTimestamp() => Ms;
+    }
 }
