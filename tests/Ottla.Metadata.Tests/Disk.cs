@@ -55,6 +55,31 @@ internal sealed class Disk
 
     public byte[] Bytes(string path) => Files.ReadAll(path, int.MaxValue);
 
+    public string[] Paths(string suffix) =>
+        [.. Names().Where(name => name.EndsWith(suffix, StringComparison.Ordinal)).Select(name => $"{LogDirectory}/{name}")];
+
+    /// <summary>A disk with the same metadata log.</summary>
+    public Disk Copy(Action<FileCall>? before = null)
+    {
+        var copy = new Disk(canCrash: true, before);
+        copy.Files.CreateDirectory(LogDirectory);
+        foreach (var path in Paths(""))
+            copy.Files.Overwrite(path, Bytes(path));
+
+        copy.Files.TryFlushVolume(Directory);
+        return copy;
+    }
+
+    public void FlipBit(string path, int position)
+    {
+        var bytes = Bytes(path);
+        if (bytes.Length == 0) return;
+        bytes[position] ^= (byte)(1 << (position % 8));
+        Files.Overwrite(path, bytes);
+    }
+
+    public void Truncate(string path, int length) => Files.Overwrite(path, Bytes(path).AsSpan(0, length));
+
     /// <summary>Stands until it is moved; timers fire when it passes them.</summary>
     internal sealed class StandingClock : TimeProvider
     {

@@ -5,6 +5,7 @@ using Ottla.Metadata.Snapshots;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Metadata.Log;
 
@@ -17,21 +18,24 @@ public sealed partial class MetadataLog
     /// before it are in the log.</returns>
     public string? AppendAsFollower(ReadOnlyMemory<byte> fetched)
     {
+        var accepted = new List<PendingBatch>();
+        var end = new OffsetAndEpoch(LogEndOffset, LatestEpoch);
         var batches = new BatchReader(fetched.Span, checkCrc: true);
+        string? wrong = null;
         while (batches.Next())
         {
             var header = batches.Header;
-            if (WhyNotNext(header) is { } wrong) return wrong;
-            var bytes = fetched.Slice(batches.CurrentPosition, header.SizeInBytes);
-            PendingBatch[] pending = [new PendingBatch(MemoryMarshal.AsMemory(bytes), header)];
-            using (Writes.Begin()) _log.AppendAsFollower(pending, header.PartitionLeaderEpoch);
-            Invariant.That(pending[0].Error == ErrorCode.None && LogEndOffset == header.NextOffset);
-            BytesSinceSnapshot += bytes.Length;
+            wrong = WhyNotNext(header, end);
+            if (wrong is not null) break;
+            accepted.Add(new(MemoryMarshal.AsMemory(fetched.Slice(batches.CurrentPosition, header.SizeInBytes)), header));
+            BytesSinceSnapshot += header.SizeInBytes;
+            end = new(header.NextOffset, header.PartitionLeaderEpoch);
         }
 
+        WriteTogether(accepted, end);
         return batches.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc
             ? $"the bytes for offset {LogEndOffset} are not a record batch ({batches.End})"
-            : null;
+            : wrong;
     }
 
     /// <summary>Cuts the log at its end; durable on return.</summary>
@@ -41,11 +45,18 @@ public sealed partial class MetadataLog
         Invariant.That(end >= (LatestSnapshot?.EndOffset ?? LogStartOffset));
         var before = _log.SizeInBytes;
         _log.TruncateTo(end);
+        if (DamagedAt >= LogEndOffset)
+            DamagedAt = null;
+
         BytesSinceSnapshot = Math.Max(0, BytesSinceSnapshot - (before - _log.SizeInBytes));
     }
 
     /// <summary>Where each epoch begins.</summary>
     public IReadOnlyList<Ottla.Log.Checkpoints.EpochStart> EpochStarts => _log.EpochStarts;
+
+    internal LeaderEpoch EpochAt(Offset offset) => _log.EpochAt(offset);
+
+    internal bool IsSnapshotIntact(OffsetAndEpoch id) => _snapshots.IsIntact(_snapshots.PathOf(id), new SnapshotHeaderReader());
 
     /// <summary>Whole batches from an offset on, for an answer to a fetch; the caller disposes of them.</summary>
     public LogSlice Read(Offset from, int maxBytes) => _log.ReadToEnd(from, maxBytes, atLeastOneBatch: true);
@@ -72,15 +83,36 @@ public sealed partial class MetadataLog
         _found.Sort(static (a, b) => a.Id.CompareTo(b.Id));
         _log.TruncateFullyAndStartAt(download.Id.EndOffset);
         BytesSinceSnapshot = 0;
+        DamagedAt = null;
     }
 
-    private string? WhyNotNext(in BatchHeader header)
+    /// <summary>With a write for each batch, a voter on a slow disk would fall further behind with every fetch.</summary>
+    private void WriteTogether(List<PendingBatch> batches, OffsetAndEpoch end)
+    {
+        using var timed = Writes.Begin();
+        while (LogEndOffset < end.EndOffset)
+        {
+            var start = LogEndOffset;
+            PendingBatch[] remaining = [.. batches.Where(batch => batch.Header.BaseOffset >= start)];
+            try
+            {
+                _log.AppendAsFollower(remaining, end.Epoch);
+                Invariant.That(LogEndOffset == end.EndOffset);
+            }
+            catch (IOException fault) when (DiskFault.IsFull(fault) && LogEndOffset > start)
+            {
+                // The batches before a segment roll were written. The others can use the reserve in the next attempt.
+            }
+        }
+    }
+
+    private string? WhyNotNext(in BatchHeader header, OffsetAndEpoch end)
     {
         if (header.Magic != BatchHeader.MagicLatest) return $"a batch of format {header.Magic} at offset {header.BaseOffset}";
-        if (header.BaseOffset != LogEndOffset || header.LastOffsetDelta < 0)
-            return $"a batch of offset {header.BaseOffset} where the log ends at {LogEndOffset}";
-        if (header.PartitionLeaderEpoch < LatestEpoch)
-            return $"a batch of epoch {header.PartitionLeaderEpoch} after one of epoch {LatestEpoch}";
+        if (header.BaseOffset != end.EndOffset || header.LastOffsetDelta < 0)
+            return $"a batch of offset {header.BaseOffset} where the log ends at {end.EndOffset}";
+        if (header.PartitionLeaderEpoch < end.Epoch)
+            return $"a batch of epoch {header.PartitionLeaderEpoch} after one of epoch {end.Epoch}";
         return header.SizeInBytes > _limits.SegmentBytes
             ? $"a batch of {header.SizeInBytes:N0} bytes, more than a segment of the log"
             : null;

@@ -44,7 +44,8 @@ public sealed partial class MetadataLog : IDisposable
         Directory = Path.Combine(logDirectory, DirectoryName);
         context.Files.CreateDirectory(Directory);
         _snapshots = new SnapshotFiles(context.Files, Directory);
-        _found = _snapshots.Find();
+        _snapshots.DeleteLeftovers();
+        _found = _snapshots.List();
         Bootstrap = ReadBootstrap(logDirectory);
         var latest = LatestSnapshot;
         _log = PartitionLog.Open(
@@ -85,6 +86,9 @@ public sealed partial class MetadataLog : IDisposable
 
     /// <summary>Bytes appended behind the latest snapshot.</summary>
     public long BytesSinceSnapshot { get; private set; }
+
+    /// <summary>A damaged offset in the log or the latest snapshot. The next snapshot that covers it replaces all older files.</summary>
+    internal Offset? DamagedAt { get; set; }
 
     /// <summary>Opens the metadata log in a formatted log directory.</summary>
     /// <exception cref="IOException">The disk refused.</exception>
@@ -184,6 +188,9 @@ public sealed partial class MetadataLog : IDisposable
         _found.RemoveAll(file => file.Id == id);
         _found.Add(new SnapshotFile(id, bytes));
         BytesSinceSnapshot = bytesBehind;
+        if (DamagedAt < id.EndOffset)
+            RemoveAllBefore(id);
+
         RemoveOld();
     }
 
@@ -263,17 +270,37 @@ public sealed partial class MetadataLog : IDisposable
         while (_found.Count > 1
             && (_log.SizeInBytes + _found.Sum(file => file.Bytes) > _limits.RetentionBytes || IsTooOld(_found[0].Id, now)))
         {
-            var oldest = _found[0].Id;
-            var next = _found[1].Id;
-            _ = _log.DeleteRecords(next.EndOffset);
-            _log.ApplyRetention(next.EndOffset);
-            _snapshots.Remove(oldest);
-            _found.RemoveAt(0);
+            RemoveAllBefore(_found[1].Id);
         }
     }
 
-    private bool IsTooOld(OffsetAndEpoch id, long nowMs) =>
-        _limits.RetentionMs >= 0 && id != SnapshotName.Bootstrap && nowMs - _snapshots.ReadTimestamp(id) > _limits.RetentionMs;
+    private void RemoveAllBefore(OffsetAndEpoch snapshot)
+    {
+        _ = _log.DeleteRecords(snapshot.EndOffset);
+        _log.ApplyRetention(snapshot.EndOffset);
+        while (_found[0].Id != snapshot)
+        {
+            _snapshots.Remove(_found[0].Id);
+            _found.RemoveAt(0);
+        }
+
+        if (DamagedAt < snapshot.EndOffset)
+            DamagedAt = null;
+    }
+
+    private bool IsTooOld(OffsetAndEpoch id, long nowMs)
+    {
+        if (_limits.RetentionMs < 0 || id == SnapshotName.Bootstrap) return false;
+        try
+        {
+            return nowMs - _snapshots.ReadTimestamp(id) > _limits.RetentionMs;
+        }
+        catch (Exception fault) when (fault is MalformedMessageException or FileNotFoundException)
+        {
+            // A later snapshot exists, so nothing needs the damaged one.
+            return true;
+        }
+    }
 
     private BootstrapContents ReadBootstrap(string logDirectory)
     {

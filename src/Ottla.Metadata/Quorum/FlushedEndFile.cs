@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Ottla.Log;
 using Ottla.Log.Recovery;
-using Ottla.Metadata.Log;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.History;
 using Ottla.Runtime.Files;
@@ -8,47 +8,61 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Metadata.Quorum;
 
-/// <summary>Remembers how far a voter's metadata log was flushed, so that damage is not taken for a torn write at the next start.</summary>
+/// <summary>Remembers how far a controller's metadata log was flushed, so that damage is not taken for a torn write.</summary>
 /// <remarks>
 /// It belongs to the metadata loop. The file needs no fsync when it rises, because an older value is still true. It holds the end offset,
-/// the epoch and their CRC-32C.
+/// the epoch and their CRC-32C. A sole voter adds one byte, because the records that name the voters can be among the damaged ones.
 /// </remarks>
 internal sealed class FlushedEndFile
 {
     private const int ChecksumAt = sizeof(long) + sizeof(int);
     private const int Bytes = ChecksumAt + sizeof(uint);
+    private const int SoleVoterBytes = Bytes + 1;
 
     private readonly IFileSystem _files;
-    private LogPoint _stored = LogPoint.Start;
+    private readonly DiskReserve? _reserve;
+    private readonly string _path;
+    private bool _isEndLost;
 
-    public FlushedEndFile(IFileSystem files, MetadataLog log)
+    public FlushedEndFile(IFileSystem files, DiskReserve? reserve, string directory)
     {
         _files = files;
-        Path = System.IO.Path.Combine(log.Directory, OwnerFile.Name("flushed"));
-        if (files.Status(Path)?.Length != Bytes) return;
-        ReadOnlySpan<byte> bytes = files.ReadAll(Path, Bytes);
+        _reserve = reserve;
+        _path = Path.Combine(directory, OwnerFile.Name("flushed"));
+        if (files.Status(_path) is not { } status) return;
+        Exists = true;
+        if (status.Length is not (Bytes or SoleVoterBytes)) return;
+        ReadOnlySpan<byte> bytes = files.ReadAll(_path, SoleVoterBytes);
         if (BinaryPrimitives.ReadUInt32BigEndian(bytes[ChecksumAt..]) != Crc32C.Compute(bytes[..ChecksumAt])) return;
-        _stored = new(new(BinaryPrimitives.ReadInt64BigEndian(bytes)), new(BinaryPrimitives.ReadInt32BigEndian(bytes[sizeof(long)..])));
-        if (_stored > new LogPoint(log.LogEndOffset, log.LatestEpoch)) LostEnd = _stored;
+        End = new(new(BinaryPrimitives.ReadInt64BigEndian(bytes)), new(BinaryPrimitives.ReadInt32BigEndian(bytes[sizeof(long)..])));
+        WasSoleVoter = bytes.Length == SoleVoterBytes;
     }
 
-    public string Path { get; }
+    public bool Exists { get; private set; }
+
+    public LogPoint End { get; private set; } = LogPoint.Start;
+
+    /// <summary>Null if the file was missing or invalid at startup.</summary>
+    public bool? WasSoleVoter { get; }
 
     /// <summary>Null unless the log is behind what was once flushed.</summary>
-    public LogPoint? LostEnd { get; private set; }
+    public LogPoint? LostEnd => _isEndLost ? End : null;
 
-    public void Raise(LogPoint flushed)
+    /// <summary>Must be called before the first append. Without the file, a hole in the unflushed records would count as damage.</summary>
+    public void EnsureExists(bool isSoleVoter)
     {
-        if (flushed <= _stored) return;
-        Span<byte> bytes = stackalloc byte[Bytes];
-        BinaryPrimitives.WriteInt64BigEndian(bytes, flushed.End.Value);
-        BinaryPrimitives.WriteInt32BigEndian(bytes[sizeof(long)..], flushed.Epoch.Value);
-        BinaryPrimitives.WriteUInt32BigEndian(bytes[ChecksumAt..], Crc32C.Compute(bytes[..ChecksumAt]));
-        _stored = flushed;
-        LostEnd = null;
+        if (!Exists)
+            Replace(LogPoint.Start, isSoleVoter);
+    }
+
+    public void Raise(LogPoint flushed, bool isSoleVoter)
+    {
+        if (flushed < End || (flushed == End && !_isEndLost)) return;
+        End = flushed;
+        _isEndLost = false;
         try
         {
-            _files.Overwrite(Path, bytes);
+            _files.Overwrite(_path, Encode(flushed, isSoleVoter));
         }
         catch (IOException fault) when (DiskFault.IsFull(fault) || DiskFault.IsShortage(fault))
         {
@@ -56,12 +70,34 @@ internal sealed class FlushedEndFile
         }
     }
 
-    /// <summary>Must be called before the leader's records replace flushed ones.</summary>
+    /// <summary>Must be called before the evidence of the lost records is removed.</summary>
+    public void KeepLostEnd(LogPoint lost)
+    {
+        Invariant.That(lost >= End);
+        Replace(lost, isSoleVoter: false);
+        _isEndLost = true;
+    }
+
+    /// <summary>Must be called before flushed records are replaced or given up. A lost end stays.</summary>
     public void BeforeTruncation()
     {
-        if (LostEnd is not null || _stored == LogPoint.Start) return;
-        _files.DeleteFile(Path);
-        _files.FlushDirectory(System.IO.Path.GetDirectoryName(Path)!);
-        _stored = LogPoint.Start;
+        if (!_isEndLost && End != LogPoint.Start)
+            Replace(LogPoint.Start, isSoleVoter: false);
+    }
+
+    private void Replace(LogPoint end, bool isSoleVoter)
+    {
+        DiskReserve.Run(_reserve, isVital: true, () => _files.Replace(_path, Encode(end, isSoleVoter)));
+        End = end;
+        Exists = true;
+    }
+
+    private static byte[] Encode(LogPoint end, bool isSoleVoter)
+    {
+        var bytes = new byte[isSoleVoter ? SoleVoterBytes : Bytes];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, end.End.Value);
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(sizeof(long)), end.Epoch.Value);
+        BinaryPrimitives.WriteUInt32BigEndian(bytes.AsSpan(ChecksumAt), Crc32C.Compute(bytes.AsSpan(0, ChecksumAt)));
+        return bytes;
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Metadata.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Raft.Messages;
@@ -6,7 +7,7 @@ using WireRecords = Ottla.Protocol.Wire.Records;
 
 namespace Ottla.Metadata.Quorum;
 
-/// <summary>What a leader reads for its answers: batches of its log, parts of its snapshots.</summary>
+/// <summary>What a leader reads for its answers: batches of its log, parts of its snapshots. It sends nothing that is damaged.</summary>
 /// <remarks>On the metadata loop, into memory of their own: the log may be cut and snapshots removed while an answer is on its way, and what
 /// is read was mostly just written.</remarks>
 internal static class LeaderReads
@@ -14,25 +15,62 @@ internal static class LeaderReads
     /// <summary>However much somebody asks for; the defaults of `controller.quorum.fetch.max.bytes` and its sibling are an eighth.</summary>
     private const int BytesMax = 8 << 20;
 
-    public static WireRecords Records(MetadataLog log, QuorumAnswer.Fetched fetched, int maxBytes)
+    /// <summary>The batches up to the first damaged one. Null if that is the first.</summary>
+    public static WireRecords? Records(MetadataLog log, QuorumAnswer.Fetched fetched, int maxBytes)
     {
-        var slice = log.Read(fetched.ReadFrom, Math.Clamp(maxBytes, 0, BytesMax), fetched.ReadTo);
-        if (slice.Error != ErrorCode.None || slice.Records is not { } records) return WireRecords.Empty;
-        using (records)
-        {
-            var bytes = new byte[records.Length];
-            return new WireRecords(bytes.AsMemory(0, records.ReadInto(bytes)));
-        }
+        // A snapshot may have replaced these records since the response was decided.
+        if (fetched.ReadFrom < log.LogStartOffset || fetched.ReadFrom >= log.LogEndOffset) return WireRecords.Empty;
+        var bytes = Read(log, fetched, Math.Clamp(maxBytes, 0, BytesMax));
+        var validBytes = ValidBytes(log, bytes.Span, fetched.ReadFrom);
+        if (validBytes == 0) return null;
+        return new WireRecords(bytes[..validBytes]);
     }
 
-    /// <summary>The bytes at the position that was asked for.</summary>
-    public static QuorumAnswer.SnapshotPart Fill(MetadataLog log, QuorumAnswer.SnapshotPart part, int maxBytes)
+    /// <summary>The requested bytes. Null if the snapshot is damaged, which is checked with its first part.</summary>
+    public static QuorumAnswer.SnapshotPart? Fill(MetadataLog log, QuorumAnswer.SnapshotPart part, int maxBytes)
     {
-        using var source = log.OpenSnapshot(LogSummaries.Of(part.Snapshot));
+        var id = LogSummaries.Of(part.Snapshot);
+        if (part.Position == 0 && id == log.LatestSnapshot && !log.IsSnapshotIntact(id)) return null;
+        using var source = log.OpenSnapshot(id);
         if (source is null) return part with { Error = ErrorCode.SnapshotNotFound };
         if (part.Position >= source.Bytes) return part with { Error = ErrorCode.PositionOutOfRange };
         var bytes = new byte[Math.Min(Math.Clamp(maxBytes, 1, BytesMax), source.Bytes - part.Position)];
         var read = source.Read(part.Position, bytes);
         return part with { Size = source.Bytes, Bytes = bytes.AsMemory(0, read) };
+    }
+
+    private static ReadOnlyMemory<byte> Read(MetadataLog log, QuorumAnswer.Fetched fetched, int maxBytes)
+    {
+        try
+        {
+            using var records = log.Read(fetched.ReadFrom, maxBytes, fetched.ReadTo).Records;
+            if (records is null) return default;
+            var bytes = new byte[records.Length];
+            return bytes.AsMemory(0, records.ReadInto(bytes));
+        }
+        catch (Exception fault) when (fault is MalformedMessageException or FileNotFoundException or EndOfStreamException)
+        {
+            return default;
+        }
+    }
+
+    /// <summary>A batch's offset and epoch are outside its CRC, so they are compared with what the log knows.</summary>
+    private static int ValidBytes(MetadataLog log, ReadOnlySpan<byte> bytes, Offset from)
+    {
+        var batches = new BatchReader(bytes, checkCrc: true);
+        var validBytes = 0;
+        var next = from;
+        while (batches.Next())
+        {
+            var header = batches.Header;
+
+            // Only a consumer begins inside a batch.
+            var isNext = validBytes == 0 ? header.BaseOffset <= from && from < header.NextOffset : header.BaseOffset == next;
+            if (!isNext || header.PartitionLeaderEpoch != log.EpochAt(next)) break;
+            validBytes = batches.Position;
+            next = header.NextOffset;
+        }
+
+        return validBytes;
     }
 }

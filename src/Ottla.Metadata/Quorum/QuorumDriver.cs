@@ -43,6 +43,7 @@ internal sealed class QuorumDriver : IDisposable
     private volatile bool _isCaughtUp;
     private bool _isHeld;
     private bool _isClosed;
+    private bool _isReplacingFiles;
     private SnapshotDownload? _download;
 
     public QuorumDriver(
@@ -66,6 +67,11 @@ internal sealed class QuorumDriver : IDisposable
     public bool IsCaughtUp => _isCaughtUp;
 
     public required FlushedEndFile FlushedEnd { get; init; }
+
+    public required MetadataDamage Damage { get; init; }
+
+    /// <summary>Called when a new snapshot must replace damaged files.</summary>
+    public required Action SnapshotNeeded { get; init; }
 
     /// <summary>Times each step, which includes the reads, truncations and snapshot downloads of the metadata log. Any thread.</summary>
     public DiskActivity Steps { get; }
@@ -94,6 +100,7 @@ internal sealed class QuorumDriver : IDisposable
         }
 
         _isCaughtUp = Node.IsCaughtUp;
+        ReportRepair();
         _isBusy = false;
         SetTimer();
         Flush();
@@ -240,12 +247,62 @@ internal sealed class QuorumDriver : IDisposable
         switch (output.With)
         {
             case QuorumAnswer.Fetched fetched when fetched.ReadFrom != Offset.None:
-                asked.Answer(fetched, LeaderReads.Records(_log, fetched, ((QuorumRequest.Fetch)asked.Request).MaxBytes));
+                AnswerFetch(asked, fetched);
                 break;
             case QuorumAnswer.SnapshotPart { Error: ErrorCode.None } part:
-                asked.Answer(LeaderReads.Fill(_log, part, ((QuorumRequest.FetchSnapshot)asked.Request).MaxBytes), WireRecords.Empty);
+                AnswerSnapshotFetch(asked, part);
                 break;
             default: asked.Answer(output.With, WireRecords.Empty); break;
+        }
+    }
+
+    private void AnswerFetch(Asked asked, QuorumAnswer.Fetched fetched)
+    {
+        if (LeaderReads.Records(_log, fetched, ((QuorumRequest.Fetch)asked.Request).MaxBytes) is { } records)
+        {
+            asked.Answer(fetched, records);
+            return;
+        }
+
+        ReplaceDamagedFiles(fetched.ReadFrom, $"the batch at offset {fetched.ReadFrom} is invalid");
+        asked.Answer(new QuorumAnswer.Fetched(ErrorCode.KafkaStorageError) { Leader = fetched.Leader }, WireRecords.Empty);
+    }
+
+    private void AnswerSnapshotFetch(Asked asked, QuorumAnswer.SnapshotPart part)
+    {
+        var filled = LeaderReads.Fill(_log, part, ((QuorumRequest.FetchSnapshot)asked.Request).MaxBytes);
+        if (filled is null)
+            ReplaceDamagedFiles(part.Snapshot.End - 1, $"the snapshot at offset {part.Snapshot.End} is corrupt or missing");
+
+        asked.Answer(filled ?? part with { Error = ErrorCode.SnapshotNotFound }, WireRecords.Empty);
+    }
+
+    /// <summary>The committed metadata are in memory, so a leader needs no other node to repair them.</summary>
+    private void ReplaceDamagedFiles(Offset at, string finding)
+    {
+        // A snapshot cannot replace a record that is not committed, and no follower can get it from this node.
+        if (at >= Node.HighWatermark)
+            _inputs.Enqueue(new QuorumInput.DiskDegraded());
+
+        if (_log.DamagedAt is not null) return;
+        _log.DamagedAt = at;
+        _isReplacingFiles = true;
+        Damage.Found(finding, "A new snapshot replaces the damaged files.");
+        SnapshotNeeded();
+    }
+
+    private void ReportRepair()
+    {
+        if (_isReplacingFiles && _log.DamagedAt is null)
+        {
+            _isReplacingFiles = false;
+            Damage.Repaired($"the damaged files were replaced, and the log now starts at offset {_log.LogStartOffset}");
+        }
+
+        if (Damage.AwaitsCopy && Node.IsCaughtUp && !Node.HasLostEnd && !Node.HasToFlush)
+        {
+            UnusableFiles.DeleteCopies(_options.Context.Files, _log.Directory);
+            Damage.Repaired($"it was fetched again, up to offset {_log.LogEndOffset}");
         }
     }
 
@@ -304,9 +361,9 @@ internal sealed class QuorumDriver : IDisposable
     private void Flushed(LogPoint end, int truncations)
     {
         _isFlushing = false;
-        if (truncations == _truncations && !_isClosed && Node.Voters.Count > 1)
+        if (truncations == _truncations && !_isClosed)
         {
-            using (_log.Writes.Begin()) FlushedEnd.Raise(end);
+            using (_log.Writes.Begin()) FlushedEnd.Raise(end, Node.IsSoleVoter);
         }
 
         if (truncations == _truncations) Step(new QuorumInput.LogFlushed(end.End));

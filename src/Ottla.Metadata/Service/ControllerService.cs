@@ -47,8 +47,11 @@ public sealed class ControllerService
     private bool _isStopping;
     private bool _isFinished;
 
-    private ControllerService(ControllerServiceOptions options, MetadataLog log, LoadedMetadata loaded, SharedLists lists)
+    private ControllerService(
+        ControllerServiceOptions options, MetadataLog log, LoadedMetadata loaded, SharedLists lists,
+        FlushedEndFile flushed, MetadataDamage damage)
     {
+        Damage = damage;
         _options = options;
         _log = log;
         _opened = loaded;
@@ -57,13 +60,6 @@ public sealed class ControllerService
         var recorded = RecordedVoters(loaded) ?? log.Bootstrap.Voters;
         if (recorded is { KRaftVersion: >= 1 } && options.StaticVoters.Count > 0) ServiceMessages.StaticVotersIgnored(options.Context.Logger, recorded.Ids());
         var first = recorded ?? options.StaticVoters;
-        var flushed = new FlushedEndFile(options.Context.Files, log);
-        if (flushed.LostEnd is { } lost)
-        {
-            DamageAtStart = $"it ended at offset {log.LogEndOffset} at startup, but was flushed up to {lost.End}";
-            ServiceMessages.EndLost(options.Context.Logger, log.LogEndOffset.Value, lost.End.Value, flushed.Path);
-        }
-
         var start = new QuorumStart(
             log.ReadQuorumState(), LogSummaries.Of(log), first, RecordedVoters(loaded) is not null, loaded.Whole.VoterChanges)
         {
@@ -74,6 +70,8 @@ public sealed class ControllerService
             options, log, _metadata, new QuorumNode(options.Quorum, local, start, options.Random), _loop, Committed, Finished)
         {
             FlushedEnd = flushed,
+            Damage = damage,
+            SnapshotNeeded = () => _snapshots!.Consider(Image),
         };
         _snapshots = new SnapshotSchedule(options, log, _loop, VotersAt, _quorum.Trimmed);
     }
@@ -81,8 +79,7 @@ public sealed class ControllerService
     /// <summary>All that is committed. Any thread.</summary>
     public MetadataImage Image => _metadata.Image;
 
-    /// <summary>What the metadata log had lost when it was opened; null if nothing.</summary>
-    internal string? DamageAtStart { get; }
+    internal MetadataDamage Damage { get; }
 
     public string ClusterId => _options.Settings.ClusterId;
 
@@ -106,7 +103,7 @@ public sealed class ControllerService
     public LeaderHint Leader => Volatile.Read(ref _leader).Value;
 
     /// <summary>This node is the only voter: nobody else has to agree to what it decides. As far as its log says it now.</summary>
-    public bool IsSoleVoter => _quorum.Node is { IsVoter: true, Voters.Count: 1 };
+    public bool IsSoleVoter => _quorum.Node.IsSoleVoter;
 
     /// <summary>Why the node can't run with these voters; null where it can. Before <see cref="Open"/>, for a message that names the
     /// configs.</summary>
@@ -125,12 +122,14 @@ public sealed class ControllerService
             : $"The only voter of the metadata quorum is node {voters.Voters[0].Id}, this is node {id}. Set node.id={voters.Voters[0].Id}, or name node {id} as the voter.";
     }
 
-    /// <summary>Opens the metadata log and reads it. Nothing is written before <see cref="Start"/>.</summary>
+    /// <summary>Opens the metadata log, removes its damaged parts and reads it. No record is written before <see cref="Start"/>.</summary>
     /// <exception cref="IOException">The disk refused.</exception>
     /// <exception cref="MalformedMessageException">The log makes no sense, or was written by several voters.</exception>
     public static ControllerService Open(ControllerServiceOptions options)
     {
         var lists = new SharedLists();
+        var damage = new MetadataDamage(options.Context.Logger);
+        var flushed = StartupCheck.Run(options, damage);
         var log = MetadataLog.Open(options.Context, options.MetadataLogDir, options.Limits);
         try
         {
@@ -139,7 +138,7 @@ public sealed class ControllerService
             var whyNot = options.Peers is null ? WhyNotAlone(options.Settings.NodeId, voters) : null;
             return (whyNot ?? WhyTooNew(loaded.Image)) is { } why
                 ? throw new MalformedMessageException(why)
-                : new ControllerService(options, log, loaded, lists);
+                : new ControllerService(options, log, loaded, lists, flushed, damage);
         }
         catch
         {
@@ -310,6 +309,9 @@ public sealed class ControllerService
     {
         _isStarted = true;
         (_opened, _removed) = (null, null);
+        if (_options.Local?.IsController != false)
+            _quorum.FlushedEnd.EnsureExists(IsSoleVoter);
+
         Step(new QuorumInput.Started());
     }
 

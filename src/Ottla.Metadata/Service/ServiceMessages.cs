@@ -8,10 +8,18 @@ internal static partial class ServiceMessages
     [LoggerMessage(4001, LogLevel.Error, "Internal error in {Asker}; the response was UNKNOWN_SERVER_ERROR and nothing was changed. Please report it: {Fault}")]
     public static partial void DecisionFailed(ILogger logger, Asker asker, string fault);
 
-    [LoggerMessage(4090, LogLevel.Error,
-        "The metadata log is damaged: it ends at offset {End}, but was flushed up to {Flushed}. Until this node has fetched those records "
-        + "again, it does not campaign, and votes only for nodes that have them. If no voter has them, delete {Path} and restart.")]
-    public static partial void EndLost(ILogger logger, long end, long flushed, string path);
+    [LoggerMessage(4090, LogLevel.Error, "The metadata log is damaged: {Finding}. {Consequence} Check the disk.")]
+    public static partial void DamageFound(ILogger logger, string finding, string consequence);
+
+    [LoggerMessage(4091, LogLevel.Warning, "The metadata log was repaired: {Text}.")]
+    public static partial void DamageRepaired(ILogger logger, string text);
+
+    [LoggerMessage(4092, LogLevel.Error, "The metadata log has lost records: {Text}.")]
+    public static partial void LossAccepted(ILogger logger, string text);
+
+    [LoggerMessage(4093, LogLevel.Warning,
+        "Removed incomplete batches from the metadata log, probably after a crash during a write. It is complete up to offset {End}.")]
+    public static partial void TornEndRemoved(ILogger logger, long end);
 
     [LoggerMessage(4002, LogLevel.Warning, "{Text}")]
     public static partial void QuorumNotice(ILogger logger, string text);

@@ -7,7 +7,7 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Metadata.Service;
 
-/// <summary>When snapshots of the metadata are written: after so many bytes of records, or so long after the last.</summary>
+/// <summary>Writes a snapshot after enough records, after an interval, or to replace damaged files.</summary>
 /// <remarks>Owned by the metadata loop. Writing runs on a loop of its own, from an image that cannot change; one at a time. The timer runs
 /// only while records lie behind the last snapshot, so an idle node never wakes for it.
 /// Failure: a full disk is asked again after a while; the log behind the last snapshot grows meanwhile, and nothing is lost.</remarks>
@@ -49,8 +49,14 @@ internal sealed class SnapshotSchedule
     public void Consider(MetadataImage image)
     {
         _newest = image;
-        if (_isWriting || _isWithoutRoom || _whenStopped is not null || _log.BytesSinceSnapshot == 0
-            || image.Provenance.EndOffset <= (_log.LatestSnapshot?.EndOffset ?? Offset.Zero)) return;
+        if (_isWriting || _isWithoutRoom || _whenStopped is not null) return;
+        if (_log.DamagedAt < image.Provenance.EndOffset)
+        {
+            Write(image);
+            return;
+        }
+
+        if (_log.BytesSinceSnapshot == 0 || image.Provenance.EndOffset <= (_log.LatestSnapshot?.EndOffset ?? Offset.Zero)) return;
         var wait = _interval <= 0 ? long.MaxValue : TimerWait.After(_lastMs, _interval) - NowMs();
         if (_log.IsSnapshotDue || wait <= 0) Write(image);
         else if (_timer is null && wait != long.MaxValue)

@@ -1,3 +1,4 @@
+using Ottla.Log.Segments;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Batches;
@@ -23,27 +24,54 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
     /// <summary>The first batch of a snapshot: its header, and the voters with their addresses.</summary>
     private const int HeaderBytesMax = 1 << 16;
 
-    /// <summary>All snapshots, the oldest first; what others left unfinished is removed on the way.</summary>
-    public List<SnapshotFile> Find()
+    /// <summary>All snapshots, the oldest first.</summary>
+    public List<SnapshotFile> List()
     {
         var found = new List<SnapshotFile>();
-        List<string>? left = null;
         foreach (var entry in files.List(directory))
         {
-            if (entry.IsDirectory) continue;
-            if (SnapshotName.TryParse(entry.Name, out var id)) found.Add(new SnapshotFile(id, entry.Length));
-            else if (entry.Name.EndsWith(SnapshotName.PartSuffix, StringComparison.Ordinal)
-                || entry.Name.EndsWith(SnapshotName.DeletedSuffix, StringComparison.Ordinal))
-                (left ??= []).Add(entry.Name);
+            if (!entry.IsDirectory && SnapshotName.TryParse(entry.Name, out var id))
+                found.Add(new SnapshotFile(id, entry.Length));
         }
 
-        foreach (var name in left ?? []) files.DeleteFile(Path.Combine(directory, name));
         found.Sort(static (a, b) => a.Id.CompareTo(b.Id));
         return found;
     }
 
+    /// <summary>Deletes the snapshots whose writing or deletion was interrupted.</summary>
+    public void DeleteLeftovers()
+    {
+        foreach (var entry in files.List(directory).ToList())
+        {
+            var isLeftover = entry.Name.EndsWith(SnapshotName.PartSuffix, StringComparison.Ordinal)
+                || entry.Name.EndsWith(SnapshotName.DeletedSuffix, StringComparison.Ordinal);
+            if (isLeftover && !entry.IsDirectory)
+                files.DeleteFile(Path.Combine(directory, entry.Name));
+        }
+    }
+
+    public string PathOf(OffsetAndEpoch id) => Path.Combine(directory, SnapshotName.Of(id));
+
+    /// <summary>Checks the CRCs and the footer. Records are not decoded, so those of a later release are not taken for damage.</summary>
+    /// <param name="path">A snapshot, or a bootstrap file.</param>
+    /// <param name="controlRecords">Gets the records of the valid control batches.</param>
+    public bool IsIntact(string path, IRecordSink controlRecords)
+    {
+        if (!files.FileExists(path)) return false;
+        using var file = files.Open(path, OpenFor.Reading);
+        using var batches = new BatchScanner(file, 0, (int)Math.Min(file.Length, int.MaxValue));
+        var watch = new FooterWatch(controlRecords);
+        while (batches.Next(checkCrc: true))
+        {
+            if (batches.Header.IsControl)
+                BatchDecoder.Decode(batches.Bytes, watch);
+        }
+
+        return batches.End == BatchesEnd.Whole && watch.Seen;
+    }
+
     /// <exception cref="MalformedMessageException">It is no whole snapshot.</exception>
-    public void Read(OffsetAndEpoch id, IRecordSink sink) => ReadFile(Path.Combine(directory, SnapshotName.Of(id)), sink);
+    public void Read(OffsetAndEpoch id, IRecordSink sink) => ReadFile(PathOf(id), sink);
 
     /// <exception cref="MalformedMessageException">It is no whole snapshot.</exception>
     public void ReadFile(string path, IRecordSink sink)
@@ -68,7 +96,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
     /// <exception cref="MalformedMessageException">It does not begin as a snapshot does.</exception>
     public long ReadTimestamp(OffsetAndEpoch id)
     {
-        var path = Path.Combine(directory, SnapshotName.Of(id));
+        var path = PathOf(id);
         using var file = files.Open(path, OpenFor.Reading);
         var bytes = new byte[Math.Min(file.Length, HeaderBytesMax)];
         var batches = new BatchReader(bytes.AsSpan(0, file.ReadFully(0, bytes)));
@@ -98,7 +126,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
             throw;
         }
 
-        files.Rename(part, Path.Combine(directory, SnapshotName.Of(id)));
+        files.Rename(part, PathOf(id));
         files.FlushDirectory(directory);
         return position;
     }
@@ -122,7 +150,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
         }
     }
 
-    public SnapshotSource Open(OffsetAndEpoch id) => new(id, files.Open(Path.Combine(directory, SnapshotName.Of(id)), OpenFor.Reading));
+    public SnapshotSource Open(OffsetAndEpoch id) => new(id, files.Open(PathOf(id), OpenFor.Reading));
 
     public SnapshotDownload Begin(OffsetAndEpoch id) => new(files, PartOf(id), id);
 
@@ -132,11 +160,11 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
     {
         ReadFile(download.Path, new SnapshotHeaderReader());
         download.Close();
-        files.Rename(download.Path, Path.Combine(directory, SnapshotName.Of(download.Id)));
+        files.Rename(download.Path, PathOf(download.Id));
         files.FlushDirectory(directory);
     }
 
-    public void Remove(OffsetAndEpoch id) => files.DeleteFile(Path.Combine(directory, SnapshotName.Of(id)));
+    public void Remove(OffsetAndEpoch id) => files.DeleteFile(PathOf(id));
 
     private string PartOf(OffsetAndEpoch id) =>
         Path.Combine(directory, SnapshotName.Of(id)[..^SnapshotName.Suffix.Length] + SnapshotName.PartSuffix);

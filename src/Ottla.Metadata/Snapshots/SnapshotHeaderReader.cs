@@ -4,11 +4,14 @@ using Ottla.Raft.Voters;
 
 namespace Ottla.Metadata.Snapshots;
 
-/// <summary>Sees the header of a snapshot and nothing else.</summary>
+/// <summary>Sees the header of a snapshot, which includes the voters, and nothing else.</summary>
 internal sealed class SnapshotHeaderReader : IRecordSink
 {
     /// <summary>Timestamp of the last record that the snapshot holds, ms since 1970.</summary>
     public long TimestampMs { get; private set; }
+
+    /// <summary>Null if no record has named the voters.</summary>
+    public IReadOnlyList<Voter>? LastVoters { get; private set; }
 
     public void SnapshotHeader(long lastContainedTimestampMs) => TimestampMs = lastContainedTimestampMs;
 
@@ -20,9 +23,7 @@ internal sealed class SnapshotHeaderReader : IRecordSink
     {
     }
 
-    public void Voters(IReadOnlyList<Voter> voters)
-    {
-    }
+    public void Voters(IReadOnlyList<Voter> voters) => LastVoters = voters;
 
     public void SnapshotFooter()
     {

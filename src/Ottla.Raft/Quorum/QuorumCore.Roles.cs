@@ -45,7 +45,7 @@ internal sealed partial class QuorumCore
     public void Start()
     {
         var wasLeader = Leader == Local.Key.Id;
-        if (IsVoter && Voters.Count == 1) Lead([Local.ToVoter()]);
+        if (IsSoleVoter) Lead([Local.ToVoter()]);
         else if (wasLeader && MayCampaign) Resign();
         else if (Leader != BrokerId.None && !wasLeader && Voters.Find(Leader)?.EndpointOf(Local.Listener) is { } endpoint) Follow(Epoch, Leader, endpoint);
         else
@@ -105,7 +105,7 @@ internal sealed partial class QuorumCore
     public void Campaign()
     {
         Invariant.That(MayCampaign && !IsStopping);
-        if (Voters.Count == 1 && IsVoter)
+        if (IsSoleVoter)
         {
             Lead([Local.ToVoter()]);
             return;
@@ -133,7 +133,7 @@ internal sealed partial class QuorumCore
     /// <summary>Leads the epoch for which it was elected; as the only voter, the next one, of which the one write tells that it is led.</summary>
     public void Lead(IReadOnlyList<Voter> granting)
     {
-        Invariant.That(Role == QuorumRole.Candidate && Ballot!.IsWon || Voters.Count == 1 && IsVoter);
+        Invariant.That(Role == QuorumRole.Candidate && Ballot!.IsWon || IsSoleVoter);
         if (Role != QuorumRole.Candidate) Epoch = new LeaderEpoch(Epoch.Value + 1);
         LeaveRole();
         Leader = Local.Key.Id;

@@ -88,7 +88,12 @@ internal sealed partial class QuorumCore
 
     /// <summary>Whether this node may have to lead: it votes, or did before a change that it does not know to be committed. Nobody else may
     /// have the record that removed it, and then nobody else can be elected.</summary>
-    public bool MayCampaign => (IsVoter || WasVoter) && (EndForVotes == Log.Last || Voters.Count == 1);
+    public bool MayCampaign => (IsVoter || WasVoter) && !HasLostEnd;
+
+    /// <summary>The lost records may have added voters, so a node that lacks them never counts as the only one.</summary>
+    public bool IsSoleVoter => IsVoter && Voters.Count == 1 && !HasLostEnd;
+
+    public bool HasLostEnd => EndForVotes != Log.Last;
 
     /// <summary>What a candidate's log must reach. It includes lost records, because this node may have helped to commit them.</summary>
     public LogPoint EndForVotes => _lostEnd is { } lost && lost > Log.Last ? lost : Log.Last;

@@ -76,6 +76,12 @@ public sealed class QuorumNode
     /// <summary>Whether this node's vote counts.</summary>
     public bool IsVoter => _core.IsVoter;
 
+    /// <summary>Whether this node can lead without any other.</summary>
+    public bool IsSoleVoter => _core.IsSoleVoter;
+
+    /// <summary>Whether the log is still behind <see cref="QuorumStart.LostEnd"/>.</summary>
+    public bool HasLostEnd => _core.HasLostEnd;
+
     /// <summary>Whether the node leads, has opened its epoch and is not about to give it up: the controller may append.</summary>
     public bool MayAppend => _core.Role == QuorumRole.Leader && !_core.IsStopping && _core.Log.LastEpoch == _core.Epoch;
 

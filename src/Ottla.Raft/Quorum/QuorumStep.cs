@@ -59,7 +59,7 @@ public abstract record QuorumInput
     /// <summary>The leader of this epoch does not respond to this node. It is repeated while that lasts.</summary>
     public sealed record LeaderSilent(LeaderEpoch Epoch) : QuorumInput;
 
-    /// <summary>This node's disk is too slow for a leader.</summary>
+    /// <summary>This node's disk is too slow for a leader, or has damaged records that are not committed.</summary>
     public sealed record DiskDegraded : QuorumInput;
 
     /// <summary>The node is to end; a leader gives its office away first. <see cref="QuorumOutput.Finished"/> follows.</summary>

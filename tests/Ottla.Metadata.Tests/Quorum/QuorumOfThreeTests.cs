@@ -108,17 +108,18 @@ public sealed class QuorumOfThreeTests
         return seats;
     }
 
-    private static List<Seat> Seats(int count)
+    internal static List<Seat> Seats(int count)
     {
         var seats = Enumerable.Range(1, count).Select(id => new Seat(id)).ToList();
         foreach (var seat in seats) seat.Format();
         return seats;
     }
 
-    private static VoterSet VotersOf(IReadOnlyList<Seat> seats) => new(0, [.. seats.Select(seat => new Voter(seat.Id, Uuid.Zero, [seat.Endpoint]))]);
+    internal static VoterSet VotersOf(IReadOnlyList<Seat> seats) =>
+        new(0, [.. seats.Select(seat => new Voter(seat.Id, Uuid.Zero, [seat.Endpoint]))]);
 
     /// <summary>Waits until all of them follow the same leader in the same epoch, and its controller accepts requests.</summary>
-    private static async Task<Seat> Led(IReadOnlyList<Seat> seats)
+    internal static async Task<Seat> Led(IReadOnlyList<Seat> seats)
     {
         var ids = seats.Select(seat => seat.Id).ToArray();
         foreach (var seat in seats) await seat.UntilLedBy(ids);

@@ -275,14 +275,14 @@ public sealed class ControllerServiceTests
         await service.Stop();
     }
 
-    private static Disk Formatted(bool canCrash = false)
+    internal static Disk Formatted(bool canCrash = false)
     {
         var disk = new Disk(canCrash);
         Assert.True(disk.Format().IsOk);
         return disk;
     }
 
-    private static ControllerServiceOptions Options(Disk disk) => new()
+    internal static ControllerServiceOptions Options(Disk disk) => new()
     {
         Context = disk.Context,
         MetadataLogDir = Disk.Directory,
@@ -303,7 +303,7 @@ public sealed class ControllerServiceTests
         PreviousEpoch = previous ?? BrokerEpoch.None,
     };
 
-    private static async Task<(ControllerService Service, BrokerEpoch Epoch)> Start(
+    internal static async Task<(ControllerService Service, BrokerEpoch Epoch)> Start(
         Disk disk, VoterSet? voters = null, BrokerEpoch? previous = null, MetadataLogLimits? limits = null)
     {
         var service = ControllerService.Open(Options(disk) with { StaticVoters = voters ?? Disk.StaticVoters,
@@ -313,7 +313,7 @@ public sealed class ControllerServiceTests
         return (service, new BrokerEpoch(response.Response.BrokerEpoch));
     }
 
-    private static async Task Create(ControllerService service, string name, int partitions)
+    internal static async Task Create(ControllerService service, string name, int partitions)
     {
         var response = await service.Run(controller => controller.Topics.CreateTopics(TopicOf(name, partitions)), Asker.Self("a test"));
         Assert.Equal(ErrorCode.None, response.Response!.Topics[0].ErrorCode);

@@ -25,7 +25,7 @@ internal sealed class RepairFeature : BrokerFeature
     {
         var logs = replication.Logs;
         _monitor = logs.Damage;
-        if (node.Controller.DamageAtStart is { } damage) _monitor.Record(DamageEventKind.Found, new(TopicName.ClusterMetadata, 0), damage);
+        node.Controller.Damage.Subscribe((kind, text) => _monitor.Record(kind, new(TopicName.ClusterMetadata, 0), text));
         _links = node.LinksFor("repair");
         var time = node.Host.Time;
         var donors = new Donors(_links, node.Cluster, time, _stopping.Token);

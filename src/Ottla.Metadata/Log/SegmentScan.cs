@@ -1,0 +1,134 @@
+using Ottla.Log.Segments;
+using Ottla.Metadata.Records;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Raft.History;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Metadata.Log;
+
+/// <summary>A position in the metadata log's files, and the offset of the batch that belongs there.</summary>
+/// <param name="Segment">The segment's base offset.</param>
+internal readonly record struct FilePosition(long Segment, int Position, Offset Offset)
+{
+    public override string ToString() => $"byte {Position} of {SegmentFiles.Name(Segment, SegmentFiles.Log)}";
+}
+
+/// <summary>Valid batches that follow each other without a gap.</summary>
+internal sealed class IntactRange(FilePosition start)
+{
+    public FilePosition Start { get; } = start;
+
+    public FilePosition End { get; set; } = start;
+
+    /// <summary>The epoch of the record before <see cref="End"/>, if it is known.</summary>
+    public LeaderEpoch Epoch { get; set; } = LeaderEpoch.None;
+}
+
+/// <summary>Reads all segments of the metadata log before it is opened, and finds the batches that continue a snapshot.</summary>
+/// <remarks>It changes no file. It reads past damage, so a snapshot that covers the damage keeps the later records usable.</remarks>
+internal sealed class SegmentScan
+{
+    private readonly LogPoint _snapshot;
+    private readonly IRecordSink _controlRecords;
+    private IntactRange? _current;
+
+    /// <param name="snapshot"><see cref="LogPoint.Start"/> if there is none.</param>
+    /// <param name="controlRecords">Gets the records of all valid control batches.</param>
+    public SegmentScan(IFileSystem files, string directory, LogPoint snapshot, IRecordSink controlRecords)
+    {
+        _snapshot = snapshot;
+        _controlRecords = controlRecords;
+        foreach (var entry in files.List(directory))
+        {
+            if (SegmentFiles.TryParse(entry.Name, out var baseOffset, out var suffix) && suffix is SegmentFiles.Log)
+                SegmentBytes[baseOffset] = (int)Math.Min(entry.Length, int.MaxValue);
+        }
+
+        foreach (var (baseOffset, bytes) in SegmentBytes)
+        {
+            using var file = files.Open(Path.Combine(directory, SegmentFiles.Name(baseOffset, SegmentFiles.Log)), OpenFor.Reading);
+            Scan(file, baseOffset, bytes);
+        }
+    }
+
+    /// <summary>The segments' sizes by base offset.</summary>
+    public SortedList<long, int> SegmentBytes { get; } = [];
+
+    /// <summary>The range that includes the snapshot's end, if there is one.</summary>
+    public IntactRange? Usable { get; private set; }
+
+    /// <summary>How far the snapshot and the usable batches reach.</summary>
+    public LogPoint UsableEnd => Usable is null ? _snapshot : new(Usable.End.Offset, Usable.Epoch);
+
+    /// <summary>The end of the last valid batch, usable or not.</summary>
+    public LogPoint LastValidEnd { get; private set; } = LogPoint.Start;
+
+    public FilePosition? FirstInvalid { get; private set; }
+
+    private void Scan(IStorageFile file, long baseOffset, int bytes)
+    {
+        var start = new FilePosition(baseOffset, 0, new(baseOffset));
+        if (_current?.End.Offset == start.Offset) _current.End = start;
+        else BeginRange(start);
+
+        using var scanner = new VerifyingScanner(file, baseOffset, new(long.MaxValue, bytes)) { ExpectsNoGaps = true };
+        while (scanner.Next())
+            Take(scanner.Batch, baseOffset);
+
+        if (_current!.End.Position == bytes) return;
+        FirstInvalid ??= _current.End;
+        _current = null;
+    }
+
+    private void Take(BatchScanner batch, long segment)
+    {
+        var header = batch.Header;
+        var start = new FilePosition(segment, batch.Position, header.BaseOffset);
+        var end = new FilePosition(segment, batch.NextPosition, header.NextOffset);
+        if (start != _current!.End)
+        {
+            FirstInvalid ??= _current.End;
+            BeginRange(start);
+        }
+
+        if (!HasValidEpoch(header, _current.Epoch))
+        {
+            FirstInvalid ??= start;
+            BeginRange(end);
+            return;
+        }
+
+        if (header.IsControl)
+            BatchDecoder.Decode(batch.Bytes, _controlRecords);
+
+        LastValidEnd = new(header.NextOffset, header.PartitionLeaderEpoch);
+        if (end.Offset == _snapshot.End && header.PartitionLeaderEpoch != _snapshot.Epoch)
+        {
+            BeginRange(end);
+            return;
+        }
+
+        _current.End = end;
+        _current.Epoch = header.PartitionLeaderEpoch;
+        if (end.Offset == _snapshot.End)
+            Usable = _current;
+    }
+
+    /// <summary>The epoch is outside the CRC, but every leader begins its epoch with a control batch.</summary>
+    private static bool HasValidEpoch(in BatchHeader header, LeaderEpoch previous)
+    {
+        var epoch = header.PartitionLeaderEpoch;
+        var isFirst = previous.Value <= 0;
+        if (isFirst) return epoch.Value > 0;
+        return epoch == previous || (epoch > previous && header.IsControl);
+    }
+
+    private void BeginRange(FilePosition start)
+    {
+        _current = new(start);
+        if (start.Offset != _snapshot.End) return;
+        _current.Epoch = _snapshot.Epoch;
+        Usable = _current;
+    }
+}

@@ -1,0 +1,97 @@
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Segments;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Metadata.Log;
+
+/// <summary>Removes the parts of the metadata log that cannot be used, before the log is opened.</summary>
+/// <remarks>After a crash at any step, the next <see cref="SegmentScan"/> finds the same usable records.</remarks>
+/// <param name="keepsCopies">The removed bytes may hold records that no other node has, so they stay in `.damaged` files.</param>
+internal sealed class UnusableFiles(IFileSystem files, string directory, bool keepsCopies)
+{
+    public const string CopySuffix = ".damaged";
+
+    private const int CopyBufferBytes = 1 << 20;
+
+    private bool _hasRemoved;
+
+    public static void DeleteCopies(IFileSystem files, string directory)
+    {
+        foreach (var entry in files.List(directory).ToList())
+        {
+            if (entry.Name.EndsWith(CopySuffix, StringComparison.Ordinal))
+                files.DeleteFile(Path.Combine(directory, entry.Name));
+        }
+    }
+
+    public void Remove(string path)
+    {
+        _hasRemoved = true;
+        if (keepsCopies) files.Rename(path, path + CopySuffix);
+        else files.DeleteFile(path);
+    }
+
+    /// <summary>Leaves only the usable range of the segments.</summary>
+    public void RemoveBatches(SegmentScan scan)
+    {
+        var usable = scan.Usable;
+        if (usable is not null)
+            CutEnd(usable.End, scan.SegmentBytes[usable.End.Segment]);
+
+        if (usable is { Start.Position: > 0 })
+            CopyToNewSegment(usable.Start);
+
+        var first = usable?.Start.Offset.Value ?? long.MaxValue;
+        var last = Math.Max(first, usable?.End.Segment ?? 0);
+        foreach (var segment in scan.SegmentBytes.Keys)
+        {
+            if (segment < first || segment > last)
+                Remove(PathOf(segment));
+        }
+
+        if (!_hasRemoved) return;
+
+        // Recovery rebuilds it from the batches that remain.
+        files.DeleteFile(Path.Combine(directory, LeaderEpochCheckpoint.FileName));
+        files.FlushDirectory(directory);
+    }
+
+    private void CutEnd(FilePosition end, int segmentBytes)
+    {
+        if (end.Position == segmentBytes) return;
+        var path = PathOf(end.Segment);
+        if (keepsCopies)
+            Copy(path, end.Position, PathOf(end.Offset.Value) + CopySuffix);
+
+        _hasRemoved = true;
+        using var file = files.Open(path, OpenFor.Writing);
+        file.SetLength(end.Position);
+        file.Flush();
+    }
+
+    private void CopyToNewSegment(FilePosition start) => Copy(PathOf(start.Segment), start.Position, PathOf(start.Offset.Value));
+
+    private void Copy(string sourcePath, int from, string targetPath)
+    {
+        var temporaryPath = targetPath + ".tmp";
+        using (var source = files.Open(sourcePath, OpenFor.Reading))
+        using (var target = files.Open(temporaryPath, OpenFor.WritingOrCreating))
+        {
+            target.SetLength(0);
+            var buffer = new byte[CopyBufferBytes];
+            var copied = 0L;
+            while (source.ReadFully(from + copied, buffer) is > 0 and var read)
+            {
+                target.Write(copied, buffer.AsSpan(0, read));
+                copied += read;
+            }
+
+            target.Flush();
+        }
+
+        files.Rename(temporaryPath, targetPath);
+        files.FlushDirectory(directory);
+    }
+
+    private string PathOf(long segment) => Path.Combine(directory, SegmentFiles.Name(segment, SegmentFiles.Log));
+}

@@ -1,0 +1,60 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Log;
+
+namespace Ottla.Metadata.Service;
+
+/// <summary>Logs what happens to a damaged metadata log, and passes it on to the broker's damage report. Any thread.</summary>
+internal sealed class MetadataDamage(ILogger logger)
+{
+    private readonly Lock _gate = new();
+
+    /// <summary>The latest finding and its outcome, for a subscriber that comes later.</summary>
+    private readonly List<(DamageEventKind Kind, string Text)> _latest = [];
+
+    private Action<DamageEventKind, string>? _subscriber;
+
+    /// <summary>Records are missing, and the node must fetch them from the quorum's leader.</summary>
+    public bool AwaitsCopy { get; private set; }
+
+    public void Subscribe(Action<DamageEventKind, string> subscriber)
+    {
+        lock (_gate)
+        {
+            _subscriber = subscriber;
+            foreach (var (kind, text) in _latest)
+                subscriber(kind, text);
+        }
+    }
+
+    public void Found(string text, string consequence, bool awaitsCopy = false)
+    {
+        AwaitsCopy |= awaitsCopy;
+        ServiceMessages.DamageFound(logger, text, consequence);
+        Publish(DamageEventKind.Found, text);
+    }
+
+    public void Repaired(string text)
+    {
+        AwaitsCopy = false;
+        ServiceMessages.DamageRepaired(logger, text);
+        Publish(DamageEventKind.Repaired, text);
+    }
+
+    public void Lost(string text)
+    {
+        ServiceMessages.LossAccepted(logger, text);
+        Publish(DamageEventKind.Lost, text);
+    }
+
+    private void Publish(DamageEventKind kind, string text)
+    {
+        lock (_gate)
+        {
+            if (kind == DamageEventKind.Found)
+                _latest.Clear();
+
+            _latest.Add((kind, text));
+            _subscriber?.Invoke(kind, text);
+        }
+    }
+}

@@ -1,0 +1,188 @@
+using Ottla.Log;
+using Ottla.Metadata.Log;
+using Ottla.Metadata.Quorum;
+using Ottla.Metadata.Snapshots;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Raft.History;
+using Ottla.Runtime.Files;
+
+namespace Ottla.Metadata.Service;
+
+/// <summary>Verifies the metadata log before it is opened, and keeps the newest intact snapshot and the batches after it.</summary>
+/// <remarks>
+/// If that is less than the node once had on its disk, the node fetches the rest from the quorum's leader. A sole voter has nobody to fetch
+/// from, so it changes nothing and refuses to start, until the operator restores the files or accepts the loss.
+/// </remarks>
+internal sealed class StartupCheck
+{
+    /// <summary>The operator creates this file to give up the missing records. It applies to one start.</summary>
+    public const string AcceptLossFile = "accept-loss";
+
+    private readonly ControllerServiceOptions _options;
+    private readonly IFileSystem _files;
+    private readonly string _directory;
+    private readonly FlushedEndFile _flushed;
+    private readonly SnapshotFiles _snapshots;
+    private readonly SnapshotHeaderReader _controlRecords = new();
+    private readonly List<string> _damagedSnapshots = [];
+    private readonly List<string> _damagedBootstrapFiles = [];
+    private readonly LogPoint _snapshot;
+    private readonly SegmentScan _scan;
+
+    /// <summary>The node is known to have had all records up to here on its disk.</summary>
+    private LogPoint _durableEnd;
+
+    private StartupCheck(ControllerServiceOptions options, string directory, FlushedEndFile flushed)
+    {
+        _options = options;
+        _files = options.Context.Files;
+        _directory = directory;
+        _flushed = flushed;
+        _durableEnd = flushed.End;
+        _snapshots = new(_files, directory);
+        CheckBootstrapFile(Path.Combine(options.MetadataLogDir, SnapshotName.OldBootstrapFile));
+        CheckBootstrapFile(_snapshots.PathOf(SnapshotName.Bootstrap));
+        _snapshot = FindIntactSnapshot();
+        _scan = new(_files, directory, _snapshot, _controlRecords);
+
+        // Apache Kafka keeps no flushed end. Valid batches after invalid ones are then the only evidence of damage.
+        if (IsController && !flushed.Exists)
+            RaiseDurableEnd(_scan.LastValidEnd);
+
+        if (LacksSnapshot)
+            RaiseDurableEnd(_snapshot with { End = new(_scan.SegmentBytes.Keys[0]) });
+    }
+
+    private bool IsController => _options.Local?.IsController ?? true;
+
+    /// <summary>Segments are deleted only after a snapshot has replaced them.</summary>
+    private bool LacksSnapshot => _scan.SegmentBytes.Count > 0 && _scan.SegmentBytes.Keys[0] > _snapshot.End.Value;
+
+    private bool IsSoleVoter
+    {
+        get
+        {
+            var voters = _controlRecords.LastVoters ?? _options.StaticVoters.Voters;
+            var isNamedAlone = voters.Count == 1 && voters[0].Id == _options.Settings.NodeId;
+            return IsController && (_flushed.WasSoleVoter ?? isNamedAlone);
+        }
+    }
+
+    private string AcceptLossPath => Path.Combine(_directory, AcceptLossFile);
+
+    /// <returns>The flushed end, which is marked as lost if the log no longer reaches it.</returns>
+    /// <exception cref="MalformedMessageException">This node is the sole voter, and records are missing.</exception>
+    public static FlushedEndFile Run(ControllerServiceOptions options, MetadataDamage damage)
+    {
+        var directory = Path.Combine(options.MetadataLogDir, MetadataLog.DirectoryName);
+        var flushed = new FlushedEndFile(options.Context.Files, options.Context.Reserve, directory);
+        if (options.Context.Files.DirectoryExists(directory))
+            new StartupCheck(options, directory, flushed).Repair(damage);
+
+        return flushed;
+    }
+
+    private void CheckBootstrapFile(string path)
+    {
+        if (_files.FileExists(path) && !_snapshots.IsIntact(path, _controlRecords))
+            _damagedBootstrapFiles.Add(path);
+    }
+
+    private LogPoint FindIntactSnapshot()
+    {
+        var newestFirst = _snapshots.List().Select(file => file.Id).Where(id => id != SnapshotName.Bootstrap).Reverse();
+        foreach (var id in newestFirst)
+        {
+            var path = _snapshots.PathOf(id);
+            if (_snapshots.IsIntact(path, _controlRecords)) return LogSummaries.Of(id);
+            _damagedSnapshots.Add(path);
+            RaiseDurableEnd(LogSummaries.Of(id));
+        }
+
+        return LogPoint.Start;
+    }
+
+    private void RaiseDurableEnd(LogPoint end)
+    {
+        if (end > _durableEnd)
+            _durableEnd = end;
+    }
+
+    private void Repair(MetadataDamage damage)
+    {
+        // Only a controller that has never held any metadata needs the records that formatting left.
+        if (!IsController || _durableEnd > LogPoint.Start || _scan.UsableEnd > LogPoint.Start)
+            _damagedSnapshots.AddRange(_damagedBootstrapFiles);
+
+        var isLossAccepted = _files.FileExists(AcceptLossPath);
+        if (_scan.UsableEnd >= _durableEnd) RepairWithoutLoss(damage);
+        else if (isLossAccepted) AcceptLoss(damage);
+        else if (IsSoleVoter) throw Refusal();
+        else PrepareToFetch(damage);
+
+        if (!isLossAccepted) return;
+        _files.DeleteFile(AcceptLossPath);
+        _files.FlushDirectory(_directory);
+    }
+
+    private void RepairWithoutLoss(MetadataDamage damage)
+    {
+        RemoveUnusable(keepsCopies: false);
+        if (Cause() is { } cause)
+        {
+            damage.Found(cause, "No records are missing.");
+            damage.Repaired("the damaged part was removed, because other files hold the same metadata");
+        }
+        else if (_scan.LastValidEnd > _scan.UsableEnd || _scan.FirstInvalid is not null)
+        {
+            ServiceMessages.TornEndRemoved(_options.Context.Logger, _scan.UsableEnd.End.Value);
+        }
+    }
+
+    private void AcceptLoss(MetadataDamage damage)
+    {
+        RemoveUnusable(keepsCopies: true);
+        _flushed.BeforeTruncation();
+        damage.Lost($"{Finding()}. The rest was given up on request, and what remained of it is in the {UnusableFiles.CopySuffix} files");
+    }
+
+    private void PrepareToFetch(MetadataDamage damage)
+    {
+        var consequence = "This node fetches the rest from the active controller.";
+        if (IsController)
+        {
+            _flushed.KeepLostEnd(_durableEnd);
+            consequence += " Until then it does not campaign, and votes only for nodes that have those records. "
+                + $"If no voter has them, give them up: create the file {AcceptLossPath} and restart.";
+        }
+
+        RemoveUnusable(keepsCopies: true);
+        damage.Found(Finding(), consequence, awaitsCopy: true);
+    }
+
+    private MalformedMessageException Refusal() => new(
+        $"{Finding()}. No other voter has a copy. Nothing was changed. Restore {_directory} from a recent copy. "
+        + $"To start without the later metadata, which loses the topics that were created since, create the file {AcceptLossPath}.");
+
+    private void RemoveUnusable(bool keepsCopies)
+    {
+        var unusable = new UnusableFiles(_files, _directory, keepsCopies);
+        foreach (var path in _damagedSnapshots)
+            unusable.Remove(path);
+
+        DiskReserve.Run(_options.Context.Reserve, isVital: true, () => unusable.RemoveBatches(_scan));
+    }
+
+    private string Finding() =>
+        $"{Cause() ?? "records are missing"}, so the metadata can be read only up to offset {_scan.UsableEnd.End} of {_durableEnd.End}";
+
+    /// <summary>Null if a crash explains everything that was found.</summary>
+    private string? Cause()
+    {
+        if (_damagedSnapshots.Count > 0) return $"the snapshot {Path.GetFileName(_damagedSnapshots[0])} is corrupt or truncated";
+        if (LacksSnapshot) return "the latest snapshot or the first segment is missing";
+        if (_scan.FirstInvalid is { } invalid && invalid.Offset < _durableEnd.End) return $"the batch at {invalid} is invalid";
+        return null;
+    }
+}
