@@ -6,6 +6,11 @@ internal sealed class DamageJudge
     /// <summary>The ID of the log line for a finding or a loss. It begins with the partition.</summary>
     public const int EventId = 3301;
 
+    /// <summary>The ID of the log line for a finding in the metadata log.</summary>
+    public const int MetadataEventId = 4090;
+
+    public const string MetadataLog = "__cluster_metadata-0";
+
     public HashSet<string> DamagedPartitions { get; } = [];
 
     /// <summary>A file that all logs share was damaged.</summary>
@@ -20,6 +25,13 @@ internal sealed class DamageJudge
         DamagedPartitions.Clear();
         HasLostPower = false;
     }
+
+    public bool IsFalseAlarm(int eventId, string line) => eventId switch
+    {
+        EventId => !IsJustified(line),
+        MetadataEventId => !DamagedPartitions.Contains(MetadataLog),
+        _ => false,
+    };
 
     public bool IsJustified(string line) => MayAffectAll
         || DamagedPartitions.Contains(line.Split(' ')[0])

@@ -195,7 +195,7 @@ internal sealed class ClusterNode(Universe universe, WorldNetwork network, int i
         universe.Trace.Add(universe.Now, "starts", process.Name);
         var files = new FaultyFileSystem(plant == Plant.None ? Disk : new LyingDisk(Disk, plant), call => Before(process, call));
         var transport = new WorldTransport(network, process, universe.Random.Next(BusyOneOf) == 0 ? new WorldPoller(universe, process) : null);
-        var logs = new WorldLogs(universe, process) { IsWrong = (kind, line) => kind == DamageJudge.EventId && !Damage.IsJustified(line) };
+        var logs = new WorldLogs(universe, process) { IsWrong = (kind, line) => Damage.IsFalseAlarm(kind.Id, line) };
         var host = new BrokerHost(
             files, transport, new WorldClock(universe, process, () => Skew), new Random(universe.Random.Next()), logs,
             fault => Ended(process, fault))

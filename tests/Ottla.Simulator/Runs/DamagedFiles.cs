@@ -110,18 +110,7 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
         await StartOneLate([victim.Node, .. others]).ConfigureAwait(false);
     }
 
-    /// <summary>The victim loses metadata that it has helped to commit, and then meets only a voter that never had them.</summary>
-    private async Task LoseMetadata(Victim victim)
-    {
-        var others = cluster.Others(victim.Node).ToList();
-        others[0].Kill(isPower: false);
-        await cluster.Pass(2 * ClusterNode.SessionMs).ConfigureAwait(false);
-        foreach (var node in cluster.Nodes) node.Kill(isPower: false);
-        var metadata = victim with { Partition = new("__cluster_metadata", 0) };
-        using (var file = victim.Node.Disk.Open(metadata.Segments[^1], OpenFor.Writing)) file.SetLength(Random.NextInt64(file.Length));
-        cluster.Note("has a shortened metadata log", victim.Node.Host);
-        await StartOneLate([victim.Node, .. others]).ConfigureAwait(false);
-    }
+    private Task LoseMetadata(Victim victim) => new DamagedMetadata(cluster).Run(victim.Node);
 
     private async Task StartOneLate(ClusterNode[] nodes)
     {

@@ -200,6 +200,7 @@ internal sealed class Run : IDisposable
         {
             var scenario = new SecondFault(_cluster, problem => Within(HealMsMax, () => problem() is null, () => problem()!));
             await scenario.Run().ConfigureAwait(false);
+            if (_options.Demotes) await DemotionsEnd().ConfigureAwait(false);
             return;
         }
 
@@ -304,7 +305,7 @@ internal sealed class Run : IDisposable
 
     private Task<bool> DemotionsEnd()
     {
-        var alerts = _cluster.Nodes.SelectMany(node => node.Server?.Health.Standings.Alerts ?? []);
+        var alerts = _cluster.Nodes.SelectMany(node => node.Server?.Health.Alerts ?? []);
         return Within(
             ProbationMsMax, async () => !alerts.Any() && await _lastLook.IsHealthy().ConfigureAwait(false),
             () => alerts.FirstOrDefault() ?? _lastLook.Ailment);
