@@ -34,6 +34,8 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
 
     public AdminClient Admin => _admin ??= new AdminClient(Client, Platform);
 
+    public (string Name, string Value)[] ConfigsOfNewBrokers { get; set; } = [];
+
     public async Task GrowTo(int brokers)
     {
         if (_brokers.Count == 0) _brokers.Add(await Start(1));
@@ -133,6 +135,7 @@ internal sealed class GrowingCluster(params (string Name, string Value)[] config
             ("process.roles", id == 1 ? "broker,controller" : "broker"), ("node.id", $"{id}"), ("log.dirs", "/a,/b"), ("controller.listener.names", "CONTROLLER"),
             ("listeners", $"PLAINTEXT://127.0.0.1:{ReservedPort.Next()}{(id == 1 ? $",CONTROLLER://127.0.0.1:{_controllerPort}" : "")}"),
             ("controller.quorum.voters", $"1@127.0.0.1:{_controllerPort}"), ("replica.fetch.wait.max.ms", "50"), ("replica.fetch.backoff.ms", "50"), .. configs,
+            .. ConfigsOfNewBrokers,
         ]));
         Assert.Empty(loaded.Errors);
         var files = new FaultyFileSystem(disk, call =>

@@ -4,6 +4,7 @@ using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Cluster.Lifecycle;
 using Ottla.Broker.Security;
 using Ottla.Configuration.Settings;
+using Ottla.Metadata.Control;
 using Ottla.Metadata.Features;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Service;
@@ -100,6 +101,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
             },
             Directories = directories,
             Cordoned = cordoned,
+            HeartbeatTags = [TopicDefaultsTag.Write(_settings.Config.Static)],
             EpochAtCleanStop = epochAtCleanStop,
             HeartbeatIntervalMs = _settings.Registration.HeartbeatIntervalMs,
             SessionTimeoutMs = _settings.Registration.SessionTimeoutMs,

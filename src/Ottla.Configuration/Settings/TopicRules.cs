@@ -81,9 +81,12 @@ internal sealed class TopicRules
 
     private static Regex? ParsePattern(string text)
     {
+        if (text.Length == 0) return null;
         try
         {
-            return text.Length == 0 ? null : new Regex($@"\A(?:{text})\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+            // Inside the group that anchors it, a text such as `a)|(b` would be valid.
+            _ = new Regex(text, RegexOptions.CultureInvariant);
+            return new Regex($@"\A(?:{text})\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
         }
         catch (Exception invalid) when (invalid is ArgumentException or NotSupportedException)
         {

@@ -55,6 +55,7 @@ public sealed class HeartbeatControl
         Uuid[] lost = [.. broker.Directories.Intersect(request.OfflineLogDirs)];
         if (next != now) Become(broker, next, lost, records);
         _state.Sessions.Touch(broker, request.CurrentMetadataOffset);
+        _state.Policy.NoteHeartbeat(broker.Id, request.UnknownTags);
         if (next == Wanted.ControlledShutdown && now != next)
             _state.Sessions.BeginShutdown(broker, _state.NextOffset + (records.Count - 1));
         // it was let go, so its next run is not one that has to wait for the end of this one's session

@@ -1,33 +1,69 @@
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using EffectiveConfig = Ottla.Configuration.Effective.EffectiveConfig;
 
 namespace Ottla.Metadata.Control;
 
 /// <summary>Applies the topic policy to the values that a request changes. Owned by the metadata loop.</summary>
+/// <remarks>A replica can move to any broker, so an inherited value must follow the rules on all of them.</remarks>
 internal sealed class PolicyControl(ControlState state)
 {
+    /// <summary>From the latest heartbeats. Brokers send one as soon as the active controller changes.</summary>
+    private readonly Dictionary<BrokerId, Dictionary<string, string>?> _reportedDefaults = [];
+
     private TopicRules? _rules;
 
+    public void NoteHeartbeat(BrokerId broker, IReadOnlyList<UnknownTag>? tags) => _reportedDefaults[broker] = TopicDefaultsTag.Read(tags);
+
     public Verdict AdmitTopic(string topic, IReadOnlyList<int[]> partitions, IReadOnlyDictionary<string, string> configs) =>
-        Check(topic, configs, () => ValuesOf(configs).WithNameAndSize(partitions.Count, partitions[0].Length));
+        Check(topic, configs, broker => TopicValues.OfConfigs(broker, configs).WithNameAndSize(partitions.Count, partitions[0].Length));
 
-    public Verdict AdmitConfigs(string topic, IReadOnlyDictionary<string, string> configs) =>
-        Check(topic, ConfigsOf(topic), () => ValuesOf(configs).ConfigsChangedFrom(ValuesOf(ConfigsOf(topic))));
+    public Verdict AdmitConfigs(string topic, IReadOnlyDictionary<string, string> configs)
+    {
+        var old = ConfigsOf(topic);
+        return Check(topic, old, broker => TopicValues.OfConfigs(broker, configs).ConfigsChangedFrom(TopicValues.OfConfigs(broker, old)));
+    }
 
-    public Verdict AdmitPartitions(string topic, int count) => Check(topic, ConfigsOf(topic), () => new() { Partitions = count });
+    public Verdict AdmitPartitions(string topic, int count) => Check(topic, ConfigsOf(topic), _ => new() { Partitions = count });
 
     public Verdict AdmitReplicas(string topic, int before, int after) =>
-        before == after ? Verdict.Ok : Check(topic, ConfigsOf(topic), () => new() { Replicas = after });
+        before == after ? Verdict.Ok : Check(topic, ConfigsOf(topic), _ => new() { Replicas = after });
 
-    private Verdict Check(string topic, IReadOnlyDictionary<string, string> configs, Func<TopicValues> changed)
+    /// <param name="changed">The values to judge, given a broker's configs.</param>
+    private Verdict Check(string topic, IReadOnlyDictionary<string, string> configs, Func<EffectiveConfig, TopicValues> changed)
     {
         if (TopicName.IsCreatedByBroker(topic) || ImportState.Of(configs).IsImporting) return Verdict.Ok;
         _rules = TopicRules.Of(state.Effective(), _rules);
-        return _rules?.WhyRefused(topic, changed()) is { } why ? new(ErrorCode.PolicyViolation, why) : Verdict.Ok;
+        if (_rules is null) return Verdict.Ok;
+
+        foreach (var broker in KnownBrokerConfigs().DefaultIfEmpty(state.Effective()))
+        {
+            if (_rules.WhyRefused(topic, changed(broker)) is { } why) return new(ErrorCode.PolicyViolation, why);
+        }
+
+        return Verdict.Ok;
+    }
+
+    private IEnumerable<EffectiveConfig> KnownBrokerConfigs()
+    {
+        foreach (var broker in state.Image.Cluster.Brokers.Values.Where(broker => !broker.Fenced))
+        {
+            if (broker.Id == state.Settings.NodeId) yield return state.Effective();
+            else if (_reportedDefaults.GetValueOrDefault(broker.Id) is { } reported) yield return ConfigOf(broker.Id, reported);
+        }
+    }
+
+    /// <summary>The reported properties override this controller's, and the dynamic configs override both.</summary>
+    private EffectiveConfig ConfigOf(BrokerId broker, Dictionary<string, string> reported)
+    {
+        var defaults = new Dictionary<string, string>(reported, StringComparer.Ordinal);
+        foreach (var (name, value) in state.Image.Configs.Of(ConfigResource.DefaultBroker))
+            defaults[name] = value;
+
+        return new(state.Settings.Static, defaults, state.Image.Configs.Of(ConfigResource.Broker(broker)));
     }
 
     private IReadOnlyDictionary<string, string> ConfigsOf(string topic) => state.Image.Configs.Of(ConfigResource.Topic(topic));
-
-    private TopicValues ValuesOf(IReadOnlyDictionary<string, string> configs) => TopicValues.OfConfigs(state.Effective(), configs);
 }

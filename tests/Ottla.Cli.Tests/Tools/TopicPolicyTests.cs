@@ -58,12 +58,39 @@ public sealed class TopicPolicyTests : IAsyncDisposable
     {
         await _cluster.GrowTo(1);
         await Assert.ThrowsAsync<BrokerException>(() => Set("name.pattern=("));
+        await Assert.ThrowsAsync<BrokerException>(() => Set("name.pattern=a)|(b"));
         await Assert.ThrowsAsync<BrokerException>(() => Set("max.partitions=0"));
         await Set("name.pattern=team-.+");
         await using var producer = new Producer(_cluster.Client, new ProducerOptions(), _cluster.Platform);
         var refused = await Assert.ThrowsAsync<BrokerException>(async () => await producer.Send(new ProducerRecord("typo")));
         Assert.Equal(ErrorCode.PolicyViolation, refused.Code);
         await producer.Send(new ProducerRecord("team-a"));
+    }
+
+    [Theory]
+    [InlineData("[a-z]+-[0-9]")]
+    [InlineData("[[a-z]{1,9}-[0-9]]")]
+    public async Task The_configs_tool_keeps_the_brackets_of_a_pattern(string value)
+    {
+        await _cluster.GrowTo(1);
+        await _cluster.Run("configs", $"--alter --entity-type brokers --entity-default --add-config {Policy}name.pattern={value}");
+        await _cluster.Propagated();
+        await IsRefused("topics", "--create --topic orders", "name.pattern=[a-z]");
+        Assert.Equal(0, (await _cluster.Run("topics", "--create --topic orders-1")).Status);
+    }
+
+    [Fact]
+    public async Task An_inherited_value_is_judged_with_the_properties_of_every_broker()
+    {
+        await _cluster.GrowTo(1);
+        await Set("max.retention.ms=1209600000");
+        Assert.Equal(0, (await _cluster.Run("topics", "--create --topic before")).Status);
+
+        _cluster.ConfigsOfNewBrokers = [("log.retention.hours", "8760")];
+        await _cluster.GrowTo(2);
+        await IsRefused("topics", "--create --topic t", "max.retention.ms");
+        await _cluster.Configure(ConfigResourceType.Broker, "", "log.retention.ms", "1000");
+        Assert.Equal(0, (await _cluster.Run("topics", "--create --topic t")).Status);
     }
 
     private async Task Set(params string[] rules)

@@ -320,6 +320,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         _offlineSent = _offline.Count;
         List<UnknownTag> tags = [new(Findings.Tag, _findings)];
         if (_health is not null) tags.Add(_health.Report.ToTag());
+        tags.AddRange(settings.HeartbeatTags);
         _outputs.Add(new LifecycleOutput.Heartbeat(new BrokerHeartbeatRequest
         {
             BrokerId = settings.Registration.BrokerId,

@@ -1,5 +1,6 @@
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Cluster.Lifecycle;
 
@@ -17,6 +18,9 @@ internal sealed record LifecycleSettings
 
     /// <summary>The epoch that the mark of a clean stop carries; none after anything else.</summary>
     public BrokerEpoch EpochAtCleanStop { get; init; } = BrokerEpoch.None;
+
+    /// <summary>Tagged fields that every heartbeat carries.</summary>
+    public IReadOnlyList<UnknownTag> HeartbeatTags { get; init; } = [];
 
     /// <summary>`broker.heartbeat.interval.ms`.</summary>
     public int HeartbeatIntervalMs { get; init; } = 2_000;

@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Configuration.Settings;
 
 namespace Ottla.Cli.Tools.Configs;
 
@@ -17,9 +18,9 @@ internal sealed record ConfigEdits(IReadOnlyDictionary<string, string> Added, IR
                 throw new ToolException(
                     "requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  "
                     + "\"key=[val1,val2]\" to group values which contain commas.");
+            var name = entry[..equals].Trim();
             var value = entry[(equals + 1)..].Trim();
-            if (value.StartsWith('[') && value.EndsWith(']')) value = value[1..^1];
-            values[entry[..equals].Trim()] = value;
+            values[name] = IsGrouped(name, value) ? value[1..^1] : value;
         }
 
         return new ConfigEdits(values, [.. (deleted ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)]);
@@ -27,6 +28,23 @@ internal sealed record ConfigEdits(IReadOnlyDictionary<string, string> Added, IR
 
     public ConfigEdits With(IReadOnlyDictionary<string, string> more) =>
         this with { Added = Added.Concat(more).GroupBy(c => c.Key).ToDictionary(c => c.Key, c => c.Last().Value) };
+
+    /// <summary>Brackets around a value group its commas. In a pattern such as `[a-z]+-[0-9]`, the outer two are not a pair.</summary>
+    private static bool IsGrouped(string name, string value)
+    {
+        if (!value.StartsWith('[') || !value.EndsWith(']')) return false;
+        if (name is not (TopicRules.PatternName or TopicRules.ExemptName)) return true;
+
+        var depth = 0;
+        foreach (var letter in value[..^1])
+        {
+            if (letter == '[') depth++;
+            if (letter == ']') depth--;
+            if (depth == 0) return false;
+        }
+
+        return true;
+    }
 
     private static IEnumerable<string> Split(string text)
     {

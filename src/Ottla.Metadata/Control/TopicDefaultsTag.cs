@@ -1,0 +1,47 @@
+using System.Text;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Effective;
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Metadata.Control;
+
+/// <summary>A tagged field of heartbeats with the defaults in a broker's properties that the topic policy judges.</summary>
+/// <remarks>It has one `name=value` line for each broker config. A dedicated controller's own properties say nothing about them.</remarks>
+internal static class TopicDefaultsTag
+{
+    private const int Tag = 10_010;
+    private const int BytesMax = 1_024;
+
+    public static UnknownTag Write(StaticConfig properties)
+    {
+        var config = new EffectiveConfig(properties, EffectiveConfig.None, EffectiveConfig.None);
+        var lines = TopicValues.ConfigNames.Select(
+            name => $"{TopicConfigs.BrokerSynonymOf(name)}={config.TopicValueOf(name, EffectiveConfig.None).ToText()}");
+        return new(Tag, Encoding.UTF8.GetBytes(string.Join('\n', lines)));
+    }
+
+    /// <summary>Null if the broker sends none, as Apache Kafka does.</summary>
+    public static Dictionary<string, string>? Read(IReadOnlyList<UnknownTag>? tags)
+    {
+        foreach (var tag in tags ?? [])
+        {
+            if (tag.Tag == Tag && tag.Data.Length <= BytesMax) return Parse(Encoding.UTF8.GetString(tag.Data.Span));
+        }
+
+        return null;
+    }
+
+    private static Dictionary<string, string> Parse(string text)
+    {
+        var defaults = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var line in text.Split('\n'))
+        {
+            if (line.Split('=', 2) is [var name, var value])
+                defaults[name] = value;
+        }
+
+        return defaults;
+    }
+}
