@@ -17,9 +17,6 @@ internal sealed class ScrubService(
 {
     public static readonly ServiceEnvelope Envelope = new(ScrubRequest.Service);
 
-    /// <summary>A config's value must fit into 32 KiB.</summary>
-    private const int ConfigLinesMax = 20;
-
     private const int StatusLinesMax = 1_000;
 
     /// <summary>About 100,000 topic names.</summary>
@@ -51,10 +48,10 @@ internal sealed class ScrubService(
 
     public IEnumerable<ConfigEntry> Describe(IReadOnlyCollection<string>? names)
     {
-        var history = monitor.Recent.TakeLast(ConfigLinesMax).Select(happened => $"{happened.Summary} (at {happened.At:u}).");
+        var history = monitor.Recent.TakeLast(ScrubSettings.LinesMax).Select(happened => $"{happened.Summary} (at {happened.At:u}).");
         return
         [
-            .. StatusEntry.Describe(ScrubSettings.DamageName, Open.Take(ConfigLinesMax).Select(damage => damage.Summary), names),
+            .. StatusEntry.Describe(ScrubSettings.DamageName, Open.Take(ScrubSettings.LinesMax).Select(damage => damage.Summary), names),
             .. StatusEntry.Describe(ScrubSettings.HistoryName, history, names),
         ];
     }

@@ -43,7 +43,7 @@ internal sealed class ClusterTool : CommandTool
         "safe-to-stop", "Check that a node can stop without an outage.", _brokers, _config, _node, _wait, _timeout, _unavoidable);
 
     private static readonly Command _safeToRemove =
-        new("safe-to-remove", "Check that brokers have no replicas before a scale-down.", _brokers, _config, _firstId);
+        new("safe-to-remove", "Check before a scale-down that brokers have no replicas and no vote.", _brokers, _config, _firstId);
 
     protected override CommandParser Parser { get; } =
         new("kafka-cluster", "Shows and changes the membership of a cluster.", _clusterId, _unregister, _list, _safeToStop, _safeToRemove);

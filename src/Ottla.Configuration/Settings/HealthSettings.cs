@@ -9,6 +9,7 @@ internal sealed record HealthSettings(bool IsEnabled, bool FencesEarly, bool Shr
     public const string EnableName = "ottla.health.enable";
 
     /// <summary>A read-only broker entry for tools, with one line for each demotion that the broker knows of.</summary>
+    /// <remarks>Each line begins with "Broker ID" or "Node ID", from which tools learn the node that it is about.</remarks>
     public const string AlertsName = "ottla.health.alerts";
 
     public const string AllowedValues = "true or false";

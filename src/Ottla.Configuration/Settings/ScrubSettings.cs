@@ -15,6 +15,9 @@ internal sealed record ScrubSettings(long IntervalMs, long BytesPerSecond)
     /// <summary>Like <see cref="DamageName"/>, for the latest findings, repairs and losses.</summary>
     public const string HistoryName = "ottla.log.damage.history";
 
+    /// <summary>The most lines in either entry, because a config's value must fit into 32 KiB.</summary>
+    public const int LinesMax = 20;
+
     /// <summary>A week, and a quarter of what a small cloud volume can read.</summary>
     public static ScrubSettings Default { get; } = new(7 * 24 * 3_600_000L, 32 << 20);
 

@@ -88,7 +88,39 @@ public sealed class SafeToStopTests : IAsyncDisposable
     public void A_dead_broker_that_is_still_in_the_isr_does_not_count()
     {
         var partition = new PartitionMetadata(0, ErrorCode.None, 1, new LeaderEpoch(0), [1, 2, 3], [1, 2, 3], []);
-        Assert.Equal(RiskKind.Blocking, StopRisk.OfPartition(1, "t", partition, minInSync: 2, responding: [1, 2])?.Kind);
+        Assert.Equal(RiskKind.Blocking, StopRisk.OfPartition(1, "t", partition, minInSync: 2, responding: [1, 2], new())?.Kind);
+    }
+
+    [Theory]
+    [InlineData("ottla.health.alerts", 3, "Broker 2 was demoted: a write to /data has hung for 2000 ms.", true)]
+    [InlineData("ottla.health.alerts", 2, "Broker 1 was demoted: writes to /data take 300 ms.", false)]
+    [InlineData("ottla.log.damage", 2, "t-0 is damaged: offsets 0 to 9 are missing. It is being repaired.", true)]
+    [InlineData("ottla.log.damage", 2, "t-1 is damaged: offsets 0 to 9 are missing. It is being repaired.", false)]
+    public void A_demoted_or_damaged_replica_does_not_count(string config, int reporter, string line, bool blocks)
+    {
+        var partition = new PartitionMetadata(0, ErrorCode.None, 1, new LeaderEpoch(0), [1, 2], [1, 2], []);
+        var health = new ReplicaHealth();
+        health.Add(reporter, config, line);
+        var risk = StopRisk.OfPartition(1, "t", partition, minInSync: 1, responding: [1, 2], health);
+        Assert.Equal(blocks ? RiskKind.Blocking : null, risk?.Kind);
+    }
+
+    [Fact]
+    public async Task A_user_who_cannot_see_the_health_of_the_other_brokers_is_told_so()
+    {
+        await _cluster.GrowTo(3);
+        await _cluster.Create("t", [1, 2, 3]);
+        await _cluster.Run("acls", "--add --allow-principal User:ANONYMOUS --operation ClusterAction --operation Describe --cluster");
+        await _cluster.Propagated();
+        await Expect("safe-to-stop --id 2", 1, "needs DescribeConfigs on the cluster");
+    }
+
+    [Fact]
+    public async Task A_voter_without_replicas_is_not_safe_to_remove()
+    {
+        await _cluster.GrowTo(2);
+        await Expect("safe-to-remove --from-id 1", 1, "voters of the metadata quorum: 1.");
+        await Expect("safe-to-remove --from-id 2", 0, "No broker");
     }
 
     private async Task Expect(string command, int status, params string[] texts)

@@ -5,12 +5,19 @@ using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Stopping;
 
-/// <summary>`ottla cluster safe-to-remove`: checks that the brokers which a scale-down removes have no replicas.</summary>
+/// <summary>`ottla cluster safe-to-remove`: checks that the brokers which a scale-down removes have no replicas and no vote.</summary>
 internal static class SafeToRemove
 {
     /// <param name="connection">The options that connect another tool to this cluster.</param>
     public static async Task<int> Run(AdminClient admin, int firstId, string connection, CliContext context)
     {
+        var voters = await RemovedVoters(admin, firstId, context);
+        if (voters.Count > 0)
+        {
+            context.Out.WriteLine($"These brokers are voters of the metadata quorum: {string.Join(", ", voters)}. Keep them, or first "
+                + "remove them from a dynamic quorum with ottla metadata-quorum remove-controller.");
+        }
+
         var topics = (await admin.DescribeAll(context.Cancelled)).Topics;
         var occupied = (
             from topic in topics.Values
@@ -28,7 +35,16 @@ internal static class SafeToRemove
 
         if (await HiddenTopics.Find(admin, topics.Keys, [], context.Cancelled) is not { IsComplete: true, Names: [] })
             throw new ToolException("Cannot check all topics. That needs Describe on them, DescribeConfigs on the cluster, and Kafka 4.1.");
-        context.Out.WriteLine($"No broker with an ID of {firstId} or higher has replicas.");
+        if (voters.Count > 0) return 1;
+        context.Out.WriteLine($"No broker with an ID of {firstId} or higher has replicas or is a voter.");
         return 0;
+    }
+
+    /// <summary>A scale-down of the brokers leaves dedicated controllers running, whatever their IDs.</summary>
+    private static async Task<List<int>> RemovedVoters(AdminClient admin, int firstId, CliContext context)
+    {
+        var voters = (await admin.Quorum.Describe(context.Cancelled)).Voters.Select(voter => voter.Id);
+        var brokers = (await admin.Nodes.Describe(includeFenced: true, context.Cancelled)).Nodes.Select(broker => broker.Id);
+        return [.. voters.Intersect(brokers).Where(id => id >= firstId).Order()];
     }
 }

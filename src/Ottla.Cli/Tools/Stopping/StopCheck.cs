@@ -22,8 +22,7 @@ internal sealed class StopCheck(AdminClient admin, int node, CliContext context)
         var quorum = await admin.Quorum.Describe(context.Cancelled);
         var ofQuorum = await QuorumRisk(quorum);
         var brokers = (await admin.DescribeCluster(context.Cancelled)).Brokers.Keys.ToList();
-        var stored = brokers.Zip(await Task.WhenAll(brokers.Select(StoredTopics)))
-            .Where(broker => broker.Second is not null).ToDictionary();
+        var reports = (await Task.WhenAll(brokers.Select(ReportOf))).OfType<BrokerReport>().ToList();
 
         // The ISRs are read after all waiting, so that they are as recent as possible.
         var cluster = await admin.DescribeAll(context.Cancelled);
@@ -31,8 +30,8 @@ internal sealed class StopCheck(AdminClient admin, int node, CliContext context)
         var isBroker = brokers.Contains(node) || topics.Count > 0;
         if (!isBroker && !quorum.Voters.Concat(quorum.Observers).Any(replica => replica.Id == node))
             throw new ToolException($"Node {node} is neither a running broker nor a member of the quorum. Check --id.");
-        var hidden = await HiddenRisk(cluster, stored.GetValueOrDefault(node), isBroker);
-        return [.. new[] { ofQuorum, hidden }.Concat(await PartitionRisks(topics, stored.Keys)).OfType<StopRisk>()];
+        var hidden = await HiddenRisk(cluster, reports.Find(report => report.Broker == node)?.StoredTopics, isBroker);
+        return [.. new[] { ofQuorum, hidden }.Concat(await PartitionRisks(topics, reports)).OfType<StopRisk>()];
     }
 
     /// <summary>A voter counts only if it fetches during the check, because one that has just died has no lag yet.</summary>
@@ -50,15 +49,18 @@ internal sealed class StopCheck(AdminClient admin, int node, CliContext context)
         }
     }
 
-    /// <summary>The topics in a broker's log directories, including hidden ones; null if it does not respond.</summary>
-    private async Task<HashSet<string>?> StoredTopics(int broker)
+    /// <summary>Null if the broker does not respond.</summary>
+    private async Task<BrokerReport?> ReportOf(int broker)
     {
         using var timeout = new CancellationTokenSource(_timeout, context.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Cancelled);
         try
         {
             var directories = (await admin.Replicas.DescribeLogDirs([broker], cancellation: either.Token))[broker];
-            return [.. directories.SelectMany(directory => directory.Replicas).Select(replica => replica.Partition.Topic)];
+            var topics = directories.SelectMany(directory => directory.Replicas).Select(replica => replica.Partition.Topic);
+            var resource = new ConfigResource(ConfigResourceType.Broker, $"{broker}");
+            var health = (await admin.DescribeConfigs([resource], ReplicaHealth.ConfigNames, either.Token))[0];
+            return new(broker, [.. topics], health);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -76,20 +78,38 @@ internal sealed class StopCheck(AdminClient admin, int node, CliContext context)
             : null;
     }
 
-    private async Task<List<StopRisk?>> PartitionRisks(List<TopicMetadata> topics, IEnumerable<int> responding)
+    private async Task<List<StopRisk?>> PartitionRisks(List<TopicMetadata> topics, List<BrokerReport> reports)
     {
         if (topics.Count == 0) return [];
         var resources = topics.ConvertAll(topic => new ConfigResource(ConfigResourceType.Topic, topic.Name));
         var described = await admin.DescribeConfigs(resources, ["min.insync.replicas"], context.Cancelled);
         var configs = described.ToDictionary(topic => topic.Resource.Name);
-        List<StopRisk?> risks = [];
+        var responding = reports.ConvertAll(report => report.Broker);
+        var health = new ReplicaHealth();
+        foreach (var report in reports)
+        {
+            foreach (var entry in report.Health.Entries)
+                health.Add(report.Broker, entry.Name, entry.Value);
+        }
+
+        List<StopRisk?> risks = [UnknownHealthRisk(reports)];
         foreach (var (name, _, _, _, partitions) in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             if (configs[name].Entries is [var entry] && int.TryParse(entry.Value, CultureInfo.InvariantCulture, out var minInSync))
-                risks.AddRange(partitions.Select(partition => StopRisk.OfPartition(node, name, partition, minInSync, responding)));
+                risks.AddRange(partitions.Select(partition => StopRisk.OfPartition(node, name, partition, minInSync, responding, health)));
             else risks.Add(new(RiskKind.Blocking, $"Cannot read min.insync.replicas of {name}: {configs[name].Error.ProtocolName()}."));
         }
 
         return risks;
     }
+
+    private StopRisk? UnknownHealthRisk(List<BrokerReport> reports)
+    {
+        if (reports.Find(report => report.Broker != node && report.Health.Error != ErrorCode.None) is not { } failed) return null;
+        var reason = failed.Health.Error.IsDenial() ? "that needs DescribeConfigs on the cluster" : failed.Health.Error.ProtocolName();
+        return new(RiskKind.Blocking, $"Cannot check broker {failed.Broker} for demotions and damage: {reason}.");
+    }
+
+    /// <param name="StoredTopics">The topics in its log directories, including hidden ones.</param>
+    private sealed record BrokerReport(int Broker, HashSet<string> StoredTopics, ConfigDescription Health);
 }

@@ -4,7 +4,7 @@ namespace Ottla.Cli.Tools.Stopping;
 
 internal enum RiskKind
 {
-    /// <summary>Other nodes are down or behind, or something could not be checked.</summary>
+    /// <summary>Other nodes are down, behind or unhealthy, or something could not be checked.</summary>
     Blocking,
 
     /// <summary>All other copies are healthy, but there are too few of them, so waiting does not help.</summary>
@@ -29,16 +29,20 @@ internal sealed record StopRisk(RiskKind Kind, string Text)
     }
 
     /// <param name="responding">A broker that has just died is still in the ISR, so only these count.</param>
-    public static StopRisk? OfPartition(int node, string topic, PartitionMetadata partition, int minInSync, IEnumerable<int> responding)
+    public static StopRisk? OfPartition(
+        int node, string topic, PartitionMetadata partition, int minInSync, IEnumerable<int> responding, ReplicaHealth health)
     {
         if (!partition.Replicas.Contains(node)) return null;
         var name = $"{topic}-{partition.Index}";
         if (partition.Replicas.Count == 1) return new(RiskKind.Unreplicated, $"{name} has no other replica, and would be offline.");
         var inSync = partition.HasLeader ? partition.InSyncReplicas.Intersect(responding) : [];
         var behind = partition.Replicas.Except(inSync).Where(replica => replica != node).Order().ToList();
-        var left = partition.Replicas.Count - 1 - behind.Count;
+        var unfit = inSync.Where(replica => replica != node && !health.IsFit(replica, name)).Order().ToList();
+        var left = partition.Replicas.Count - 1 - behind.Count - unfit.Count;
         if (left >= minInSync) return null;
-        return Shortage($"{name} would have {left} in-sync replica(s), and min.insync.replicas is {minInSync}.", behind);
+        var risk = Shortage($"{name} would have {left} in-sync replica(s), and min.insync.replicas is {minInSync}.", behind);
+        if (unfit.Count == 0) return risk;
+        return new(RiskKind.Blocking, $"{risk.Text} Demoted, faulty or damaged: node {string.Join(", ", unfit)}. See ottla doctor.");
     }
 
     private static StopRisk Shortage(string text, List<int> behind) => behind.Count == 0

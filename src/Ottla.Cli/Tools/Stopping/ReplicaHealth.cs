@@ -1,0 +1,44 @@
+using System.Globalization;
+using Ottla.Configuration.Settings;
+
+namespace Ottla.Cli.Tools.Stopping;
+
+/// <summary>The demotions, disk faults and damage that brokers report. Such a replica could not lead, even if it is in the ISR.</summary>
+internal sealed class ReplicaHealth
+{
+    private readonly HashSet<int> _unfitBrokers = [];
+    private readonly HashSet<(int Broker, string Partition)> _damaged = [];
+
+    /// <summary>Apache Kafka's brokers return none of them.</summary>
+    public static string[] ConfigNames => [HealthSettings.AlertsName, ScrubSettings.DamageName];
+
+    public bool IsFit(int broker, string partition) => !_unfitBrokers.Contains(broker) && !_damaged.Contains((broker, partition));
+
+    public void Add(int broker, string config, string? value)
+    {
+        var lines = value?.Split('\n') ?? [];
+        if (config == HealthSettings.AlertsName) AddAlerts(broker, lines);
+        else if (config == ScrubSettings.DamageName) AddDamage(broker, lines);
+    }
+
+    /// <summary>An alert begins with the node that it is about, as in "Broker 3 was demoted".</summary>
+    private void AddAlerts(int reporter, string[] lines)
+    {
+        foreach (var line in lines)
+        {
+            var words = line.Split(' ');
+            var subject = int.TryParse(words.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out var id) ? id : reporter;
+            _unfitBrokers.Add(subject);
+        }
+    }
+
+    /// <summary>Each line begins with its partition. A full list may leave out any other one.</summary>
+    private void AddDamage(int broker, string[] lines)
+    {
+        if (lines.Length >= ScrubSettings.LinesMax)
+            _unfitBrokers.Add(broker);
+
+        foreach (var line in lines)
+            _damaged.Add((broker, line.Split(' ')[0]));
+    }
+}
