@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ottla.Metadata.Image;
 using Ottla.Network;
 using Ottla.Network.Links;
@@ -14,6 +15,12 @@ internal sealed class BrokerLinks(LinkOptions options, NetworkPlatform platform,
     private readonly Lock _gate = new();
     private readonly Dictionary<BrokerId, NodeLink> _links = [];
     private bool _isDisposed;
+
+    /// <summary>Brokers of Ottla and of Apache Kafka connect as `broker-ID-PURPOSE`. Any client can choose such an ID.</summary>
+    public static bool IsClientIdOfBroker([NotNullWhen(true)] string? clientId) =>
+        clientId?.StartsWith("broker-", StringComparison.Ordinal) == true
+        && clientId.Split('-') is [_, var id, _, ..]
+        && id.Length > 0 && id.All(char.IsAsciiDigit);
 
     /// <summary>Null where nobody knows an address of it, or this node stops.</summary>
     public NodeLink? To(BrokerId broker)

@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
@@ -8,6 +9,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Handlers;
 
@@ -134,6 +136,8 @@ internal sealed class Fetch(PartitionFinder finder, FetchSessions sessions, Time
 
     private void NoteTopics(FetchResponse response, RequestContext context)
     {
+        // Brokers fetch like consumers for repairs, dead letters and their internal topics.
+        if (BrokerLinks.IsClientIdOfBroker(context.ClientId) && context.Allows(Operation.ClusterAction, ResourceType.Cluster)) return;
         foreach (var topic in response.Responses)
         {
             if (finder.FindTopic(topic.Topic, topic.TopicId, IsById(context)) is not { } hosted) continue;

@@ -6,7 +6,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
 
-/// <summary>Collects the clients of all brokers. A broker that does not respond is a gap in the report.</summary>
+/// <summary>Collects the clients of all brokers. A broker that is down or does not respond is a gap in the report.</summary>
 internal static class ClientQuery
 {
     private const int TimeoutMs = 10_000;
@@ -17,18 +17,28 @@ internal static class ClientQuery
     /// <exception cref="BrokerException">The request was denied, or the topic does not exist.</exception>
     public static async Task<ClientReport> Run(AdminClient admin, string? topic, CancellationToken cancellation)
     {
-        if (topic is not null)
-        {
-            var error = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0].Error;
-            BrokerException.ThrowIf(error, $"Cannot describe the topic {topic}: {error.UsualMessage()}");
-        }
-
-        var brokers = (await admin.DescribeCluster(cancellation).ConfigureAwait(false)).Brokers.Keys.Order();
+        var expected = await ExpectedBrokers(admin, topic, cancellation).ConfigureAwait(false);
+        var brokers = (await admin.DescribeCluster(cancellation).ConfigureAwait(false)).Brokers.Keys.Order().ToList();
+        var down = expected.Except(brokers).Order().Select(broker => $"Broker {broker} is down or fenced, so its clients are missing.");
         var request = Encoding.UTF8.GetBytes(topic ?? "");
         var reports = await Task.WhenAll(brokers.Select(broker => Send(admin, broker, request, cancellation))).ConfigureAwait(false);
         var rows = reports.SelectMany(report => report.Rows).OrderBy(row => row.Topic is null)
             .ThenBy(row => row.Topic, StringComparer.Ordinal).ThenByDescending(row => row.BytesPerSecond);
-        return new([.. rows], [.. reports.SelectMany(report => report.Gaps)]);
+        return new([.. rows], [.. down, .. reports.SelectMany(report => report.Gaps)]);
+    }
+
+    /// <summary>The brokers that have replicas of the topic, or all registered ones.</summary>
+    private static async Task<IEnumerable<int>> ExpectedBrokers(AdminClient admin, string? topic, CancellationToken cancellation)
+    {
+        if (topic is null)
+        {
+            var cluster = await admin.Nodes.Describe(includeFenced: true, cancellation).ConfigureAwait(false);
+            return cluster.Nodes.Select(node => node.Id);
+        }
+
+        var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
+        BrokerException.ThrowIf(described.Error, $"Cannot describe the topic {topic}: {described.Error.UsualMessage()}");
+        return described.Partitions.SelectMany(partition => partition.Replicas);
     }
 
     private static async Task<ClientReport> Send(AdminClient admin, int broker, byte[] request, CancellationToken cancellation)

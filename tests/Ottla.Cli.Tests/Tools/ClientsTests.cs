@@ -34,6 +34,37 @@ public sealed class ClientsTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_broker_that_is_down_is_named()
+    {
+        await _cluster.GrowTo(2);
+        await _cluster.Create("up", [1]);
+        await _cluster.Create("down", [2]);
+        await _cluster.StopLast();
+        Assert.Equal(0, (await _cluster.Run("clients", "--topic up")).Status);
+        foreach (var args in new[] { "--topic down", "" })
+        {
+            var run = await _cluster.Run("clients", args);
+            Assert.Contains("Broker 2 is down", run.Error);
+            Assert.Equal(1, run.Status);
+        }
+    }
+
+    [Fact]
+    public async Task A_broker_that_fetches_like_a_consumer_is_not_listed_as_one()
+    {
+        await _cluster.GrowTo(1);
+        await _cluster.Create("t", [1]);
+        await _cluster.Run("console-producer", "--topic t", new ToolRunner { Input = "x\n"u8.ToArray() });
+        const string WithId = "--command-property client.id=";
+        foreach (var id in new[] { "broker-2-repair", "broker-app" })
+            await _cluster.Run("console-consumer", $"--topic t --partition 0 --offset 0 --max-messages 1 {WithId}{id}");
+
+        var listed = (await _cluster.Run("clients", "--topic t")).Out;
+        Assert.Contains("broker-app", listed);
+        Assert.DoesNotContain("broker-2-repair", listed);
+    }
+
+    [Fact]
     public async Task It_needs_describe_on_the_cluster_and_hides_topics_without_describe()
     {
         await _cluster.GrowTo(1);
