@@ -4,6 +4,7 @@ using Ottla.ClusterCopy.Importing;
 using Ottla.Mirroring.Model;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Schemas.Remote;
 using Ottla.Security.Settings;
 
@@ -55,6 +56,9 @@ internal sealed class MirrorHost
 
     /// <summary>A new client of this cluster, with the broker's own credentials.</summary>
     public required Func<AdminClient> ConnectToDestination { get; init; }
+
+    /// <summary>Shows other brokers that an offset commit is a mirror's, so that it gets no audit line.</summary>
+    public required UnknownTag BrokerProof { get; init; }
 
     public required Func<RegistryClient> Registry { get; init; }
 

@@ -118,6 +118,10 @@ public sealed class SetupTests
         Assert.DoesNotContain(destination.Log, line => line.Contains("\"OffsetCommit\""));
         Assert.DoesNotContain(destination.Log, line => line.Contains("ottla.mirror") && line.Contains("no effect"));
 
+        using var posing = destination.Connect(clientId: MirrorHost.ClientId);
+        Assert.Equal(ErrorCode.None, await GroupOffsetCopy.Commit(posing, "reset", [new(MirrorPair.First, 0, "")], default));
+        await Patience.Until(() => destination.Log.Any(line => line.Contains("\"OffsetCommit\"") && line.Contains("Group:reset")));
+
         await source.Admin.Acls.Delete([new(new(AclResourceType.Topic, "t", AclPatternType.Literal), AclEntry.Any)]);
         await pair.Reports("Group offsets wait for topic t: the source hides it");
     }

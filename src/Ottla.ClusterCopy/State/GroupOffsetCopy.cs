@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Consuming.Groups;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.ClusterCopy.State;
 
@@ -57,10 +58,11 @@ internal static class GroupOffsetCopy
 
     /// <returns>UNKNOWN_MEMBER_ID if the group has members.</returns>
     public static async Task<ErrorCode> Commit(
-        AdminClient destination, string group, IReadOnlyCollection<GroupOffset> offsets, CancellationToken cancellation)
+        AdminClient destination, string group, IReadOnlyCollection<GroupOffset> offsets, CancellationToken cancellation,
+        List<UnknownTag>? tags = null)
     {
         var cluster = destination.Calls.Cluster;
-        var requests = new GroupOffsets(new Coordinator(cluster, group), group);
+        var requests = new GroupOffsets(new Coordinator(cluster, group), group) { CommitTags = tags };
         try
         {
             foreach (var some in offsets.Chunk(OffsetsPerCommit))

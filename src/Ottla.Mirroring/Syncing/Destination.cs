@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Connections;
 using Ottla.ClusterCopy.Importing;
+using Ottla.ClusterCopy.State;
 using Ottla.Configuration.Settings;
 using Ottla.Mirroring.Model;
 using Ottla.Network.Links;
@@ -45,6 +46,9 @@ internal sealed class Destination(MirrorHost host) : IDisposable
             lock (_gate) return _admin ??= host.ConnectToDestination();
         }
     }
+
+    public Task<ErrorCode> CommitOffsets(string group, IReadOnlyCollection<GroupOffset> offsets, CancellationToken cancellation) =>
+        GroupOffsetCopy.Commit(Admin, group, offsets, cancellation, [host.BrokerProof]);
 
     public ImportClient Imports(string mirror) => new(Admin, Mirror.OwnerOf(mirror));
 

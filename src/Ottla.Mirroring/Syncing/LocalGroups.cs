@@ -54,7 +54,7 @@ internal sealed class LocalGroups(Destination destination)
         var groups = changes.Where(change => !Errors.ContainsKey(change.Group)).ToLookup(change => change.Group, change => change.Offset);
         foreach (var some in groups.Chunk(CommitsAtOnce))
         {
-            var commits = some.Select(group => GroupOffsetCopy.Commit(destination.Admin, group.Key, [.. group], cancellation));
+            var commits = some.Select(group => destination.CommitOffsets(group.Key, [.. group], cancellation));
             foreach (var (group, error) in some.Zip(await Task.WhenAll(commits).ConfigureAwait(false))) Store(group.Key, error, group);
         }
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Metrics.Exposition;
@@ -68,6 +69,7 @@ internal sealed class ImportFeature(
                 View = new MirrorViews(node.Cluster).Current,
                 Lead = Lead,
                 ConnectToDestination = Connect,
+                BrokerProof = BrokerProof.Of(node.Member.Incarnation),
                 Registry = () => new(new(new Uri("http://localhost")), platform) { InProcess = registry.Service().ServeBroker },
                 DefaultReplicationFactor = DefaultReplicationFactor,
                 Platform = platform,

@@ -3,6 +3,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Client.Consuming.Groups;
 
@@ -26,6 +27,9 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
     private const int FirstVersionWithStableOffsets = 7;
     private const int FirstVersionWithGroups = 8;
 
+    /// <summary>Tagged fields for each commit.</summary>
+    public List<UnknownTag>? CommitTags { get; init; }
+
     /// <param name="topicIdOf">With topic IDs, a broker that supports them refuses the offsets of a topic that was created again.</param>
     /// <exception cref="BrokerException">A partition's commit was refused.</exception>
     public async Task Commit(
@@ -40,6 +44,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
             MemberId = member.MemberId,
             GenerationIdOrMemberEpoch = member.Generation,
             GroupInstanceId = member.InstanceId,
+            UnknownTags = CommitTags,
             Topics = [.. offsets.GroupBy(o => o.Key.Topic).Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
             {
                 Name = topic.Key,
