@@ -5,6 +5,7 @@ using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Http;
 using Ottla.Console.Subjects;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Platform;
@@ -69,9 +70,16 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
         },
         options.Platform);
 
-    public Producer NewProducer(int requestBytesMax = 1 << 20) => new(
+    public Producer NewProducer(int requestBytesMax = 1 << 20, CompressionType compression = CompressionType.None) => new(
         Client(options),
-        new() { LingerMs = 0, MaxBlockMs = PatienceMs, DeliveryTimeoutMs = 2 * PatienceMs, MaxRequestSizeBytes = requestBytesMax },
+        new()
+        {
+            LingerMs = 0,
+            MaxBlockMs = PatienceMs,
+            DeliveryTimeoutMs = 2 * PatienceMs,
+            MaxRequestSizeBytes = requestBytesMax,
+            Compression = compression,
+        },
         options.Platform);
 
     /// <summary>Brokers and all topics, of a second ago at most: for 10,000 of them some 4 MB are read.</summary>

@@ -1,10 +1,12 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Records;
@@ -14,8 +16,8 @@ namespace Ottla.Console.Records;
 /// <param name="Value">Replaces the value; null keeps its bytes.</param>
 internal sealed record SelectedRecord(int Partition, long Offset, long Time, string? Key = null, string? Value = null);
 
-/// <param name="KeepsPartitions">Otherwise the key chooses the partition.</param>
-internal sealed record ResendRequest(string Topic, string Target, SelectedRecord[] Records, bool KeepsPartitions);
+/// <param name="KeepsPartitions">If false, the key chooses the partition. If null, the topics decide.</param>
+internal sealed record ResendRequest(string Topic, string Target, SelectedRecord[] Records, bool? KeepsPartitions = null);
 
 /// <summary>Appends copies of stored records to a topic. The bytes never pass through the browser.</summary>
 /// <remarks>All records are read before the first is sent. They are sent one by one, so a failure can say which were written.</remarks>
@@ -25,22 +27,25 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
     private const int BytesMax = 16 << 20;
     private const int PollMs = 5_000;
 
+    /// <summary>Every consumer can read gzip. Zstandard also finds repetitions that are far apart.</summary>
+    private static readonly CompressionType[] _codecs = [CompressionType.Gzip, CompressionType.Zstd];
+
     public async Task<string> Resend(ResendRequest request, CancellationToken cancellation)
     {
         if (request.Records.Length is 0 or > RecordsMax) throw new RefusedException($"Select between 1 and {RecordsMax} messages.");
         using var place = limits.Resends.Take(null);
-        var target = (await cluster.Admin.DescribeTopics([request.Target], cancellation: cancellation).ConfigureAwait(false))[0];
-        if (target.Error != ErrorCode.None) throw new RefusedException($"Topic {request.Target} does not exist.");
+        var target = await Describe(request.Target, cancellation).ConfigureAwait(false);
+        var keepsPartitions = request.KeepsPartitions ?? await SuitsSamePartitions(request, target, cancellation).ConfigureAwait(false);
         var highest = request.Records.Max(record => record.Partition);
-        if (request.KeepsPartitions && highest >= target.Partitions.Count)
+        if (keepsPartitions && highest >= target.Partitions.Count)
             throw new RefusedException($"Topic {request.Target} has no partition {highest}. Choose the partitions by key.");
-        var copies = await Read(request, cancellation).ConfigureAwait(false);
+        var copies = await Read(request, keepsPartitions, cancellation).ConfigureAwait(false);
         await using var producer = cluster.NewProducer(requestBytesMax: 2 * BytesMax);
         foreach (var (sent, copy) in copies.Index())
         {
             try
             {
-                await producer.Send(copy, cancellation).ConfigureAwait(false);
+                await Send(producer, copy, cancellation).ConfigureAwait(false);
             }
             catch (BrokerException failed)
             {
@@ -55,11 +60,47 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
         return $"Resent {(copies.Count == 1 ? "1 message" : $"{copies.Count} messages")} from {request.Topic} to {request.Target}.";
     }
 
+    private async Task<TopicDescription> Describe(string topic, CancellationToken cancellation)
+    {
+        var described = (await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
+        return described.Error switch
+        {
+            ErrorCode.None => described,
+            ErrorCode.UnknownTopicOrPartition => throw new RefusedException($"Topic {topic} does not exist."),
+            ErrorCode.TopicAuthorizationFailed => throw new RefusedException(
+                $"You have no permission for topic {topic}. A resend needs Read on the source and Write on the target.",
+                StatusCodes.Status403Forbidden),
+            _ => throw new RefusedException($"Cannot use topic {topic}: {described.Error.UsualMessage()}"),
+        };
+    }
+
+    /// <summary>With another key or another number of partitions, producers would write the record to another partition.</summary>
+    private async Task<bool> SuitsSamePartitions(ResendRequest request, TopicDescription target, CancellationToken cancellation)
+    {
+        if (request.Records.Any(record => record.Key is not null)) return false;
+        var source = await Describe(request.Topic, cancellation).ConfigureAwait(false);
+        return source.Partitions.Count == target.Partitions.Count;
+    }
+
+    /// <summary>A record may fit into its topic only if it is compressed, as the original was.</summary>
+    private async Task Send(Producer producer, ProducerRecord copy, CancellationToken cancellation, int codecsTried = 0)
+    {
+        try
+        {
+            await producer.Send(copy, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException refused) when (refused.IsTooLarge && codecsTried < _codecs.Length)
+        {
+            await using var compressing = cluster.NewProducer(requestBytesMax: 2 * BytesMax, _codecs[codecsTried]);
+            await Send(compressing, copy, cancellation, codecsTried + 1).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Copies the bytes, so that a small record does not keep its whole fetch response in memory.</summary>
     private static byte[]? Bytes(string? edited, ReadOnlyMemory<byte>? stored) =>
         edited is null ? stored?.ToArray() : Encoding.UTF8.GetBytes(edited);
 
-    private async Task<List<ProducerRecord>> Read(ResendRequest request, CancellationToken cancellation)
+    private async Task<List<ProducerRecord>> Read(ResendRequest request, bool keepsPartitions, CancellationToken cancellation)
     {
         await using var reader = cluster.NewReader(IsolationLevel.ReadUncommitted, showsAborted: false);
         IReadOnlyList<ConsumedRecord> fetched = [];
@@ -82,7 +123,7 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
             if (bytes > BytesMax) throw new RefusedException($"The selected messages exceed {BytesMax >> 20} MiB. Nothing was sent.");
             copies.Add(new(request.Target)
             {
-                Partition = request.KeepsPartitions ? found.Partition : null, Key = key, Value = value, Headers = found.Headers,
+                Partition = keepsPartitions ? found.Partition : null, Key = key, Value = value, Headers = found.Headers,
             });
 
             bool IsSelected(ConsumedRecord record) =>

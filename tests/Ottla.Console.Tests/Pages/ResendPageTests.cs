@@ -39,6 +39,26 @@ public sealed class ResendPageTests(ConsoleInBrowser console) : IClassFixture<Co
     }
 
     [Fact]
+    public async Task A_record_that_fits_only_compressed_goes_to_the_partition_of_its_key()
+    {
+        var key = "a"u8.ToArray();
+        using var admin = new AdminClient(console.Node.Options(), console.Node.Platform);
+        await admin.CreateTopics([new NewTopic("narrow") { Partitions = 1 }, new NewTopic("wide") { Partitions = 7 }]);
+        var compressing = new ProducerOptions { Compression = CompressionType.Gzip, MaxRequestSizeBytes = 4 << 20 };
+        await using var producer = new Producer(console.Node.Options(), compressing, console.Node.Platform);
+        await producer.Send(new ProducerRecord("narrow") { Key = key, Value = new byte[2 << 20] });
+        var expected = (await producer.Send(new ProducerRecord("wide") { Key = key })).Partition;
+        Assert.NotEqual(0, expected);
+
+        var (page, _) = await console.Visit("/topic/narrow/records");
+        await OpenDialog(page, 0);
+        await page.GetByLabel("To topic").FillAsync("wide");
+        await page.GetByLabel("To topic").PressAsync("Enter");
+        await Expect(page.GetByText("Resent 1 message from narrow to wide.")).ToBeVisibleAsync();
+        Assert.Equal(2, (await producer.Send(new ProducerRecord("wide") { Key = key })).Offset.Value);
+    }
+
+    [Fact]
     public async Task A_dead_letter_topic_is_redriven_once_and_never_by_a_read_only_console()
     {
         await Create("jobs");

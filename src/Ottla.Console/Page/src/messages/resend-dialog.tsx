@@ -13,17 +13,18 @@ export function ResendDialog({ topic, records, onClose }: { topic: string; recor
   const onSubmit = (form: FormData) => change('records/resend', {
     topic,
     target: String(form.get('target')).trim(),
-    keepsPartitions: form.get('partitions') === 'same',
+    keepsPartitions: form.get('partitions') === 'auto' ? null : form.get('partitions') === 'same',
     records: records.map(({ partition, offset, time }) => ({ partition, offset, time, ...edits })),
   });
   return (
     <Dialog title={`Resend ${count(records.length, 'message')}`} action="Resend" onClose={onClose} onSubmit={onSubmit}>
       <p>Each copy gets a new offset and timestamp. Headers, and keys and values that you do not edit, keep their exact bytes.</p>
       <Field label="To topic"><input name="target" defaultValue={topic} required autofocus autocomplete="off" spellcheck={false} /></Field>
-      <Field label="Partition">
+      <Field label="Partition" hint="Automatic keeps the partition if both topics have as many and the key is unchanged.">
         <select name="partitions">
+          <option value="auto">Automatic</option>
           <option value="same">Same as the original</option>
-          <option value="key">Automatic (by key)</option>
+          <option value="key">By key</option>
         </select>
       </Field>
       {single && parts.filter(([part]) => isCompleteText(single[part])).map(([part, label, rows]) =>
