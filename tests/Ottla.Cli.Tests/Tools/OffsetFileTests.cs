@@ -68,6 +68,15 @@ public sealed class OffsetFileTests(TestNode node) : IClassFixture<TestNode>, IA
     }
 
     [Fact]
+    public async Task Rows_of_other_groups_cause_a_warning()
+    {
+        var run = await Reset("g,a,0,3\nG,b,0,5\nother,a,0,1\nother,b,0,1\n"u8.ToArray());
+        Assert.Equal((0, "a,0,3\n"), (run.Status, run.Out));
+        Assert.Contains("line 2: 1 row(s) of group G are skipped, because group IDs are case-sensitive", run.Own);
+        Assert.Contains("line 3: 2 row(s) of group other are skipped", run.Own);
+    }
+
+    [Fact]
     public async Task A_missing_file_fails() =>
         Assert.Equal(1, (await node.Run("consumer-groups", "--reset-offsets --group g --from-file /absent.csv --dry-run")).Status);
 

@@ -24,8 +24,14 @@ internal sealed class OffsetCsv
         if (rows[0].Group is null && needsGroupColumn)
             throw new InputFileException(path, rows[0].Line, "there is no group column. For several groups, each row must be GROUP,TOPIC,PARTITION,OFFSET");
         var csv = new OffsetCsv(path, rows.Select(row => row with { Group = row.Group ?? groups[0] }));
-        return groups.Any(csv.Has) ? csv : throw new InputFileException(path, rows[0].Line,
-            $"No reset plan for group {string.Join(", ", groups)} found. The first row is for group {rows[0].Group}");
+        if (!groups.Any(csv.Has))
+        {
+            throw new InputFileException(path, rows[0].Line,
+                $"No reset plan for group {string.Join(", ", groups)} found. The first row is for group {rows[0].Group}");
+        }
+
+        csv.WarnOfOtherGroups(groups, context);
+        return csv;
     }
 
     public static void Write(TextWriter output, string? group, IReadOnlyDictionary<TopicPartition, Offset> offsets)
@@ -37,8 +43,14 @@ internal sealed class OffsetCsv
     public bool Has(string group) => _groups.Contains(group);
 
     /// <summary>The rows for these topics and partitions.</summary>
-    public OffsetCsv Only(IReadOnlyList<TopicScope> scopes) =>
-        new(_path, _groups.SelectMany(rows => rows).Where(row => scopes.Any(scope => scope.Contains(row.Partition))));
+    public OffsetCsv Only(IReadOnlyList<TopicScope> scopes, CliContext context)
+    {
+        var rows = _groups.SelectMany(group => group).ToLookup(row => scopes.Any(scope => scope.Contains(row.Partition)));
+        foreach (var topic in rows[false].GroupBy(row => row.Partition.Topic))
+            WarnOfSkipped([.. topic], $"topic {topic.Key}", "--input-topics does not select them", context);
+
+        return new(_path, rows[true]);
+    }
 
     /// <summary>The offsets of a group, after checking that each partition exists.</summary>
     /// <exception cref="InputFileException">A row names a partition that does not exist.</exception>
@@ -55,6 +67,19 @@ internal sealed class OffsetCsv
 
         return _groups[group].ToDictionary(row => row.Partition, row => row.Offset);
     }
+
+    private void WarnOfOtherGroups(IReadOnlyList<string> selected, CliContext context)
+    {
+        foreach (var other in _groups.ExceptBy(selected, group => group.Key))
+        {
+            var similar = selected.FirstOrDefault(group => group.Equals(other.Key, StringComparison.OrdinalIgnoreCase));
+            var reason = similar is null ? "that group is not selected" : $"group IDs are case-sensitive, and {similar} is selected";
+            WarnOfSkipped([.. other], $"group {other.Key}", reason, context);
+        }
+    }
+
+    private void WarnOfSkipped(List<OffsetRow> rows, string subject, string reason, CliContext context) =>
+        context.Warn($"{_path}, line {rows[0].Line}: {rows.Count} row(s) of {subject} are skipped, because {reason}.");
 
     /// <summary>Names of groups may hold commas: such a field stands between quotes, and a quote in it is doubled.</summary>
     private static string Quoted(string text) =>

@@ -97,7 +97,9 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         var internalTopics = ChooseInternalTopics(id, topics.Except(userTopics), options);
         if (inputs.Count > 0)
         {
-            var file = options.Text(FromFile) is { } path ? OffsetCsv.Read(path, [id], context).Only(TopicScope.Parse(inputs)) : null;
+            var file = options.Text(FromFile) is { } path
+                ? OffsetCsv.Read(path, [id], context).Only(TopicScope.Parse(inputs), context)
+                : null;
             var plan = new ResetPlan(this, admin, options, context, isFromStart: true);
             await Commit(admin, id, "input", await plan.For(id, inputs, file), options, context);
         }
