@@ -192,6 +192,20 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
+    public void A_static_member_that_repeats_its_join_gets_the_same_assignment_and_keeps_its_instance_id()
+    {
+        var lost = _brain.JoinConsumer("m1", instance: "i1");
+        var repeated = _brain.JoinConsumer("m1", instance: "i1");
+        Assert.Equal((ErrorCode.None, lost.MemberEpoch, 4), (repeated.ErrorCode, repeated.MemberEpoch, _brain.Parts(repeated).Length));
+        Assert.Equal(ErrorCode.UnreleasedInstanceId, _brain.JoinConsumer("m2", instance: "i1").ErrorCode);
+
+        _brain.Beat("m1", -2, instance: "i1");
+        _brain.JoinConsumer("m2", instance: "i1");
+        Assert.Equal(4, _brain.Parts(_brain.JoinConsumer("m2", instance: "i1")).Length);
+        Assert.Equal(ErrorCode.UnreleasedInstanceId, _brain.JoinConsumer("m1", instance: "i1").ErrorCode);
+    }
+
+    [Fact]
     public void A_static_member_that_does_not_come_back_loses_its_place_with_its_session()
     {
         _brain.JoinConsumer("m1", instance: "i1");

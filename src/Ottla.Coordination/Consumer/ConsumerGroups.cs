@@ -120,7 +120,10 @@ internal sealed partial class ConsumerGroups(GroupTable table, ClassicGroups cla
             speaker = new(group, group.Member(request.MemberId) ?? new ConsumerMember(NewId(request.MemberId)), null);
             return HeartbeatRefusal.No;
         }
-        if (isJoining)
+
+        // The member did not get the response to its join, or it was fenced. It continues like a dynamic member that joins again.
+        var isRejoining = known is { Epoch: not ConsumerMember.LeaveStaticEpoch, Classic: null } && known.Id == request.MemberId;
+        if (isJoining && !isRejoining)
         {
             // a member of the classic protocol starts again with this one
             if (known!.Epoch != ConsumerMember.LeaveStaticEpoch && known.Classic is null)
