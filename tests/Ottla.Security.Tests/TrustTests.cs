@@ -112,6 +112,27 @@ public sealed class TrustTests
     }
 
     [Fact]
+    public void A_key_that_OpenSSL_finds_too_weak_stops_the_start()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux uses OpenSSL.");
+        using var key = RSA.Create(768);
+        var request = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var keys = key.ExportPkcs8PrivateKeyPem() + "\n" + Pem(request.CreateSelfSigned(_root.NotBefore, _root.NotAfter));
+        var refusal = Assert.Throws<SecurityConfigException>(() => new ReloadableTls(Stores(keys, [_root])));
+        Assert.Matches("/keys.pem .* too small.* Reissue", refusal.Message);
+    }
+
+    [Fact]
+    public void A_cipher_suite_that_does_not_suit_the_key_stops_the_start()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Other systems restrict the choice of cipher suites.");
+        var stores = Stores(
+            KeyStore(Make("CN=node", _root)), [_root],
+            ("ssl.enabled.protocols", "TLSv1.2"), ("ssl.cipher.suites", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"));
+        Assert.Contains("ssl.cipher.suites", Assert.Throws<SecurityConfigException>(() => new ReloadableTls(stores)).Message);
+    }
+
+    [Fact]
     public void An_expired_certificate_can_be_replaced()
     {
         var expired = Stores(KeyStore(Make("CN=node", _root, days: -1)), [_root]);

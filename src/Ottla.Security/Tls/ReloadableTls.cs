@@ -18,12 +18,13 @@ public sealed class ReloadableTls
 
     /// <param name="properties">The `ssl.*` properties.</param>
     /// <param name="isServer">False for a listener that the node only connects to, which needs no key store.</param>
-    /// <exception cref="SecurityConfigException">The context cannot be loaded.</exception>
+    /// <exception cref="SecurityConfigException">The context cannot be loaded, or it can serve no client.</exception>
     public ReloadableTls(SecurityProperties properties, bool isServer = true)
     {
         _isServer = isServer;
         _loadedFiles = ReadFiles(properties);
         _current = Load(properties);
+        if (isServer) RequireHandshake(_current);
     }
 
     public TlsContext Current => _current;
@@ -82,6 +83,22 @@ public sealed class ReloadableTls
     /// <summary>Why two nodes with the current stores could not connect; null if they could, or if they do not use this listener.</summary>
     internal TlsException? FailureBetweenNodes() =>
         ClientAuthBetweenNodes is { } auth && _current.Certificate is not null ? TrialHandshake.Run(_current, _current, auth) : null;
+
+    /// <summary>OpenSSL refuses a weak certificate only in a handshake. Trust and expiry are left to the clients.</summary>
+    private static void RequireHandshake(TlsContext server)
+    {
+        var failure = TrialHandshake.Run(server.TrustingOwnChain().WithoutIdentity(), server, ClientAuth.None);
+        if (failure?.Failure != TlsFailure.Negotiation) return;
+        var store = server.Properties.Text(KeyStoreLoader.KeyStoreLocation) ?? "the key store";
+        var isWeak = failure.Message.Contains("too weak", StringComparison.Ordinal)
+            || failure.Message.Contains("too small", StringComparison.Ordinal);
+        var remedy = isWeak
+            ? "Reissue the certificate and its intermediate authorities with SHA-256 and keys of at least 2048 bits (RSA) or 256 bits "
+                + "(EC), or lower OpenSSL's security level with a file in OPENSSL_CONF (docs/security.md)"
+            : "Check that the certificate's key and key usage suit ssl.enabled.protocols and ssl.cipher.suites";
+        var reason = $"every TLS handshake with {store} ({server.Certificate!.Subject}) would fail: {failure.Message}. {remedy}";
+        throw server.Properties.Invalid(KeyStoreLoader.KeyStoreLocation, reason, failure);
+    }
 
     private TlsContext LoadWorking(SecurityProperties properties)
     {
