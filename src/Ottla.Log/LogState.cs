@@ -112,6 +112,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// <summary>Writer: how much earlier than segment.ms the segment that is being written ends.</summary>
     public long RollJitterMs { get; private set; }
 
+    /// <summary>Writer: when max.compaction.lag.ms last caused a roll without an append, by the monotonic clock.</summary>
+    public long? LastLagRollMs { get; set; }
+
     public LeaderEpochCache Epochs => Volatile.Read(ref _epochs) ?? LoadEpochs();
 
     /// <summary>Null while nobody asked for them: then the file says all.</summary>

@@ -45,7 +45,8 @@ internal static class CompactionRules
         return count;
     }
 
-    private static long OverdueMs(ReadOnlySpan<Segment> dirty, long untilMs)
+    /// <summary>By how much the oldest of the segments precedes a time; 0 if none does.</summary>
+    public static long OverdueMs(ReadOnlySpan<Segment> dirty, long untilMs)
     {
         long longest = 0;
         foreach (var segment in dirty)

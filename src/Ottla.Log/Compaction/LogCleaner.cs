@@ -80,6 +80,11 @@ public sealed class LogCleaner
         var dirtiest = 0.0;
         (HostedLog Hosted, PartitionLog Log, CompactionCandidate Candidate)? best = null;
         var stalled = _hosted.All.FindAll(_hosted.IsToAvoid);
+        foreach (var hosted in _hosted.Logs.All)
+        {
+            if (LagRolling.AppliesTo(hosted.Log.State) && !stalled.Contains(hosted.Directory)) RollIfOverdue(hosted);
+        }
+
         lock (_lock)
         {
             foreach (var hosted in _hosted.Logs.All)
@@ -157,6 +162,20 @@ public sealed class LogCleaner
         directory.Cleaned.Set(partition, new(report.UpTo));
         HostedDirectories.Try(directory, "writing the cleaner checkpoint", _checkpoints.WriteCleaned);
     }
+
+    private void RollIfOverdue(HostedLog hosted) => hosted.TryWithWriter(() =>
+    {
+        var (log, directory) = hosted.Place;
+        if (!IsItsPlace(hosted, log) || log.IsClosed || log.Integrity.IsDamaged) return;
+        try
+        {
+            using (directory.Maintenance.Begin()) LagRolling.RollIfOverdue(log.State);
+        }
+        catch (IOException fault)
+        {
+            directory.Report(fault, $"rolling {log.Partition} for max.compaction.lag.ms", log);
+        }
+    });
 
     private (PartitionLog Log, CompactionCandidate Candidate)? Examine(HostedLog hosted)
     {
