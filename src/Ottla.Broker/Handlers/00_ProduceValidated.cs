@@ -63,7 +63,15 @@ internal sealed class ProduceValidated(Produce produce, PartitionFinder finder, 
         }
 
         var refusals = failures.ConvertAll(failure => (failure.Topic, Response: Refusal(failure, outage)));
-        foreach (var failure in failures) failure.Topic.PartitionData.Remove(failure.Data);
+        foreach (var failure in failures)
+        {
+            failure.Topic.PartitionData.Remove(failure.Data);
+
+            // They refer to the frame, which must be free while the other batches wait for their commit.
+            failure.Data.Records = Records.Null;
+            failure.Data.UnknownTags = null;
+        }
+
         var response = await produce.Handle(request, context).ConfigureAwait(false);
         if (refusals.Count > 0 && request.Acks == 0)
             throw new MalformedMessageException($"records with acks=0 that fail schema validation ({failures[0].Violation.Message})");

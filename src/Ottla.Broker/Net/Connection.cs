@@ -177,19 +177,19 @@ internal sealed class Connection
 
             if (frames.IsDrained && !frames.Took(await frames.Receive().ConfigureAwait(false))) return;
             if (!_pipeline.IsIdle) await WaitForPipeline(frames).ConfigureAwait(false);
-            if (await frames.Next().ConfigureAwait(false) is not { } frame) return;
+            if (!await frames.Next().ConfigureAwait(false)) return;
             _state = State.Handling;
-            _context.Begin(frame.Length);
-            if (login is null || login.Admits(frame.Span))
+            _context.Begin(frames.Frame.Length);
+            if (login is null || login.Admits(frames.Frame.Span))
             {
                 _requests++;
-                _bytesIn += sizeof(int) + frame.Length;
-                await _dispatcher.Dispatch(frame).ConfigureAwait(false);
+                _bytesIn += sizeof(int) + frames.Frame.Length;
+                await _dispatcher.Dispatch(frames.Frame).ConfigureAwait(false);
             }
             else
             {
                 await _pipeline.Drained.ConfigureAwait(false);
-                if (!await login.Step(frame, _responses).ConfigureAwait(false)) return;
+                if (!await login.Step(frames.Frame, _responses).ConfigureAwait(false)) return;
                 frames.LoginBytesMax = login.LoginBytesMax;
             }
 

@@ -62,6 +62,10 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// <summary>The name of the principal, once the client has logged in.</summary>
     public string? User { get; set; }
 
+    /// <summary>The frame without its length, from <see cref="Next"/> until <see cref="Release"/>.</summary>
+    /// <remarks>A copy in a variable of an asynchronous method would keep a released frame alive while that method waits.</remarks>
+    public ReadOnlyMemory<byte> Frame { get; private set; }
+
     /// <summary>Whether no byte of the next frame has come.</summary>
     public bool IsDrained => _start == _end;
 
@@ -73,11 +77,10 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     void IUpload.GiveUp() => stream.Close();
 
-    /// <summary>The next frame without its length, lent until <see cref="Release"/>; null once the peer has closed, whether or not a frame was
-    /// begun.</summary>
+    /// <summary>Reads the next <see cref="Frame"/>; false once the peer has closed, whether or not a frame was begun.</summary>
     /// <exception cref="MalformedMessageException">A length that no request has.</exception>
     /// <exception cref="IOException">The connection broke.</exception>
-    public async ValueTask<ReadOnlyMemory<byte>?> Next()
+    public async ValueTask<bool> Next()
     {
         Invariant.That(_lent == 0 && _large is null);
         while (true)
@@ -98,10 +101,10 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 if (length > frameBytesMax) throw new MalformedMessageException($"a frame of {length:N0} bytes; the limit is {frameBytesMax:N0} (socket.request.max.bytes)");
                 if (_end - _start - LengthBytes >= length)
                 {
-                    var frame = _buffer.AsMemory(_start + LengthBytes, length);
+                    Frame = _buffer.AsMemory(_start + LengthBytes, length);
                     _start += LengthBytes + length;
                     _lent = length;
-                    return frame;
+                    return true;
                 }
 
                 var isLarge = LengthBytes + length > SmallBytes;
@@ -109,7 +112,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 if (isLarge) return await NextLarge(length).ConfigureAwait(false);
             }
 
-            if (!Took(await Receive().ConfigureAwait(false))) return null;
+            if (!Took(await Receive().ConfigureAwait(false))) return false;
         }
     }
 
@@ -142,6 +145,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     {
         if (_lent > 0) FrameMemory.Poison(_buffer.AsSpan(_start - _lent, _lent));
         _lent = 0;
+        Frame = default;
         ReleaseLarge();
     }
 
@@ -165,7 +169,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         return _buffer.AsMemory(_end, SmallBytes - _end);
     }
 
-    private async ValueTask<ReadOnlyMemory<byte>?> NextLarge(int length)
+    private async ValueTask<bool> NextLarge(int length)
     {
         (_expected, _received) = (length, 0);
         _overflowLease = User is null ? null : memory.TryBeginInOverflow(this, User, BitOperations.RoundUpToPowerOf2((uint)length));
@@ -180,13 +184,14 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             {
                 if (filled == _large!.Length) await GrowLarge(NextSize(length, filled), _large).ConfigureAwait(false);
                 var count = await stream.Receive(_large.AsMemory(filled, Math.Min(length, _large.Length) - filled)).ConfigureAwait(false);
-                if (count == 0) return null;
+                if (count == 0) return false;
                 filled += count;
                 Volatile.Write(ref _received, filled);
             }
 
             _largestFrame = Math.Max(_largestFrame, length);
-            return _large.AsMemory(0, length);
+            Frame = _large.AsMemory(0, length);
+            return true;
         }
         finally
         {
@@ -201,7 +206,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         : (int)Math.Min(length, filled * (long)Growth);
 
     /// <summary>The whole length is counted at once, but the buffer grows only with the bytes that arrive.</summary>
-    private async ValueTask<ReadOnlyMemory<byte>?> NextOfLogin(int length)
+    private async ValueTask<bool> NextOfLogin(int length)
     {
         _loginLease = LoginMemory!.Acquire(stream, length);
         var frame = _buffer[(_start + LengthBytes).._end];
@@ -210,19 +215,19 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         {
             if (filled == frame.Length) Array.Resize(ref frame, (int)Math.Min(length, Math.Max(SmallBytes, filled * (long)Growth)));
             var count = await stream.Receive(frame.AsMemory(filled)).ConfigureAwait(false);
-            if (count == 0) return null;
+            if (count == 0) return false;
             filled += count;
         }
 
-        return frame;
+        Frame = frame;
+        return true;
     }
 
     private async ValueTask GrowLarge(int bytes, ReadOnlyMemory<byte> filled)
     {
         if (bytes > FirstLargeBytes && _reserved == 0 && _overflowLease is null)
         {
-            // pooled buffers come in powers of two
-            var share = Math.Min(BitOperations.RoundUpToPowerOf2((uint)_expected), memory.ShareBytesMax);
+            var share = ShareOf(_expected);
             await memory.Reserve(this, share).ConfigureAwait(false);
             _reserved = share;
         }
@@ -239,6 +244,17 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         GiveBackLarge();
         memory.Take(Counted(grown));
         _large = grown;
+    }
+
+    /// <summary>The largest buffer that a frame holds beside others. Buffers come in powers of two.</summary>
+    private long ShareOf(int length)
+    {
+        if (length <= memory.ShareBytesMax) return Math.Min(BitOperations.RoundUpToPowerOf2((uint)length), memory.ShareBytesMax);
+
+        // A larger frame waits to be alone before it grows beyond a share.
+        long bytes = FirstLargeBytes;
+        while (bytes * Growth <= memory.ShareBytesMax) bytes *= Growth;
+        return bytes;
     }
 
     /// <summary>A handshake record starts with the bytes 22, 3 and a minor version of at most 4: a frame of 352 MiB.</summary>

@@ -99,7 +99,9 @@ internal sealed class RequestContext : IDisposable
 
     /// <summary>Cancelled when the node stops or the client has gone: whoever waits for more answers with what there is. Whatever waits for
     /// longer than for the disk has to wait for this, too.</summary>
-    public CancellationToken Ending => (_ending ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerClosed ?? default)).Token;
+    /// <remarks>A client that has half-closed its socket has not gone (<see cref="ResponseBuffer.ProbePeer"/>).</remarks>
+    public CancellationToken Ending =>
+        (_ending ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerGone ?? default)).Token;
 
     /// <summary>The turn to whose end small work may be left; null where it is done at once.</summary>
     public Turn? Turn => Stream?.Turn;

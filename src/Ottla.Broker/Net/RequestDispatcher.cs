@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Loops;
@@ -19,20 +20,29 @@ internal sealed partial class RequestDispatcher(
     private readonly EarlyResponse _early = new();
     private RequestHeader _header;
 
+    /// <summary>Lends the response buffer to a probe while the handler waits. Disposing of it waits until the probe has begun.</summary>
+    private CancellationTokenRegistration _probing;
+
     /// <summary>Whether the exception is a bug that concerns only this request.</summary>
     public static bool IsInternalError(Exception fault) =>
         fault is not (InvariantException or MalformedMessageException or IOException or OperationCanceledException);
 
     /// <summary>Completes when the frame is no longer in use, and the response is in the buffer or the pipeline.</summary>
-    public async ValueTask Dispatch(ReadOnlyMemory<byte> frame)
+    public ValueTask Dispatch(ReadOnlyMemory<byte> frame)
     {
         var started = context.Quotas?.Has(QuotaKind.RequestTime) == true ? time.GetTimestamp() : 0;
         if (Parse(frame) is not { } endpoint)
         {
             responses.Add(_header, endpoints.VersionsForTooNewClient());
-            return;
+            return default;
         }
 
+        return Handle(endpoint, started);
+    }
+
+    /// <summary>It does not get the frame, so that nothing here keeps it alive once the handler has released it.</summary>
+    private async ValueTask Handle(Endpoint endpoint, long started)
+    {
         context.Clock?.Begin(context.ApiKey, context.Request);
         IMessage? response;
         ExceptionDispatchInfo? sendFailure = null;
@@ -43,9 +53,10 @@ internal sealed partial class RequestDispatcher(
             _early.Allow(context.Request!);
             var handling = endpoint.Run(context);
             if (started != 0) busyTime = time.GetElapsedTime(started);
-            if (!handling.IsCompleted && pipeline.IsIdle && (early = _early.Forbid()) is null)
+            if (!handling.IsCompleted && (early = _early.Forbid()) is null)
             {
-                sendFailure = await FlushEarlierResponses().ConfigureAwait(false);
+                if (pipeline.IsIdle) sendFailure = await FlushEarlierResponses().ConfigureAwait(false);
+                if (sendFailure is null) ProbeWhenPeerCloses();
                 _early.Allow(context.Request!);
             }
 
@@ -57,6 +68,7 @@ internal sealed partial class RequestDispatcher(
         }
         finally
         {
+            _probing.Dispose();
             early ??= _early.Forbid();
             if (early is not null) await early.ConfigureAwait(false);
         }
@@ -78,7 +90,7 @@ internal sealed partial class RequestDispatcher(
         }
 
         if (response is not null) Encode(endpoint, response);
-        context.Clock?.End(context.ApiVersion, frame.Length, context.ThrottleMs);
+        context.Clock?.End(context.ApiVersion, context.FrameBytes, context.ThrottleMs);
         sendFailure?.Throw();
     }
 
@@ -90,6 +102,7 @@ internal sealed partial class RequestDispatcher(
     public void Interrupt(IMessage request, ErrorCode error, Action close) => _early.Begin(request, async () =>
     {
         context.IsInterrupted = true;
+        _probing.Dispose();
         try
         {
             await pipeline.Drained.ConfigureAwait(false);
@@ -105,11 +118,25 @@ internal sealed partial class RequestDispatcher(
     public void LogInternalError(Exception fault) =>
         LogFault(log, context.ApiKey, context.ApiVersion, Quote.Of(context.ClientId), context.ClientHost, FaultText.Of(fault));
 
+    private void ProbeWhenPeerCloses()
+    {
+        if (context.Stream is not { } stream || context.Request is ProduceRequest { Acks: 0 }) return;
+        _probing = stream.PeerClosed.UnsafeRegister(static dispatcher => ((RequestDispatcher)dispatcher!).Probe(), this);
+    }
+
+    /// <summary>A pipeline that is not idle owns the buffer, and sends its own probe.</summary>
+    private void Probe()
+    {
+        if (pipeline.IsIdle) responses.ProbePeer();
+    }
+
     /// <summary>Returns null for an ApiVersions request that is too new.</summary>
     private Endpoint? Parse(ReadOnlyMemory<byte> frame)
     {
         var reader = new MessageReader(frame);
-        _header = RequestHeader.Read(ref reader);
+
+        // Unknown tags refer to the frame.
+        _header = RequestHeader.Read(ref reader) with { UnknownTags = null };
         var (key, version) = (_header.ApiKey, _header.ApiVersion);
         var endpoint = endpoints.Find(key)
             ?? throw new MalformedMessageException($"API key {(short)key}, which is not served on listener {context.ListenerName}");

@@ -26,8 +26,8 @@ internal interface IUpload
 /// back-pressure. What has begun may finish, so nobody waits for a neighbour that waits for it. Each counts up to <see cref="ShareBytesMax"/>; what
 /// goes beyond that is for one at a time, and outside of the bound. So memory stays below the bound, a share for each that began just below it, and
 /// one `socket.request.max.bytes`. What counts is buffers filled by bytes that came, not lengths that were announced.
-/// Many requests can begin below the bound and then grow. So that they fit the heap, each reserves its whole share from the
-/// <see cref="Budget"/> once it has filled its first buffer, and waits if that is used up.
+/// Many requests can begin below the bound and then grow. So each reserves its whole share once it has filled its first buffer, and waits
+/// while the reservations have reached the bound.
 /// The slow do not keep the fast waiting: while somebody waits there is a look each second, and the upload that would take longest at the rate of the
 /// last second is given up, if that is more than <see cref="PatienceSeconds"/>. While nobody waits an upload may be as slow as it likes.
 /// Requests that wait for others have given their frames back (<see cref="RequestContext.ReleaseFrame"/>). Thread-safe.
@@ -110,7 +110,7 @@ internal sealed partial class RequestMemory : IDisposable
     {
         lock (_gate)
         {
-            var wouldWait = _used >= _bytesMax || _waitingToGrow.Count > 0 || _reserved + bytes > Budget.QueuedRequestBytes;
+            var wouldWait = _used >= _bytesMax || _waitingToGrow.Count > 0 || _reserved + bytes > _bytesMax;
             if (!wouldWait || bytes > UsualBytesMax || _overflow.TryTake(user, bytes) is not { } lease) return null;
             _uploads.Add(upload, -1);
             return lease;
@@ -123,7 +123,7 @@ internal sealed partial class RequestMemory : IDisposable
         lock (_gate) _uploads.Remove(upload);
     }
 
-    /// <summary>Waits until the heap has room for an upload to grow to this size; to be followed by <see cref="Unreserve"/>.</summary>
+    /// <summary>Waits until there is room for an upload to grow to this size; to be followed by <see cref="Unreserve"/>.</summary>
     public ValueTask Reserve(IUpload upload, long bytes)
     {
         lock (_gate)
@@ -230,7 +230,7 @@ internal sealed partial class RequestMemory : IDisposable
 
     private bool TryReserve(long bytes)
     {
-        if (_reserved > 0 && _reserved + bytes > Budget.QueuedRequestBytes) return false;
+        if (_reserved > 0 && _reserved + bytes > _bytesMax) return false;
         _reserved += bytes;
         return true;
     }

@@ -19,7 +19,13 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>Some flushes of small answers. A connection that got a large one once need not hold on to its memory.</summary>
     private const int KeptBytesMax = 2 * FlushBytes;
 
+    /// <summary>The first byte of the length of every response below 16 MiB.</summary>
+    private static readonly byte[] _firstByte = [0];
+
     private readonly MessageWriter _writer = new() { OnError = onError, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
+
+    /// <summary>Sends the first byte of the next response ahead of it; null if nothing was sent ahead.</summary>
+    private Task? _probe;
 
     public bool IsFull => _writer.TotalLength >= FlushBytes;
 
@@ -59,12 +65,30 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>Writes a frame without a response header, as SASL messages are sent after SaslHandshake v0.</summary>
     public void AddBare(ReadOnlyMemory<byte> bytes) => _writer.WriteBytes(bytes, flexible: false);
 
+    /// <summary>Finds out whether a peer that has closed its direction still reads. A response must follow.</summary>
+    /// <remarks>
+    /// TCP reports a half-closed socket and a closed one alike. Only the closed one resets the connection when it receives something, which
+    /// cancels <see cref="IByteStream.PeerGone"/>. So the first byte of the response is sent now.
+    /// </remarks>
+    public void ProbePeer()
+    {
+        if (!stream.PeerGone.IsCancellationRequested) _probe ??= SendFirstByte();
+    }
+
     public async ValueTask Flush()
     {
         if (IsEmpty) return;
         try
         {
             var sent = 0;
+            if (_probe is { } probe)
+            {
+                _probe = null;
+                await probe.ConfigureAwait(false);
+                if (!_writer.WrittenSpan.StartsWith(_firstByte)) throw new IOException("The response is too large for a half-closed socket");
+                sent = _firstByte.Length;
+            }
+
             foreach (var splice in _writer.Splices)
             {
                 await stream.Send(_writer.WrittenMemory[sent..splice.Position], more: true).ConfigureAwait(false);
@@ -84,6 +108,18 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     {
         Clear();
         _writer.Dispose();
+    }
+
+    private async Task SendFirstByte()
+    {
+        try
+        {
+            await stream.Send(_firstByte).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            stream.Close();
+        }
     }
 
     private async ValueTask Send(FileRange range)

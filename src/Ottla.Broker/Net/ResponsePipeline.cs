@@ -112,8 +112,13 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
         {
             for (var next = first; next is not null; next = PeekOrBecomeIdle())
             {
-                if (!next.Ready.IsCompletedSuccessfully) await buffer.Flush().ConfigureAwait(false);
-                await next.Ready.ConfigureAwait(false);
+                if (!next.Ready.IsCompletedSuccessfully)
+                {
+                    await buffer.Flush().ConfigureAwait(false);
+                    using var probing = stream.PeerClosed.UnsafeRegister(static state => ((ResponseBuffer)state!).ProbePeer(), buffer);
+                    await next.Ready.ConfigureAwait(false);
+                }
+
                 next.WriteTo(buffer);
                 if (RemoveFirst() == 0 || buffer.IsFull) await buffer.Flush().ConfigureAwait(false);
             }

@@ -55,6 +55,13 @@ public interface IByteStream : IDisposable
     /// receives, from the first look at this property on. What came before can still be received.</summary>
     CancellationToken PeerClosed { get; }
 
+    /// <summary>Cancelled when nothing can be sent any more, because the connection was reset or was closed here.</summary>
+    /// <remarks>
+    /// A peer that has closed its socket resets the connection only when it receives something.
+    /// A stream that cannot tell this from a half-close returns <see cref="PeerClosed"/>.
+    /// </remarks>
+    CancellationToken PeerGone => PeerClosed;
+
     /// <summary>Bytes that have gone either way: a connection that lives has more of them at the next look.</summary>
     long Moved { get; }
 

@@ -9,7 +9,11 @@ namespace Ottla.Runtime.Platform;
 /// <summary>A TCP connection of .NET, where there is no epoll.</summary>
 internal sealed class OsByteStream : IByteStream
 {
+    /// <summary>.NET has no way to wait for a reset once the peer has closed its direction.</summary>
+    private static readonly TimeSpan _resetCheckInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly Socket _socket;
+    private readonly CancellationTokenSource _peerClosed = new();
     private readonly CancellationTokenSource _peerGone = new();
     private volatile bool _closed;
     private int _isWatching;
@@ -38,7 +42,16 @@ internal sealed class OsByteStream : IByteStream
     {
         get
         {
-            if (Interlocked.Exchange(ref _isWatching, 1) == 0) _ = Watch();
+            StartWatching();
+            return _peerClosed.Token;
+        }
+    }
+
+    public CancellationToken PeerGone
+    {
+        get
+        {
+            StartWatching();
             return _peerGone.Token;
         }
     }
@@ -97,6 +110,12 @@ internal sealed class OsByteStream : IByteStream
     {
         _socket.Dispose();
         _peerGone.Cancel();
+        _peerClosed.Cancel();
+    }
+
+    private void StartWatching()
+    {
+        if (!_peerClosed.IsCancellationRequested && Interlocked.Exchange(ref _isWatching, 1) == 0) _ = Watch();
     }
 
     /// <summary>A receive of nothing ends when there is something, or the end; with something there, who receives finds the end behind it.</summary>
@@ -106,11 +125,19 @@ internal sealed class OsByteStream : IByteStream
         {
             await _socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, CancellationToken.None).ConfigureAwait(false);
             Volatile.Write(ref _isWatching, 0);
-            if (IsAtEnd()) await _peerGone.CancelAsync().ConfigureAwait(false);
+            if (!IsAtEnd()) return;
+            await _peerClosed.CancelAsync().ConfigureAwait(false);
+            while (!_peerGone.IsCancellationRequested)
+            {
+                // Sending nothing fails once the connection is reset.
+                await _socket.SendAsync(ReadOnlyMemory<byte>.Empty, SocketFlags.None, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(_resetCheckInterval, TimeProvider.System).ConfigureAwait(false);
+            }
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
         {
             await _peerGone.CancelAsync().ConfigureAwait(false);
+            await _peerClosed.CancelAsync().ConfigureAwait(false);
         }
     }
 

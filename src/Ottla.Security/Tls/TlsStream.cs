@@ -52,6 +52,8 @@ public sealed class TlsStream : IByteStream
 
     public CancellationToken PeerClosed => _connection.PeerClosed;
 
+    public CancellationToken PeerGone => _connection.PeerGone;
+
     public long Moved => _connection.Moved;
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>

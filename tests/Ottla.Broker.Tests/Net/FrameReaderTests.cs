@@ -153,7 +153,7 @@ public sealed class FrameReaderTests
     {
         var pending = reader.Next().AsTask();
         Assert.True(pending.IsCompleted);
-        return pending.GetAwaiter().GetResult();
+        return pending.GetAwaiter().GetResult() ? reader.Frame : default(ReadOnlyMemory<byte>?);
     }
 
     private static byte[] Payload(int length, Random random)

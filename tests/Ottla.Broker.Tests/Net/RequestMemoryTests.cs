@@ -51,6 +51,17 @@ public sealed class RequestMemoryTests
     }
 
     [Fact]
+    public void Uploads_that_began_together_grow_only_to_the_bound_although_the_heap_has_more()
+    {
+        using var memory = Memory.Of(100);
+        var uploads = Enumerable.Range(0, 5).Select(_ => Begun(memory, 1)).ToList();
+        var growing = uploads.ConvertAll(upload => memory.Reserve(upload, 25).AsTask());
+        Assert.Equal([true, true, true, true, false], growing.Select(task => task.IsCompleted));
+        memory.Unreserve(25);
+        Assert.True(growing[4].IsCompleted);
+    }
+
+    [Fact]
     public void A_large_buffer_is_lent_again_while_it_is_needed_and_gone_soon_after()
     {
         using var memory = Memory.Of(64 << 20, _time);

@@ -112,9 +112,9 @@ public sealed class SecuredNodeTests
         byte[] frame = [0, 0, 0x80, 0, .. new byte[0x8000]];
         var held = Enumerable.Range(0, 50).Select(_ => Read("alice")).ToList();
         Assert.Equal(6, held.Count(reading => reading.IsCompleted));
-        Assert.Equal(0x8000, (await Read("bob").WaitAsync(Patience.Long))!.Value.Length);
+        Assert.True(await Read("bob").WaitAsync(Patience.Long));
 
-        Task<ReadOnlyMemory<byte>?> Read(string user) =>
+        Task<bool> Read(string user) =>
             new FrameReader(new ScriptedStream(frame), memory, 1 << 20) { User = user }.Next().AsTask();
     }
 

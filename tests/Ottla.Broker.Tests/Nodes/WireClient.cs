@@ -16,7 +16,7 @@ internal sealed class WireClient : IDisposable
     private readonly IByteStream _stream;
     private int _correlationId;
 
-    private WireClient(IByteStream stream) => _stream = stream;
+    public WireClient(IByteStream stream) => _stream = stream;
 
     public static async Task<WireClient> Connect(int port) => new(await _transport.Connect("127.0.0.1", port, CancellationToken.None));
 

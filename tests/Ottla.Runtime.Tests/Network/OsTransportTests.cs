@@ -333,6 +333,23 @@ public sealed class OsTransportTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    public async Task A_peer_that_has_closed_its_socket_is_gone_once_it_is_sent_a_byte(bool polls)
+    {
+        var (ours, theirs) = await Pair(polls);
+        using (ours)
+        {
+            var gone = ours.PeerGone;
+            theirs.Dispose();
+            Assert.True(await Cancelled(ours.PeerClosed));
+            Assert.False(gone.IsCancellationRequested);
+            await ours.Send(new byte[1]);
+            Assert.True(await Cancelled(gone));
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
     public async Task Bytes_that_wait_are_no_end_of_a_peer(bool polls)
     {
         var (ours, theirs) = await Pair(polls);

@@ -22,6 +22,7 @@ internal sealed class WorldStream : IByteStream
     private readonly Queue<byte[]> _underWay = new();
     private readonly Queue<ReadOnlyMemory<byte>> _received = new();
     private readonly CancellationTokenSource _peerClosed = new();
+    private readonly CancellationTokenSource _peerGone = new();
     private WorldStream _peer;
     private Memory<byte> _into;
     private TaskCompletionSource<int>? _receiving;
@@ -51,6 +52,8 @@ internal sealed class WorldStream : IByteStream
     public Turn? Turn => Poller?.Turn;
 
     public CancellationToken PeerClosed => _peerClosed.Token;
+
+    public CancellationToken PeerGone => _peerGone.Token;
 
     public long Moved { get; private set; }
 
@@ -247,6 +250,7 @@ internal sealed class WorldStream : IByteStream
         (_receiving, _sending) = (null, null);
         receiving?.SetException(why);
         sending?.SetResult();
+        _peerGone.Cancel();
         _peerClosed.Cancel();
     }
 

@@ -28,8 +28,10 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     private ManualResetValueTaskSourceCore<int> _arrival;
     private Memory<byte> _room;
     private volatile Turn? _turn;
-    private volatile CancellationTokenSource? _peerGone;
+    private CancellationTokenSource? _whenPeerClosed;
+    private CancellationTokenSource? _whenPeerGone;
     private volatile bool _peerClosed;
+    private volatile bool _peerGone;
     private volatile bool _closed;
     private long _received;
     private long _sent;
@@ -54,10 +56,20 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     {
         get
         {
-            if (_peerGone is null) Interlocked.CompareExchange(ref _peerGone, new CancellationTokenSource(), null);
+            var source = LazyInitializer.EnsureInitialized(ref _whenPeerClosed, static () => new());
             // after the source is there to be seen: what ended before that found none to cancel
-            if (_peerClosed || _closed) _peerGone.Cancel();
-            return _peerGone.Token;
+            if (_peerClosed || _closed) source.Cancel();
+            return source.Token;
+        }
+    }
+
+    public CancellationToken PeerGone
+    {
+        get
+        {
+            var source = LazyInitializer.EnsureInitialized(ref _whenPeerGone, static () => new());
+            if (_peerGone || _closed) source.Cancel();
+            return source.Token;
         }
     }
 
@@ -94,8 +106,10 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         if ((events & End) != 0)
         {
             _peerClosed = true;
+            _peerGone |= (events & (PollCalls.HangUp | PollCalls.Error)) != 0;
             Interlocked.MemoryBarrier();
-            _peerGone?.Cancel();
+            if (_peerGone) _whenPeerGone?.Cancel();
+            _whenPeerClosed?.Cancel();
         }
 
         if ((events & (PollCalls.In | End)) != 0) _reading.Signal();
@@ -114,7 +128,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         _closed = true;
         _poller.Remove(_id);
         _socket.Dispose();
-        _peerGone?.Cancel();
+        _whenPeerGone?.Cancel();
+        _whenPeerClosed?.Cancel();
         _reading.Signal();
         _writing.Signal();
     }
