@@ -47,6 +47,15 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     /// now.</summary>
     public ErrorCode RefusalBefore { get; init; }
 
+    /// <summary>Its producer would fail on OUT_OF_ORDER_SEQUENCE_NUMBER, instead of starting again at sequence 0.</summary>
+    internal bool KeepsSequence { get; init; }
+
+    /// <summary>It was the first of its producer to be refused. Producers retry in order, so no earlier batch is waiting.</summary>
+    internal bool IsOldestRetry { get; init; }
+
+    /// <summary>It was refused because the log has never held a record and its sequence is not 0.</summary>
+    internal bool MayLackPredecessor { get; set; }
+
     /// <summary>None where the batch is in the log (now, or since before: <see cref="IsDuplicate"/>).</summary>
     public ErrorCode Error { get; internal set; } = ErrorCode.None;
 

@@ -41,7 +41,8 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
         var call = new Call(request, context);
         if (backPressure.IsOverBudget(context) && call.WantsResponse && HasStuckPartition(request, context))
         {
-            ReleaseRecords(call);
+            DropReferencesToFrame(request);
+            context.ReleaseFrame();
             return backPressure.DropWhenThereIsRoom<ProduceResponse?>(context);
         }
 
@@ -60,7 +61,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
                 foreach (var data in topic.PartitionData)
                 {
                     if (admission.Admit(data, time) is not { } batch) continue;
-                    if (AppendOrQueue(call, batch, batch.Prepared.Pending)) batch.Prepared.Dispose();
+                    if (AppendOrQueue(call, batch, PendingOf(call, batch))) batch.Prepared.Dispose();
                 }
             }
         }
@@ -80,7 +81,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
         if (AdmissionOf(call, topic).Admit(topic.PartitionData[0], time) is { } batch)
         {
             using var prepared = batch.Prepared;
-            var append = batch.Partition.Appends.Add(prepared.Pending, call.WantsAllReplicas, turn);
+            var append = batch.Partition.Appends.Add(PendingOf(call, batch), call.WantsAllReplicas, turn);
             await turn.Ended;
             await backPressure.WaitFor(batch.Partition, append, call.WantsResponse, call.Context).ConfigureAwait(false);
             SetResult(call, batch, append.Outcome(out var appended), appended);
@@ -112,7 +113,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
             foreach (var (batch, entry) in gated)
             {
                 if (entry is { Error: not ErrorCode.None }) SetResult(call, batch, PartitionAppend.Refused(entry.Error), default);
-                else AppendOrQueue(call, batch, batch.Prepared.Pending with { Verification = entry?.Verification });
+                else AppendOrQueue(call, batch, PendingOf(call, batch) with { Verification = entry?.Verification });
             }
         }
         finally
@@ -135,11 +136,17 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
                 entry?.End();
                 batch.Prepared.Dispose();
             }
+
+            // The batches refer to the frame, and this method still waits for the commit.
+            gated.Clear();
         }
     }
 
     private BatchAdmission AdmissionOf(Call call, ProduceRequest.TopicProduceData topic) =>
         new(finder, call.Context, call.Request, topic, call.Response);
+
+    private static PendingBatch PendingOf(Call call, in AdmittedBatch batch) =>
+        batch.Prepared.Pending with { KeepsSequence = ProducerSoftware.KeepsSequence(call.Context.Software.Name) };
 
     /// <summary>Returns false if the batch was queued.</summary>
     private bool AppendOrQueue(Call call, in AdmittedBatch batch, PendingBatch pending)
@@ -192,6 +199,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
         if (call.Queued is not null) SetQueuedResults(call);
         var context = call.Context;
         context.HasProduced();
+        DropReferencesToFrame(call.Request);
         var hints = new LeaderHints(finder, context.ApiVersion, BatchAdmission.HasTopicIds(context), context.ListenerName);
         if (call.Uncommitted is null)
         {
@@ -199,7 +207,7 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
             return new(ResponseOf(call));
         }
 
-        ReleaseRecords(call);
+        context.ReleaseFrame();
         var commit = new ProduceCommit(call.Response, call.Uncommitted, hints, Expirations)
         {
             TimeoutMs = call.Request.TimeoutMs,
@@ -236,15 +244,19 @@ internal sealed class Produce(PartitionFinder finder, TransactionGate gate, Appe
         finder.FindTopic(topic.Name, topic.TopicId, BatchAdmission.HasTopicIds(context)) is { } hosted
         && topic.PartitionData.Exists(data => hosted.Find(data.Index)?.Stalls.IsStuck == true));
 
-    private static void ReleaseRecords(Call call)
+    /// <summary>Any reference would keep a large frame alive, and uncounted, while this or an earlier response waits.</summary>
+    private static void DropReferencesToFrame(ProduceRequest request)
     {
-        // A large frame is not pooled, so any reference would keep it alive.
-        foreach (var topic in call.Request.TopicData)
+        request.UnknownTags = null;
+        foreach (var topic in request.TopicData)
         {
-            foreach (var partition in topic.PartitionData) partition.Records = Records.Null;
+            topic.UnknownTags = null;
+            foreach (var partition in topic.PartitionData)
+            {
+                partition.Records = Records.Null;
+                partition.UnknownTags = null;
+            }
         }
-
-        call.Context.ReleaseFrame();
     }
 
     /// <summary>The state of one request until its handler ends.</summary>

@@ -27,6 +27,7 @@ internal static class ProduceResults
         var result = batch.Error == ErrorCode.None
             ? new() { BaseOffset = batch.BaseOffset.Value, LogAppendTimeMs = batch.LogAppendTime }
             : Error(batch.Error);
+        if (batch.MayLackPredecessor) result.ErrorMessage = "The partition has never held a record, so it expects sequence 0";
 
         // It also shows a producer with an unexpected sequence whether its earlier records were deleted.
         if (batch.Error != ErrorCode.KafkaStorageError) result.LogStartOffset = LogStartOf(partition);

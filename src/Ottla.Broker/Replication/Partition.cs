@@ -370,6 +370,7 @@ internal sealed class Partition : IRangeOwner
             }
 
             if (!IsLeader) return Refuse(batches, ErrorCode.NotLeaderOrFollower);
+            if (RefusedBatches.AnyLacksPredecessor(batches)) LazyInitializer.EnsureInitialized(ref _refused);
             _refused?.Note(batches, ErrorCode.None, _context.NowMs);
             Count(batches);
             flushes = log.IsFlushDue;

@@ -8,22 +8,25 @@ namespace Ottla.Broker.Replication;
 /// <summary>Knows which followers would recognize the retries of five pipelined batches if they led next. Any thread.</summary>
 /// <remarks>
 /// After a restart, Apache Kafka and Ottla 0.1.0 know only each producer's last batch. Other followers tag their full fetches.
+/// An empty tag comes from an earlier build, which forgets those batches once newer ones have followed.
 /// </remarks>
 internal sealed class PipeliningSupport(PublishedMetadata cluster)
 {
     private const int Tag = 10_003;
 
+    private static readonly byte[] _level = [1];
+
     private readonly ConcurrentDictionary<int, bool> _followers = [];
 
     public static void Announce(FetchRequest request)
     {
-        if (request.SessionEpoch <= 0) (request.UnknownTags ??= []).Add(new(Tag, default));
+        if (request.SessionEpoch <= 0) (request.UnknownTags ??= []).Add(new(Tag, _level));
     }
 
     public void NoteFetch(BrokerId follower, FetchRequest request)
     {
         if (request.SessionEpoch > 0 || cluster.Image.Cluster.Broker(follower) is null) return;
-        _followers[follower.Value] = request.UnknownTags?.Exists(static tag => tag.Tag == Tag) == true;
+        _followers[follower.Value] = request.UnknownTags?.Exists(static tag => tag.Tag == Tag && !tag.Data.IsEmpty) == true;
     }
 
     public bool Covers(Partition partition)

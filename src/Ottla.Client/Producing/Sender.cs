@@ -193,7 +193,10 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             var connection = await cluster.Node(leader, Purpose.Data, closed).ConfigureAwait(false);
             var api = transactions is { JoinsByWriting: false } ? Apis.ProduceAnnounced : Apis.Produce;
             var version = connection.VersionOf(api);
-            using var call = ProduceCall.Encode(batches, cluster.Metadata, options, cluster.Options.RequestTimeoutMs);
+
+            // The response has the topic IDs of the request, also if a topic is recreated meanwhile.
+            var metadata = cluster.Metadata;
+            using var call = ProduceCall.Encode(batches, metadata, options, cluster.Options.RequestTimeoutMs);
             await turn.ConfigureAwait(false);
             figures.Sent(batches);
             if (options.Acks == Acks.None)
@@ -208,7 +211,7 @@ internal sealed class Sender(Cluster cluster, ProducerOptions options, Accumulat
             var answer = await asking.ConfigureAwait(false);
             cluster.Traffic?.Node(leader).Answered(_platform.Time.GetElapsedTime(begun));
             figures.Throttled(answer.ThrottleTimeMs);
-            return ProduceCall.Outcomes(answer, cluster.Metadata, version);
+            return ProduceCall.Outcomes(answer, metadata, version);
         }
         finally
         {

@@ -152,6 +152,7 @@ internal static class LogAppender
             return false;
         }
 
+        if (origin == AppendOrigin.Client && !FirstSequence.Admit(ref batch, turn.NextOffset)) return false;
         batch.IsOfNewProducer = origin == AppendOrigin.Client && log.Producers.Known?.Find(header.ProducerId.Value) is null;
         if (batch.IsOfNewProducer && !log.Producers.MayAdd(log, header.ProducerId.Value))
         {
@@ -161,8 +162,7 @@ internal static class LogAppender
 
         // where nobody is known yet only a transaction has something to prove
         if ((header is { IsTransactional: true, IsControl: false } ? log.Producers.State : log.Producers.Known) is not { } producers) return true;
-        if (origin == AppendOrigin.Client) EarlierBatches.RestoreIfRetried(log, producers.Find(header.ProducerId.Value), header);
-        if (origin == AppendOrigin.Client && producers.TryFindDuplicate(header, out var duplicate))
+        if (origin == AppendOrigin.Client && FindDuplicate(log, producers, header) is { } duplicate)
         {
             batch.IsDuplicate = true;
             batch.BaseOffset = new Offset(duplicate.FirstOffset);
@@ -178,6 +178,13 @@ internal static class LogAppender
         batch.IsDuplicate = true;
         batch.BaseOffset = new Offset(turn.NextOffset - 1);
         return false;
+    }
+
+    private static ProducedBatch? FindDuplicate(LogState log, ProducerState producers, in BatchHeader header)
+    {
+        if (producers.Find(header.ProducerId.Value) is not { } entry) return null;
+        var isRecent = entry.TryFind(header.ProducerEpoch, header.BaseSequence, header.LastSequence, out var recent);
+        return isRecent ? recent : EarlierBatches.Find(log, entry, header);
     }
 
     /// <summary>Writes what the turn has gathered, then lets readers see it.</summary>

@@ -16,7 +16,7 @@ internal readonly record struct ProducedBatch(int LastSequence, int OffsetDelta,
 /// <remarks>Owned by the log's writer.</remarks>
 internal sealed class ProducerEntry(long producerId)
 {
-    /// <summary>Batches that can be known again: a producer has at most five in flight.</summary>
+    /// <summary>A producer has at most five batches in flight on one connection.</summary>
     public const int BatchesMax = 5;
 
     private Batches _batches;
@@ -47,8 +47,10 @@ internal sealed class ProducerEntry(long producerId)
 
     public int BatchCount { get; private set; }
 
-    /// <summary>The entry comes from a snapshot, and the log has not been searched for the batches before its first.</summary>
-    public bool MayLackBatches { get; set; }
+    /// <summary>How many batch headers were read to find its retries in the leader epoch <see cref="SearchedInEpoch"/>.</summary>
+    public int SearchedHeaders { get; set; }
+
+    public LeaderEpoch SearchedInEpoch { get; set; }
 
     public ProducedBatch? FirstBatch => BatchCount == 0 ? null : _batches[0];
 
@@ -80,11 +82,16 @@ internal sealed class ProducerEntry(long producerId)
         _batches[BatchCount++] = batch;
     }
 
-    public void AddEarlier(in ProducedBatch batch)
+    /// <summary>How many of its batches end in a range of offsets.</summary>
+    public int CountBatchesIn(long start, long end)
     {
-        Invariant.That(BatchCount < BatchesMax);
-        for (var i = BatchCount++; i > 0; i--) _batches[i] = _batches[i - 1];
-        _batches[0] = batch;
+        var count = 0;
+        foreach (var batch in _batches[..BatchCount])
+        {
+            if (batch.LastOffset >= start && batch.LastOffset < end) count++;
+        }
+
+        return count;
     }
 
     /// <summary>A new epoch begins with no batches.</summary>
@@ -102,7 +109,6 @@ internal sealed class ProducerEntry(long producerId)
         CoordinatorEpoch = other.CoordinatorEpoch;
         LastTimestamp = other.LastTimestamp;
         TransactionFirstOffset = other.TransactionFirstOffset;
-        MayLackBatches = other.MayLackBatches;
         BatchCount = other.BatchCount;
         _batches = other._batches;
     }

@@ -69,7 +69,6 @@ internal static class ProducerSnapshot
             LastTimestamp = BinaryPrimitives.ReadInt64BigEndian(at[26..]),
             CoordinatorEpoch = BinaryPrimitives.ReadInt32BigEndian(at[34..]),
             TransactionFirstOffset = BinaryPrimitives.ReadInt64BigEndian(at[38..]),
-            MayLackBatches = true,
         };
         entry.MoveTo(BinaryPrimitives.ReadInt16BigEndian(at[8..]));
         var lastOffset = BinaryPrimitives.ReadInt64BigEndian(at[14..]);

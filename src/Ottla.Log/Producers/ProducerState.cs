@@ -32,14 +32,6 @@ internal sealed class ProducerState
 
     public ProducerEntry? Find(long producerId) => _entries.GetValueOrDefault(producerId);
 
-    /// <summary>Whether the batch was written before: one of the producer's last five.</summary>
-    public bool TryFindDuplicate(in BatchHeader header, out ProducedBatch duplicate)
-    {
-        duplicate = default;
-        return _entries.TryGetValue(header.ProducerId.Value, out var entry)
-            && entry.TryFind(header.ProducerEpoch, header.BaseSequence, header.LastSequence, out duplicate);
-    }
-
     /// <summary>Whether a batch of records may be appended: epoch not older than known, sequence without a gap, and where it begins a
     /// transaction here, proof that the coordinator knows of that.</summary>
     public ErrorCode Check(in BatchHeader header, TransactionVerification? verification)

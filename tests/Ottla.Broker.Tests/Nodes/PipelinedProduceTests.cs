@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -40,5 +42,55 @@ public sealed class PipelinedProduceTests
             var result = (await client.Receive<ProduceResponse>(id, 13)).Responses[0].PartitionResponses[0];
             Assert.Equal((ErrorCode.None, id + 1), (result.ErrorCode, result.BaseOffset));
         }
+    }
+
+    [Theory]
+    [InlineData("behind a commit")]
+    [InlineData("with unknown tags")]
+    [InlineData("without a producer ID")]
+    public async Task A_waiting_request_does_not_keep_its_frame_alive(string kind)
+    {
+        await using var cluster = await TestCluster.Start(
+            ["broker,controller", "broker"], ("replica.lag.time.max.ms", "600000"), ("broker.session.timeout.ms", "600000"),
+            ("socket.request.max.bytes", "60000"), ("queued.max.request.bytes", "60000"));
+        using var disk = new BlockingDisk();
+        using var client = await cluster.Connect(1);
+        var topic = await client.CreateTopicOn("t", [1, 2]);
+        await Patience.Until(() => client.Produce(topic, Batch.From(7, 0, "first")), r => r.ErrorCode == ErrorCode.None);
+        disk.Block(FileOperation.Write, "/t-0/", ".log");
+        cluster.BeforeFileCall = (node, call) =>
+        {
+            if (node == 2) disk.Before(call);
+        };
+        WeakReference? frame = null;
+        cluster.BeforeReceive = buffer =>
+        {
+            if (MemoryMarshal.TryGetArray(buffer, out var part) && part.Array!.Length > FrameMemory.PooledBytesMax) frame = new(part.Array);
+        };
+
+        // Its buffer of 64 KiB exceeds the memory for requests, so it is not pooled.
+        var value = new string('x', 50_000);
+        var large = kind switch
+        {
+            "behind a commit" => TopicClient.ProduceTo(topic, Batch.Of(value), acks: 1),
+            "with unknown tags" => TopicClient.ProduceTo(topic, Batch.From(7, 2, value)),
+            _ => TopicClient.ProduceTo(topic, Batch.Of(value)),
+        };
+        large.TimeoutMs = int.MaxValue;
+        if (kind == "with unknown tags") large.TopicData[0].UnknownTags = [new(99, new byte[1])];
+        var small = TopicClient.ProduceTo(topic, Batch.From(7, 1, "small"));
+        small.TimeoutMs = int.MaxValue;
+        var first = await client.Send(ApiKey.Produce, small, 13);
+        var second = await client.Send(ApiKey.Produce, large, 13);
+        await Patience.Until(() => frame is not null);
+        await Patience.Until(() =>
+        {
+            GC.Collect();
+            return !frame!.IsAlive;
+        });
+
+        disk.Release();
+        foreach (var id in (int[])[first, second])
+            Assert.Equal(ErrorCode.None, (await client.Receive<ProduceResponse>(id, 13)).Responses[0].PartitionResponses[0].ErrorCode);
     }
 }

@@ -48,6 +48,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Starts nodes 1 and on, each with these roles.</summary>
     /// <param name="roles">`process.roles` of each.</param>
     /// <param name="configs">Of all nodes; `NAME@2` is for node 2 alone.</param>
+    /// <summary>Gets each buffer that a broker receives requests into.</summary>
+    public Action<ReadOnlyMemory<byte>>? BeforeReceive { get; set; }
+
     public static async Task<TestCluster> Start(string[] roles, params (string Name, string Value)[] configs)
     {
         var cluster = new TestCluster(roles.Index().ToDictionary(role => role.Index + 1, role => role.Item), configs);
@@ -132,6 +135,12 @@ internal sealed class TestCluster : IAsyncDisposable
     private sealed class Counted(TestCluster cluster, int id, IByteStream inner) : ForwardingStream(inner)
     {
         private int _sends;
+
+        public override ValueTask<int> Receive(Memory<byte> buffer)
+        {
+            cluster.BeforeReceive?.Invoke(buffer);
+            return base.Receive(buffer);
+        }
 
         public override async ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
         {

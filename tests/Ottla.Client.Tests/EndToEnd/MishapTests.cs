@@ -26,6 +26,27 @@ public sealed class MishapTests(TestNode node) : IClassFixture<TestNode>, IDispo
         Assert.Equal(Enumerable.Range(0, 1_990), written.Select(delivery => (int)delivery.Offset.Value));
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("survivor")]
+    public async Task A_running_producer_writes_each_record_once_to_a_recreated_topic(string? transactionalId)
+    {
+        var topic = $"recreated-{transactionalId}";
+        using var admin = new AdminClient(node.Options(), node.Platform);
+        var options = new ProducerOptions { BatchSizeBytes = 500, TransactionalId = transactionalId };
+        await using var producer = new Producer(node.Options(), options, node.Platform);
+        if (transactionalId is not null) await producer.InitTransactions();
+        for (var life = 0; life < 2; life++)
+        {
+            await Create(topic);
+            if (transactionalId is not null) producer.BeginTransaction();
+            var sent = Enumerable.Range(0, 100).Select(_ => producer.Send(new ProducerRecord(topic) { Value = new byte[50] }));
+            Assert.Equal(Enumerable.Range(0, 100), (await Task.WhenAll(sent)).Select(delivery => (int)delivery.Offset.Value));
+            if (transactionalId is not null) await producer.CommitTransaction();
+            (await admin.DeleteTopics([topic]))[0].ThrowIfFailed();
+        }
+    }
+
     [Fact]
     public async Task An_observer_that_throws_is_told_to_who_sends_next_and_no_flush_waits_for_it()
     {

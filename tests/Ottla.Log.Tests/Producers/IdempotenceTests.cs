@@ -33,17 +33,35 @@ public sealed class IdempotenceTests
     }
 
     [Fact]
-    public void A_producer_that_is_not_known_may_begin_anywhere_and_after_the_last_sequence_comes_0()
+    public void A_producer_that_is_not_known_may_begin_anywhere_after_the_first_record_and_after_the_last_sequence_comes_0()
     {
         var log = _fixture.Create();
+        Refused(log.AppendOne(Batches.From(9, 0, 7, "x")), ErrorCode.OutOfOrderSequenceNumber);
+        log.AppendOne(Batches.Of("first"));
         Assert.Equal(ErrorCode.None, log.AppendOne(Batches.From(9, 0, 7, "x")).Error);
         Assert.Equal(ErrorCode.None, log.AppendOne(Batches.From(1, 0, int.MaxValue, "x")).Error);
         Assert.Equal(ErrorCode.None, log.AppendOne(Batches.From(1, 0, 0, "x")).Error);
         Refused(log.AppendOne(Batches.From(1, 0, 5, "x")), ErrorCode.OutOfOrderSequenceNumber);
         var wrapping = Batches.From(2, 0, int.MaxValue - 1, "a", "b", "c", "d");
         Assert.False(log.AppendOne(wrapping).IsDuplicate);
-        Known(log.AppendOne(wrapping), 3);
+        Known(log.AppendOne(wrapping), 4);
         Assert.Equal(ErrorCode.None, log.AppendOne(Batches.From(2, 0, 2, "next")).Error);
+    }
+
+    [Fact]
+    public void Only_a_client_must_begin_with_sequence_0_and_only_in_a_log_that_never_held_a_record()
+    {
+        PendingBatch[] replicated = [Batches.Pending(Batches.From(9, 0, 7, "x"))];
+        new LogFixture().Create().AppendAsFollower(replicated, new(0));
+        Assert.Equal(ErrorCode.None, replicated[0].Error);
+
+        PendingBatch[] imported = [Batches.Pending(Batches.From(9, 0, 7, "x"))];
+        new LogFixture().Create().Append(imported, new(0), AppendOrigin.Import);
+        Assert.Equal(ErrorCode.None, imported[0].Error);
+
+        var emptied = _fixture.Create();
+        emptied.TruncateFullyAndStartAt(new(5));
+        Assert.Equal(5, emptied.AppendOne(Batches.From(9, 0, 7, "x")).BaseOffset.Value);
     }
 
     [Fact]

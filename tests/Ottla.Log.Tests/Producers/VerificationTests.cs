@@ -60,6 +60,7 @@ public sealed class VerificationTests
     [Fact]
     public void Of_a_producer_that_nobody_knows_no_batch_overtakes_one_that_is_being_verified()
     {
+        _log.AppendOne(Batches.Of("other"));
         var first = _log.BeginVerification(new(1), 0, 3, raisesEpochs: false);
         var later = _log.BeginVerification(new(1), 0, 4, raisesEpochs: false);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Append(Batches.InTransaction(1, 0, 4, "later"), later));

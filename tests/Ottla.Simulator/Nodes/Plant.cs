@@ -65,6 +65,9 @@ internal enum Plant
     /// <summary>Batches of an idempotent producer that come again are written again.</summary>
     DuplicatesWritten,
 
+    /// <summary>A leader does not recognize the retry of a batch that five newer ones have followed.</summary>
+    OvertakenRetriesRefused,
+
     /// <summary>Readers of committed records are given those of open transactions.</summary>
     OpenTransactionsVisible,
 

@@ -13,6 +13,7 @@ using Ottla.Broker.Shares.InFlight;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
 using Ottla.Log;
+using Ottla.Log.Appending;
 using Ottla.Log.Compaction;
 using Ottla.Log.Directories;
 using Ottla.Log.Importing;
@@ -61,8 +62,9 @@ internal static class CodeFaults
         [Plant.SnapshotMissesPartition] = Patch.Behind(typeof(ImageRecords), "Of", typeof(QuorumFaults), nameof(QuorumFaults.WithoutLastPartition)),
         [Plant.CoordinatorAnswersEarly] = Patch.Before<CoordinatorLog>("CommittedBy", typeof(ReplicationFaults), nameof(ReplicationFaults.AtOnce)),
         [Plant.CoordinatorLoadsHalf] = Patch.Behind<CoordinatorLog>("Read", typeof(LogFaults), nameof(LogFaults.EveryOther)),
-        [Plant.DuplicatesWritten] = Patch.Behind<ProducerState>("TryFindDuplicate", typeof(ReplicationFaults), nameof(ReplicationFaults.No))
+        [Plant.DuplicatesWritten] = Patch.Behind(typeof(LogAppender), "FindDuplicate", typeof(LogFaults), nameof(LogFaults.NoDuplicate))
             with { And = Patch.Behind<ProducerState>("CheckKnown", typeof(ReplicationFaults), nameof(ReplicationFaults.Accept)) },
+        [Plant.OvertakenRetriesRefused] = Patch.Behind<EarlierBatches>("Find", typeof(LogFaults), nameof(LogFaults.OnlyLastFive)),
         [Plant.OpenTransactionsVisible] = Patch.Behind<ProducerState>("LastStableOffset", typeof(LogFaults), nameof(LogFaults.ToHighWatermark)),
         [Plant.VotesTwice] = Patch.Behind<Campaigns>("MayVoteFor", typeof(QuorumFaults), nameof(QuorumFaults.Yes)),
         [Plant.HighWatermarkGoesBack] = Patch.Behind<InSyncReplicas>("HighWatermark", typeof(ReplicationFaults), nameof(ReplicationFaults.ToSlowestMember)),

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Repairing;
 using Ottla.Log.Integrity;
+using Ottla.Log.Producers;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Primitives;
 
@@ -22,6 +23,13 @@ internal static class LogFaults
     {
         __result = Task.FromResult(new LossVerdict("no replica has the records"));
         return false;
+    }
+
+    public static void NoDuplicate(ref ProducedBatch? __result) => __result = null;
+
+    public static void OnlyLastFive(ref ProducedBatch? __result, ProducerEntry entry)
+    {
+        if (entry.BatchCount == ProducerEntry.BatchesMax) __result = null;
     }
 
     public static void NoneAborted(ref IReadOnlyList<AbortedTransaction> aborted) => aborted = [];
