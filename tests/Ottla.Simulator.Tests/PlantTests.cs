@@ -35,6 +35,7 @@ public sealed class PlantTests
     [InlineData("CoordinatorAnswersEarly")]
     [InlineData("CoordinatorLoadsHalf", 3)]
     [InlineData("DuplicatesWritten")]
+    [InlineData("OvertakenRetriesRefused", 1, "Silence")]
     [InlineData("PipelineReorders")]
     [InlineData("SequencesForgotten", 2)]
     [InlineData("OpenTransactionsVisible")]

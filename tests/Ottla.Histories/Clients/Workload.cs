@@ -21,6 +21,7 @@ internal sealed class Workload
     private readonly string _topic;
     private readonly string _copies;
     private readonly List<Writer> _writers;
+    private readonly OvertakingWriter _overtaking;
     private readonly List<Reader> _readers;
     private readonly List<Member> _members;
     private readonly List<Transfer> _transfers;
@@ -34,6 +35,7 @@ internal sealed class Workload
         (_history, _topic, _copies) = (history, topic, copies);
         var numbers = Enumerable.Range(0, partitions).ToList();
         _writers = [.. numbers.Select(partition => new Writer(world, history, topic, partition, partition)), new Writer(world, history, topic, partitions - 1, partitions)];
+        _overtaking = new(world, history, new(topic, 0));
         _readers = [.. numbers.Select(partition => new Reader(world, topic, partition))];
         _transfers =
         [
@@ -51,6 +53,9 @@ internal sealed class Workload
         Enumerable.Range(0, _readers.Count).Select(partition => new TopicPartition(_topic, partition))
             .Concat(Enumerable.Range(0, Copied).Select(partition => new TopicPartition(_copies, partition)));
 
+    /// <summary>Adds an <see cref="OvertakingWriter"/> to the first partition. Apache Kafka can refuse its retries.</summary>
+    public bool HasOvertakingWriter { get; init; }
+
     public GroupHistory Group { get; } = new("accounting");
 
     /// <summary>Records that were acknowledged in each partition.</summary>
@@ -63,6 +68,7 @@ internal sealed class Workload
     public void Begin()
     {
         _writing = [.. _writers.Select(writer => writer.Run())];
+        if (HasOvertakingWriter) _writing.Add(_overtaking.Run());
         _reading =
         [
             .. _readers.Select(reader => reader.Run()), .. _members.Select(member => member.Run()), .. _transfers.Select(transfer => transfer.Run()),
@@ -73,7 +79,11 @@ internal sealed class Workload
     /// <summary>Writers hardly pause, or do again.</summary>
     public void Hurry(bool isHurried) => _writers.ForEach(writer => writer.IsHurried = isHurried);
 
-    public void StopWriting() => _writers.ForEach(writer => writer.IsToStop = true);
+    public void StopWriting()
+    {
+        _writers.ForEach(writer => writer.IsToStop = true);
+        _overtaking.IsToStop = true;
+    }
 
     public void StopReading()
     {

@@ -158,7 +158,7 @@ internal sealed class Run : IDisposable
         {
             LosesRecords = options.ChecksRecovery,
         };
-        _workload = new Workload(_cluster, _history, Topic, Partitions, Copies);
+        _workload = new Workload(_cluster, _history, Topic, Partitions, Copies) { HasOvertakingWriter = true };
         (_table, _queue) = (new Table(_cluster, Balances) { ChangesProducers = options.HasLongOutages }, new WorkQueue(_cluster, Jobs));
         _shareGroup = options.HasShareGroup ? new QueueWorkload(_cluster, _history) : null;
         _archive = options.IsTiered ? new ArchiveWorkload(_universe, _cluster) : null;

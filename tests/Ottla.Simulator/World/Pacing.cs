@@ -41,6 +41,9 @@ internal sealed class Pacing(Universe universe, Pace pace)
         return universe.Pass(universe.Random.Next(LeadMsMax));
     }
 
+    /// <summary>All clients that rest continue now.</summary>
+    public void StirAll() => _resting.ToList().ForEach(Wake);
+
     private void Wake(TaskCompletionSource rest)
     {
         if (_resting.Remove(rest)) rest.SetResult();

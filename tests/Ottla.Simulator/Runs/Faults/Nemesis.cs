@@ -48,7 +48,8 @@ internal sealed class Nemesis
             (FaultKind.RottenFiles, disks.Rot), (FaultKind.RottenRecords, Alone(disks.RotRecords)), (FaultKind.BrokenDisk, Alone(disks.Break)),
             (FaultKind.EmptyDisk, Alone(disks.Replace)), (FaultKind.OlderDisk, Alone(chance => disks.Restore(chance, timetable.BecomesWell))),
             (FaultKind.Isolation, network.Isolate), (FaultKind.OneWay, network.CutOneWay), (FaultKind.Ring, network.CutRing), (FaultKind.SlowWay, network.Slow),
-            (FaultKind.Withering, network.Wither), (FaultKind.Withering, network.Wither), (FaultKind.Deposition, network.Depose), (FaultKind.Silence, network.Silence),
+            (FaultKind.Withering, network.Wither), (FaultKind.Withering, network.Wither), (FaultKind.Deposition, network.Depose),
+            (FaultKind.Silence, Either(network.Silence, Alone(network.DieUnheard))),
             (FaultKind.Reset, network.Reset), (FaultKind.Estrangement, Alone(network.Estrange)),
         ];
         // few kinds meet one another again and again, many in ways that nobody thought of
@@ -84,6 +85,9 @@ internal sealed class Nemesis
             if (!node.IsUp) node.Start();
         }
     }
+
+    private static Func<Random, Task> Either(Func<Random, Task> one, Func<Random, Task> other) =>
+        chance => chance.Next(2) == 0 ? one(chance) : other(chance);
 
     private Func<Random, Task> Alone(Func<Random, Task> fault) => chance => _timetable.Alone(() => AmidWork(fault, chance));
 

@@ -118,6 +118,23 @@ internal sealed class NetworkFaults(Universe universe, Cluster cluster, Workload
         Network.Hear([node.Host]);
     }
 
+    /// <summary>The leader of the <see cref="OvertakingWriter"/> replicates records and dies, and its clients learn neither.</summary>
+    public async Task DieUnheard(Random chance)
+    {
+        var (topic, partition) = workload.Partitions.First();
+        var leader = cluster.Pick(chance).Server?.Applied.Topics.Find(topic)?.Partition(partition)?.Leader;
+        if (cluster.Nodes.FirstOrDefault(node => node.Id == leader) is not { } node) return;
+        using var trouble = cluster.TroubleAll();
+        universe.Trace.Add(universe.Now, "is not heard by clients", node.Host);
+        Network.Silence([node.Host]);
+        cluster.Pacing.StirAll();
+        await universe.Pass(HurryMs).ConfigureAwait(false);
+        node.Kill(isPower: false);
+        await universe.Pass(ClusterNode.SessionMs + chance.Span()).ConfigureAwait(false);
+        if (!node.IsUp) node.Start();
+        Network.Hear([node.Host]);
+    }
+
     public Task Reset(Random chance)
     {
         universe.Trace.Add(universe.Now, "resets connections", "network");
