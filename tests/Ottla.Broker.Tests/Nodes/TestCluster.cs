@@ -45,12 +45,12 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Is given the node and the call.</summary>
     public Action<int, FileCall>? BeforeFileCall { get; set; }
 
-    /// <summary>Starts nodes 1 and on, each with these roles.</summary>
-    /// <param name="roles">`process.roles` of each.</param>
-    /// <param name="configs">Of all nodes; `NAME@2` is for node 2 alone.</param>
     /// <summary>Gets each buffer that a broker receives requests into.</summary>
     public Action<ReadOnlyMemory<byte>>? BeforeReceive { get; set; }
 
+    /// <summary>Starts nodes 1 and on, each with these roles.</summary>
+    /// <param name="roles">`process.roles` of each.</param>
+    /// <param name="configs">Of all nodes; `NAME@2` is for node 2 alone.</param>
     public static async Task<TestCluster> Start(string[] roles, params (string Name, string Value)[] configs)
     {
         var cluster = new TestCluster(roles.Index().ToDictionary(role => role.Index + 1, role => role.Item), configs);
