@@ -9,6 +9,9 @@ namespace Ottla.Runtime.Platform;
 /// <summary>A TCP connection of .NET, where there is no epoll.</summary>
 internal sealed class OsByteStream : IByteStream
 {
+    /// <summary>A socket refers to the buffer of its last receive until the next one. That is harmless up to this size.</summary>
+    private const int RetainedBytesMax = 4 << 10;
+
     /// <summary>.NET has no way to wait for a reset once the peer has closed its direction.</summary>
     private static readonly TimeSpan _resetCheckInterval = TimeSpan.FromMilliseconds(100);
 
@@ -58,6 +61,7 @@ internal sealed class OsByteStream : IByteStream
 
     public ValueTask<int> Receive(Memory<byte> buffer)
     {
+        if (buffer.Length > RetainedBytesMax) return Received(ReceiveWithoutRetaining(buffer));
         ValueTask<int> receiving;
         try
         {
@@ -139,6 +143,18 @@ internal sealed class OsByteStream : IByteStream
             await _peerGone.CancelAsync().ConfigureAwait(false);
             await _peerClosed.CancelAsync().ConfigureAwait(false);
         }
+    }
+
+    private async ValueTask<int> ReceiveWithoutRetaining(Memory<byte> buffer)
+    {
+        var completed = new TaskCompletionSource();
+        using var operation = new SocketAsyncEventArgs();
+        operation.SetBuffer(buffer);
+        operation.Completed += (_, _) => completed.SetResult();
+        if (_socket.ReceiveAsync(operation)) await completed.Task.ConfigureAwait(false);
+        operation.SetBuffer(Memory<byte>.Empty);
+        if (operation.SocketError != SocketError.Success) throw new SocketException((int)operation.SocketError);
+        return operation.BytesTransferred;
     }
 
     private async ValueTask<int> Received(ValueTask<int> receiving)
