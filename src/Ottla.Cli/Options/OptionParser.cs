@@ -30,11 +30,17 @@ internal sealed class OptionParser
     {
         var given = new Dictionary<Option, List<string>>();
         var sequence = new List<Option>();
+        var strayWords = new List<string>();
         for (var i = 0; i < words.Count; i++)
         {
             var word = words[i];
             if (word == "--") break;
-            if (!LooksLikeAnOption(word)) continue;
+            if (!LooksLikeAnOption(word))
+            {
+                strayWords.Add(word);
+                continue;
+            }
+
             var (option, value) = Match(word);
             sequence.Add(option);
             if (!given.TryGetValue(option, out var values)) given[option] = values = [];
@@ -54,7 +60,7 @@ internal sealed class OptionParser
             }
         }
 
-        return new ParsedOptions(given, words, sequence);
+        return new ParsedOptions(given, words, sequence) { StrayWords = strayWords };
     }
 
     /// <summary>Whether the word is an option of this tool, with or without a value behind a `=`.</summary>

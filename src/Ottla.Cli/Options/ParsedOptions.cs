@@ -12,6 +12,9 @@ internal sealed class ParsedOptions(Dictionary<Option, List<string>> given, IRea
     /// <summary>The options in the order in which they stood, for those that belong to the one before.</summary>
     public IReadOnlyList<Option> Sequence => sequence;
 
+    /// <summary>The words that are neither an option nor its value. Kafka's tools ignore them.</summary>
+    public IReadOnlyList<string> StrayWords { get; init; } = [];
+
     public bool Has(Option option) => given.ContainsKey(option);
 
     /// <summary>The value, or the default, or null.</summary>

@@ -49,6 +49,7 @@ public sealed class ScrubTests
 
         await Until(1, "run ottla scrub --accept-loss --topics __consumer_offsets", "scrub");
         await Until(1, "", "scrub", "--accept-loss");
+        await Until(1, "", "scrub", "--topics", "orders", "__consumer_offsets");
         await Until(0, "has lost records", "scrub", "--accept-loss", "--topics", "__consumer_offsets");
         await Until(0, "orders", "consumer-groups", "--group", "first", "--describe");
         await Commit("second");

@@ -32,6 +32,8 @@ internal sealed class Scrub : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
+        if (options.Has(_topics) && options.StrayWords is [var stray, ..])
+            throw new ToolException($"'{stray}' belongs to no option. Separate the names in --topics with commas.");
         var acceptsLoss = options.Has(_acceptLoss);
         if (acceptsLoss && options.Text(_topics) is null)
             throw new ToolException("--accept-loss deletes records, so name the topics with --topics.");
