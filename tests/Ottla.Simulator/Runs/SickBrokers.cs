@@ -56,7 +56,20 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
         cluster.Network.HealAll();
     }
 
-    private Task Hang(ClusterNode node) => _judge.ExpectDemotion(node, BlockWrites(cluster, node, FaultMs));
+    private async Task Hang(ClusterNode node)
+    {
+        var demotion = _judge.ExpectDemotion(node, BlockWrites(cluster, node, FaultMs));
+        while (!demotion.IsCompleted)
+        {
+            // After an earlier round in which all disks were slow, only fast writes show that the others have recovered.
+            foreach (var directory in cluster.Others(node).SelectMany(other => other.Server!.Directories))
+                directory.Writes.Begin().Dispose();
+
+            await cluster.Pass(BetweenWritesMs).ConfigureAwait(false);
+        }
+
+        await demotion.ConfigureAwait(false);
+    }
 
     private Task HangWithMetadata(ClusterNode node) =>
         _judge.ExpectDemotion(node, BlockWrites(cluster, node, LongFaultMs, withMetadata: true));
