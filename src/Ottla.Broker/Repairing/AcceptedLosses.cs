@@ -3,7 +3,7 @@ using Ottla.Broker.Replication;
 namespace Ottla.Broker.Repairing;
 
 /// <summary>The partitions for which an operator has run `ottla scrub --accept-loss`. Any thread.</summary>
-/// <remarks>The consent covers the damage that is known when that scrub ends, and no later damage. A restart forgets it.</remarks>
+/// <remarks>The consent lasts until that scrub has ended and the partition has no damage, or until a restart.</remarks>
 internal sealed class AcceptedLosses(Partitions partitions)
 {
     private readonly HashSet<Partition> _accepted = [];

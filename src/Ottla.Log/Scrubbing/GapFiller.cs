@@ -101,7 +101,7 @@ internal sealed class GapFiller(LogState log, long start, long to)
         return hasLostIndexes ? Outcome.Unknown : Outcome.Committed;
     }
 
-    /// <summary>Returns null if there is none, or if it may have been built without the lost batches.</summary>
+    /// <summary>Returns null if no producer snapshot follows the gap, or if it may have been built without the lost batches.</summary>
     private LaterSnapshot? FindLaterSnapshot()
     {
         if (log.Integrity.UnknownAborts?.To == long.MaxValue)

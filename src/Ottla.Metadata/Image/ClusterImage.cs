@@ -71,7 +71,7 @@ public sealed record BrokerRegistration
         }
     }
 
-    /// <summary>The epoch of the last run before the given one, which need not be registered yet.</summary>
+    /// <summary>The broker epoch that precedes this incarnation's, whether or not the incarnation has registered.</summary>
     internal BrokerEpoch EpochOfRunBefore(Uuid incarnation) => IncarnationId == incarnation ? PreviousEpoch : Epoch;
 
     internal static BrokerRegistration From(RegisterBrokerRecord record) => new()

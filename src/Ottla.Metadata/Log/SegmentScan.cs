@@ -33,7 +33,7 @@ internal sealed class SegmentScan
     private readonly IRecordSink _controlRecords;
     private IntactRange? _current;
 
-    /// <param name="snapshot"><see cref="LogPoint.Start"/> if there is none.</param>
+    /// <param name="snapshot">The end of the latest intact snapshot, or <see cref="LogPoint.Start"/> without one.</param>
     /// <param name="controlRecords">Gets the records of all valid control batches.</param>
     public SegmentScan(IFileSystem files, string directory, LogPoint snapshot, IRecordSink controlRecords)
     {
