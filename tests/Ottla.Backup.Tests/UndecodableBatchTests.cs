@@ -1,3 +1,4 @@
+using Ottla.Protocol.Batches;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Backup.Tests;
@@ -30,8 +31,38 @@ public sealed class UndecodableBatchTests
 
         // The log now starts in the middle of the batch.
         await cluster.Admin.DeleteRecords(TestCluster.At("orders", 2));
-        await _store.Backup(cluster);
+        var backup = await _store.TryBackup(cluster);
+        TestStore.Succeeds(backup);
+        Assert.Contains("keeps that whole batch", backup.Out + backup.Error);
         await _store.Restore(cluster, "--rename", "orders=rest", "--topic", "orders");
+        Assert.Equal("2-5", await cluster.Range("rest"));
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => cluster.Read("rest"));
+        Assert.Contains("batch at offset 1", failure.Message);
+
+        await cluster.Admin.DeleteRecords(TestCluster.At("rest", 4));
         Assert.Equal("4=b", await cluster.Read("rest"));
+    }
+
+    [Fact, Long]
+    public async Task A_log_that_starts_inside_a_batch_beyond_the_decompression_limit_is_restored()
+    {
+        using var builder = new BatchBuilder(new BatchOptions { Compression = CompressionType.Gzip });
+        var value = new byte[BatchRecords.DecompressedBytesMaxDefault / 2];
+        for (var i = 0; i < 3; i++)
+            builder.Append(Batch.TimestampMs, "key"u8, value.AsSpan());
+
+        await using var cluster = await TestCluster.Start();
+        await cluster.Create("orders", 1, "ottla.compressed.batch.validation=header");
+        await cluster.Write("orders", "deleted");
+        await FaultyBatch.Produce(cluster.Servers, "orders", builder.Build().ToArray());
+        await _store.Backup(cluster);
+        await cluster.Admin.DeleteRecords(TestCluster.At("orders", 2));
+        await _store.Backup(cluster);
+        var files = await _store.Keys("data/");
+        await _store.Backup(cluster);
+        Assert.Equal(files, await _store.Keys("data/"));
+
+        await _store.Restore(cluster, "--rename", "orders=copy");
+        Assert.Equal("2-4", await cluster.Range("copy"));
     }
 }

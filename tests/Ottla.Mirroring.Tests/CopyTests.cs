@@ -1,6 +1,7 @@
 using Ottla.Mirroring.Model;
 using Ottla.Protocol.Primitives;
 using Ottla.Testing;
+using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Mirroring.Tests;
 
@@ -212,6 +213,26 @@ public sealed class CopyTests
         await pair.Send(new(MirrorAction.Alter, "old") { ThrottleBytesPerSecond = 0 });
         await pair.Send(MirrorAction.Promote);
         Assert.Equal("0-3", await pair.Destination.Range("t"));
+    }
+
+    [Fact, Long]
+    public async Task The_rest_of_an_undecodable_batch_is_skipped_only_if_the_operator_accepts_the_gap()
+    {
+        await using var pair = await MirrorPair.Start(configureSource: options =>
+            options.Config["ottla.compressed.batch.validation"] = "header"
+        );
+        await pair.Source.Kafka.CreateTopicAsync("t");
+        await pair.Source.Produce("t", FaultyBatch.WithForeignOffset(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+        await pair.Source.Kafka.ProduceAsync("t", "after");
+        await pair.DeleteBefore(1);
+        await pair.Create();
+        Assert.Contains("records up to offset 3", (await pair.WaitUntilStopped(StopKind.InvalidBatch)).Reason);
+
+        await pair.DeleteBefore(3);
+        await pair.WaitUntilStopped(StopKind.Gap);
+        await pair.Send(MirrorAction.Resume, isForced: true);
+        await pair.WaitUntilCopied(4);
+        Assert.Equal("3=after", await pair.Destination.Read("t"));
     }
 
     [Fact, Long]

@@ -63,7 +63,7 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
 
             var isWorthMerging = count >= MergedFilesMin && bytes >= (long)files[groupStart].File.Bytes * GrowthFactor;
             var isFull = bytes > groupBytesMax;
-            // A file that is not merged forms a group of its own.
+            // A file that is not merged is the only member of its group.
             var groupSize = isWorthMerging || isFull ? count : 1;
             yield return files.GetRange(groupStart, groupSize);
             groupStart += groupSize;
@@ -112,10 +112,15 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
         if (oldFiles.Count == 1 && oldFiles[0].Start >= logStartOffset)
             return oldFiles;
         var bytes = new ArrayBufferWriter<byte>(oldFiles.Sum(file => file.Bytes));
+        long start;
         try
         {
-            foreach (var content in await _buffer.Read(group, cancellation))
-                AppendFrom(new(logStartOffset), content.Span, bytes);
+            var contents = await _buffer.Read(group, cancellation);
+            start = ChooseStart(group[0], contents[0].Span, logStartOffset);
+            if (oldFiles.Count == 1 && oldFiles[0].Start == start)
+                return oldFiles;
+            foreach (var content in contents)
+                AppendFrom(new(start), content.Span, bytes);
         }
         catch (BackupException damaged) when (damaged.IsDamagedData)
         {
@@ -134,7 +139,7 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
 
         // The random 48-bit tag makes the file's name unique.
         var file = new DataFile(
-            Start: Math.Max(oldFiles[0].Start, logStartOffset),
+            Start: start,
             End: oldFiles[^1].End,
             Tag: random.NextInt64(1L << 48),
             Bytes: bytes.WrittenCount,
@@ -145,5 +150,20 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
         Invariant.That(merged.WhyDamaged(bytes.WrittenSpan) is null);
         await store.Put(merged.Key, bytes.WrittenMemory, cancellation);
         return [file];
+    }
+
+    /// <summary>Returns the first offset that a file keeps, and adds a note if deleted records must stay.</summary>
+    private long ChooseStart(StoredFile stored, ReadOnlySpan<byte> batches, long logStartOffset)
+    {
+        var start = ImportBatches.FirstOffsetToCopy(batches, new(logStartOffset)).Value;
+        if (start < logStartOffset)
+        {
+            var message =
+                $"{stored.Partition}: the log starts inside the batch at offset {start}, which cannot be cut. "
+                + $"The backup keeps that whole batch, including its deleted records below offset {logStartOffset}.";
+            notes.Add(new(Note.Changed, message));
+        }
+
+        return Math.Max(stored.File.Start, start);
     }
 }

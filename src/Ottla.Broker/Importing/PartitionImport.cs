@@ -49,7 +49,8 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
         var plan = new ImportPlan(logEndOffset);
         // The source no longer has the offsets below this one, because they are below its log start or were lost. The
         // log skips them.
-        var firstAvailable = Offset.Max(chunk.Start, chunk.LostUpTo);
+        var firstToCopy = ImportBatches.FirstOffsetToCopy(chunk.Batches.Span, chunk.Start);
+        var firstAvailable = Offset.Max(firstToCopy, chunk.LostUpTo);
         if (firstAvailable > logEndOffset)
             plan.SkipTo(firstAvailable, OpenTransactions(), NowMs);
         plan.Add(MemoryMarshal.AsMemory(chunk.Batches));

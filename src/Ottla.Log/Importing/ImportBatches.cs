@@ -64,16 +64,13 @@ internal static class ImportBatches
         return batch;
     }
 
-    /// <summary>
-    /// Builds a batch of the records from one offset up to another. Null if there are none, or if the producer wrote
-    /// invalid compressed data, of which no part can be taken.
-    /// </summary>
+    /// <summary>Builds a batch of the records from one offset up to another. Null if there are none.</summary>
     /// <exception cref="MalformedMessageException">
-    /// The batch cannot be opened for another reason, such as its size.
+    /// The batch cannot be cut, because its records are invalid or decompress to more than the limit.
     /// </exception>
     public static byte[]? Slice(ReadOnlySpan<byte> batch, Offset from, Offset upTo)
     {
-        if (upTo <= from || BatchRecords.IsUndecodable(batch))
+        if (upTo <= from)
             return null;
         using var records = BatchRecords.Open(batch);
         var header = records.Header;
@@ -108,6 +105,36 @@ internal static class ImportBatches
         if (!builder.TryBuild(out var built))
             throw new MalformedMessageException($"the batch at offset {header.BaseOffset} cannot be compressed again");
         return built.ToArray();
+    }
+
+    /// <summary>
+    /// Returns the offset at which a copy of these batches must begin so that it has every record from the log start
+    /// offset on. That is the log start offset itself, unless it lies inside a batch that cannot be cut. Such a batch
+    /// is copied whole, as the source has it.
+    /// </summary>
+    public static Offset FirstOffsetToCopy(ReadOnlySpan<byte> batches, Offset logStart)
+    {
+        for (var reader = new BatchReader(batches); reader.Next() && reader.Header.BaseOffset < logStart; )
+        {
+            var header = reader.Header;
+            if (header.NextOffset > logStart && !CanSlice(reader.Current, logStart, header.NextOffset))
+                return header.BaseOffset;
+        }
+
+        return logStart;
+    }
+
+    private static bool CanSlice(ReadOnlySpan<byte> batch, Offset from, Offset upTo)
+    {
+        try
+        {
+            _ = Slice(batch, from, upTo);
+            return true;
+        }
+        catch (MalformedMessageException)
+        {
+            return false;
+        }
     }
 
     /// <summary>

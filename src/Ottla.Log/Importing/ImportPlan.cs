@@ -149,7 +149,8 @@ internal sealed class ImportPlan(Offset logEnd)
         {
             Fail(
                 ErrorCode.InvalidRecord,
-                $"The batch at offset {header.BaseOffset} cannot be cut at offset {End}: {damaged.Message.TrimEnd('.')}."
+                $"The batch at offset {header.BaseOffset} cannot be cut at offset {End}: {damaged.Message.TrimEnd('.')}. "
+                    + $"To copy the partition without it, delete the source's records up to offset {header.NextOffset}."
             );
         }
     }
