@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
@@ -117,6 +118,36 @@ public sealed class OsTransportTests
                 new OsFileSystem().DeleteFile(path);
             }
         }
+    }
+
+    /// <summary>A socket that stays corked would delay the end of each response by 200 ms.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    [InlineData(8_000)]
+    public async Task The_last_part_of_a_response_uncorks_the_socket(int lastFileRangeBytes)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has TCP_CORK.");
+        var (accepted, peer) = await ConnectPair(usePoller: true);
+        var path = Path.GetTempFileName();
+        using (accepted)
+        using (peer)
+        using (var file = new OsFileSystem().Open(path, OpenFor.Writing))
+        {
+            new OsFileSystem().DeleteFile(path);
+            file.Write(0, new byte[8_000]);
+            await accepted.SendFile(file, 0, 8_000, more: true);
+            Assert.True(IsCorked((PolledStream)accepted));
+
+            if (lastFileRangeBytes == 0)
+                await accepted.Send(new byte[3]);
+            else
+                await accepted.SendFile(file, 0, lastFileRangeBytes, more: false);
+            Assert.False(IsCorked((PolledStream)accepted));
+        }
+
+        [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_isCorked")]
+        static extern ref bool IsCorked(PolledStream stream);
     }
 
     [Fact]
