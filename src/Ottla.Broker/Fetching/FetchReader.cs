@@ -300,6 +300,9 @@ internal sealed class FetchReader(
         }
         else
         {
+            // A waiting fetch rereads the partition at each change, and reuses the response of its previous read. An
+            // urgent response is not reused, because it may hold an error or a redirection.
+            updated.Response = result.IsUrgent ? null : result.Response;
             ReadInto(ref updated, entry, partition, isFirstRead: !result.IsRead);
         }
 
@@ -323,7 +326,7 @@ internal sealed class FetchReader(
         // records.
         if (!isFirstRead || !TrySkipUnchanged(entry, partition))
         {
-            updated.Response = ReadPartition(entry, partition, updated.ObservedState, isFirstRead);
+            updated.Response = ReadPartition(entry, partition, updated.ObservedState, isFirstRead, updated.Response);
             if (updated.Response.ErrorCode != ErrorCode.None && partition.IsDeleted)
                 updated.Response = ErrorResponse(GetDeletedPartitionError(entry));
             // The read can itself advance the high watermark, by recording a follower's fetch. That must not show
@@ -422,7 +425,8 @@ internal sealed class FetchReader(
         FetchEntry entry,
         Partition partition,
         in FetchStateVersion stateBeforeRead,
-        bool isFirstRead
+        bool isFirstRead,
+        FetchResponse.PartitionData? reusable
     )
     {
         var refusal = CheckMayServe(entry, partition);
@@ -432,12 +436,10 @@ internal sealed class FetchReader(
             return ErrorResponse(ErrorCode.KafkaStorageError);
         if (source.IsFollower && WouldDiscardRetainedRecords(entry, log))
             return ErrorResponse(ErrorCode.KafkaStorageError);
-        var response = new FetchResponse.PartitionData
-        {
-            HighWatermark = -1,
-            AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null,
-            Records = Records.Empty,
-        };
+        var response = reusable ?? new FetchResponse.PartitionData();
+        response.AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null;
+        response.Records = Records.Empty;
+        response.UnknownTags = null;
         var epochError = CheckDivergingEpoch(entry, partition, log, response);
         if (epochError != ErrorCode.None)
             return ErrorResponse(epochError);
@@ -484,11 +486,10 @@ internal sealed class FetchReader(
         };
         if (entry.FetchOffset >= readableEnd)
         {
-            // With a rack, the partition never becomes idle: the preferred replica can change when a follower catches
-            // up, which wakes no fetch.
+            // The client has everything. Remember this state, so that later fetches of its session can skip the
+            // partition. A consumer with a rack is never skipped: its preferred replica can change when a follower
+            // catches up, which wakes no fetch.
             if (source.Rack.Length == 0)
-                // The client has everything. Remember this state, so that later fetches of its session can skip the
-                // partition.
                 entry.UpToDateVersion = stateBeforeRead with { HighWatermark = response.HighWatermark };
             return response;
         }

@@ -258,7 +258,7 @@ internal sealed class Produce(
         else if (outcome.Committed != OffsetWaits.Completed)
         {
             // The batch is not committed yet, so the second stage waits for it.
-            call.Uncommitted ??= [];
+            call.Uncommitted ??= new(capacity: 1);
             call.Uncommitted.Add(new(partition, result, outcome.Committed));
         }
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Metrics.Recording;
@@ -94,6 +95,7 @@ internal sealed class Fetch(
             return new(BuildResponse(plan, reader, context));
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<FetchResponse?> WaitAndRespond(
         FetchPlan plan,
         FetchReader reader,
@@ -175,7 +177,9 @@ internal sealed class Fetch(
                 response.Responses.Add(topic);
             }
 
-            if (context.ApiVersion >= 16)
+            var isLeadershipError =
+                partitionResponse.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch;
+            if (isLeadershipError && context.ApiVersion >= 16)
                 AddLeaderHint(response, entry.Key, partitionResponse, context);
             topic.Partitions.Add(partitionResponse);
         }
@@ -244,8 +248,6 @@ internal sealed class Fetch(
         RequestContext context
     )
     {
-        if (partitionResponse.ErrorCode is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch))
-            return;
         if (
             finder.LeaderOf(key.Topic, key.TopicId, UsesTopicIds(context), key.Partition, context.ListenerName)
             is not { } leader

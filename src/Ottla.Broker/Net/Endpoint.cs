@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
@@ -87,6 +88,7 @@ internal abstract class Endpoint(ApiKey key, VersionRange versions)
             return response;
         }
 
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         private static async ValueTask<HandlerResult> AwaitResponse(ValueTask<TResponse?> pending) =>
             new(await pending.ConfigureAwait(false));
     }

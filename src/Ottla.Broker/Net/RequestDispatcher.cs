@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Configuration.Definitions;
@@ -79,6 +80,7 @@ internal sealed partial class RequestDispatcher(
     /// Runs the handler and queues its response. The frame is not a parameter, so that this method does not keep it
     /// alive once the handler has released it.
     /// </summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask Handle(Endpoint endpoint, long startTimestamp)
     {
         context.Timer?.Begin(context.ApiKey, context.Request);
