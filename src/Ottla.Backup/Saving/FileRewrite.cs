@@ -47,27 +47,29 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
     {
         for (var groupStart = 0; groupStart < files.Count; )
         {
-            // Measure the run of small files that starts here, up to what fits the read buffer. It is empty if this
-            // file is large.
-            var (count, bytes) = (0, 0L);
-            const int groupBytesMax = FileBuffer.StepBytes - SmallFileBytes;
-            while (
-                groupStart + count < files.Count
-                && files[groupStart + count].File.Bytes < SmallFileBytes
-                && bytes <= groupBytesMax
-            )
-            {
-                bytes += files[groupStart + count].File.Bytes;
-                count++;
-            }
-
-            var isWorthMerging = count >= MergedFilesMin && bytes >= (long)files[groupStart].File.Bytes * GrowthFactor;
-            var isFull = bytes > groupBytesMax;
-            // A file that is not merged is the only member of its group.
-            var groupSize = isWorthMerging || isFull ? count : 1;
+            var groupSize = CountFilesToMerge(files, groupStart);
             yield return files.GetRange(groupStart, groupSize);
             groupStart += groupSize;
         }
+    }
+
+    /// <summary>Returns how many files from this index on become one file, or 1 if merging is not worthwhile.</summary>
+    private static int CountFilesToMerge(List<StoredFile> files, int first)
+    {
+        var count = 0;
+        var totalBytes = 0L;
+        while (first + count < files.Count && files[first + count].File.Bytes < SmallFileBytes)
+        {
+            totalBytes += files[first + count].File.Bytes;
+            count++;
+
+            var isReadBufferFull = totalBytes + SmallFileBytes > FileBuffer.StepBytes;
+            if (isReadBufferFull)
+                return count;
+        }
+
+        var hasGrownEnough = totalBytes >= (long)files[first].File.Bytes * GrowthFactor;
+        return count >= MergedFilesMin && hasGrownEnough ? count : 1;
     }
 
     /// <summary>Appends the batches without their records below <paramref name="start"/>.</summary>

@@ -37,11 +37,11 @@ internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit
     {
         var request = MirrorJson.TryRead(envelope.RequestData.Span, MirrorJson.Default.MirrorRequest);
         // The client was authorized by the kind of envelope: Describe for a query envelope, and Alter for a command
-        // envelope. So a request must be read-only exactly if it came in a query envelope. An unparsable request is
-        // null, and fails the comparison too.
-        if (request?.IsReadOnly != MirrorClient.QueryEnvelope.Matches(envelope))
+        // envelope. So the request must match its envelope, or Describe would be enough to change a mirror.
+        var isQueryEnvelope = MirrorClient.QueryEnvelope.Matches(envelope);
+        if (request is null || request.IsReadOnly != isQueryEnvelope)
             throw new MalformedMessageException("an invalid request for a mirror");
-        return request!;
+        return request;
     }
 
     /// <summary>

@@ -127,19 +127,7 @@ internal sealed class Authentication(
             return false;
         var key = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame);
         if (_stage == Stage.Done)
-        {
-            if (key == ApiKey.SaslHandshake)
-            {
-                // A handshake normally starts a re-authentication. If it comes too soon after the previous one, it goes
-                // to the API handler instead, which rejects it.
-                var isTooSoon =
-                    _reauthenticatedAt is { } last && _time.GetElapsedTime(last) < _reauthenticationIntervalMin;
-                return isTooSoon;
-            }
-
-            var isSessionValid = _time.GetElapsedTime(_loggedInAt).TotalMilliseconds < _sessionLifetimeMs;
-            return isSessionValid;
-        }
+            return AdmitDuringSession(key);
 
         if (_stage != Stage.ApiVersions || key != ApiKey.ApiVersions)
             return false;
@@ -150,6 +138,19 @@ internal sealed class Authentication(
         if (endpoints.Find(key)!.Versions.Contains(version))
             _stage = Stage.Handshake;
         return true;
+    }
+
+    private bool AdmitDuringSession(ApiKey key)
+    {
+        if (key == ApiKey.SaslHandshake)
+        {
+            // A handshake normally starts a re-authentication. If it comes too soon after the previous one, it goes to
+            // the API handler instead, which rejects it.
+            return _reauthenticatedAt is { } last && _time.GetElapsedTime(last) < _reauthenticationIntervalMin;
+        }
+
+        var sessionAgeMs = _time.GetElapsedTime(_loggedInAt).TotalMilliseconds;
+        return sessionAgeMs < _sessionLifetimeMs;
     }
 
     /// <summary>

@@ -20,7 +20,10 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     private const int RowsMax = 2_000;
     private const int NameCharsMax = 200;
 
-    /// <summary>A client that is reused keeps its connections for minutes.</summary>
+    /// <summary>
+    /// A shorter connection suggests that an application creates a client for each operation. A client that is reused
+    /// keeps its connections for minutes.
+    /// </summary>
     private const int ShortConnectionMs = 5_000;
 
     /// <summary>One client needs at most three connections to a broker, so this allows about 150 on one host.</summary>
@@ -44,9 +47,10 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     /// </summary>
     private long _incompleteUntilMs;
 
-    /// <summary>Starts tracking a connection's topics, until it closes.</summary>
+    /// <summary>The recent errors of this broker's clients, for `ottla doctor`.</summary>
     public ClientIncidents Incidents { get; } = new(time, topicNameOf);
 
+    /// <summary>Starts tracking a connection's topics, until it closes.</summary>
     public void Open(RequestContext connection, int port)
     {
         connection.TopicUsage = new(_budget, NowMs);
@@ -109,7 +113,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
             };
     }
 
-    private static string Shown(string text) => Printable.Of(text, NameCharsMax);
+    private static string PrintableName(string text) => Printable.Of(text, NameCharsMax);
 
     private long NowMs() => time.GetElapsedTime(_started).Ticks / TimeSpan.TicksPerMillisecond;
 
@@ -135,11 +139,11 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     private ClientRow CreateClientRow(RequestContext connection, int port) =>
         new(
             broker,
-            Shown(connection.Principal.ToString()),
+            PrintableName(connection.Principal.ToString()),
             connection.ClientHost,
             port,
-            Shown(connection.ClientId ?? ""),
-            Shown($"{connection.Software.Name} {connection.Software.Version}".Trim())
+            PrintableName(connection.ClientId ?? ""),
+            PrintableName($"{connection.Software.Name} {connection.Software.Version}".Trim())
         );
 
     /// <summary>Moves the uses of a connection that has closed to the history of closed connections.</summary>

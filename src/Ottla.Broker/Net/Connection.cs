@@ -289,10 +289,8 @@ internal sealed class Connection
     {
         await DrainPipelineAndFlush().ConfigureAwait(false);
         _state = State.Muted;
-        if (
-            _context.Quotas?.Describe(_context.ThrottledBy, _context.Principal.Name, _context.ClientId)
-            is var (quota, limit)
-        )
+        var exceeded = _context.Quotas?.Describe(_context.ThrottledBy, _context.Principal.Name, _context.ClientId);
+        if (exceeded is (var quota, var limit))
             _context.RecordIncident(new IncidentCause(IncidentKind.Throttling, quota), limit);
         var throttle = TimeSpan.FromMilliseconds(_context.ThrottleMs);
         await Task.Delay(throttle, _time, _context.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

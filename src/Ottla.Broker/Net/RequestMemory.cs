@@ -337,56 +337,69 @@ internal sealed partial class RequestMemory : IDisposable
     /// </summary>
     private void AbortSlowestIfBlocking()
     {
-        IIncomingRequest? slowest = null;
-        long slowestBytesPerSecond = 0;
+        SlowSender? slowest;
         lock (_gate)
         {
-            var memoryWaiters = _waitingToBegin.Count + _waitingToGrow.Count;
-            if (memoryWaiters + _oversizeWaiters.Count == 0)
+            var hasMemoryWaiters = _waitingToBegin.Count > 0 || _waitingToGrow.Count > 0;
+            if (!hasMemoryWaiters && _oversizeWaiters.Count == 0)
             {
                 _isSlowCheckScheduled = false;
                 return;
             }
 
-            var longestRemainingSeconds = (double)RemainingSecondsMax;
-            foreach (var (request, receivedBefore) in _receivedAtLastCheck)
-            {
-                var received = request.ReceivedBytes;
-                var waitsForMemory = _waitingToGrow.ContainsKey(request);
-                _receivedAtLastCheck[request] = waitsForMemory ? NotMeasured : received;
-
-                // A request that began since the last check has no rate yet, and one that waits for memory is not to
-                // blame.
-                var isMeasurable = receivedBefore != NotMeasured && received != 0 && !waitsForMemory;
-                // Any request holds up those that wait for memory, but only the owner of the oversize slot holds up
-                // those that wait for the slot.
-                var blocksOthers = memoryWaiters != 0 || request == _oversizeOwner;
-                if (!isMeasurable || !blocksOthers)
-                    continue;
-                // The checks are one second apart, so the difference is a rate.
-                var bytesPerSecond = received - receivedBefore;
-                var remainingSeconds = (request.ExpectedBytes - received) / Math.Max(bytesPerSecond, 1d);
-                if (remainingSeconds <= longestRemainingSeconds)
-                    continue;
-                slowest = request;
-                longestRemainingSeconds = remainingSeconds;
-                slowestBytesPerSecond = bytesPerSecond;
-            }
-
+            slowest = MeasureRatesAndFindSlowest(hasMemoryWaiters);
             _slowCheckTimer.Change(SlowCheckInterval, Timeout.InfiniteTimeSpan);
         }
 
         if (slowest is null)
             return;
+
+        var request = slowest.Request;
         LogGivenUp(
             _log,
-            slowest.RemoteHost,
-            slowest.ReceivedBytes,
-            slowest.ExpectedBytes,
-            slowestBytesPerSecond,
+            request.RemoteHost,
+            request.ReceivedBytes,
+            request.ExpectedBytes,
+            slowest.BytesPerSecond,
             _bytesMax
         );
-        slowest.Abort();
+        request.Abort();
+    }
+
+    /// <summary>
+    /// Returns the request that would hold up others for the longest time, or null if all will finish soon. The caller
+    /// holds the lock.
+    /// </summary>
+    private SlowSender? MeasureRatesAndFindSlowest(bool hasMemoryWaiters)
+    {
+        SlowSender? slowest = null;
+        var longestRemainingSeconds = (double)RemainingSecondsMax;
+        foreach (var (request, receivedBefore) in _receivedAtLastCheck)
+        {
+            var received = request.ReceivedBytes;
+            var waitsForMemory = _waitingToGrow.ContainsKey(request);
+            _receivedAtLastCheck[request] = waitsForMemory ? NotMeasured : received;
+
+            // A request that began since the last check has no rate yet. A request that waits for memory is delayed by
+            // this broker, and not by its sender.
+            var isMeasurable = receivedBefore != NotMeasured && received != 0 && !waitsForMemory;
+            // Any request holds up those that wait for memory, but only the owner of the oversize slot holds up those
+            // that wait for the slot.
+            var blocksOthers = hasMemoryWaiters || request == _oversizeOwner;
+            if (!isMeasurable || !blocksOthers)
+                continue;
+
+            // The checks are one second apart, so the difference is a rate.
+            var bytesPerSecond = received - receivedBefore;
+            var remainingSeconds = (request.ExpectedBytes - received) / Math.Max(bytesPerSecond, 1d);
+            if (remainingSeconds <= longestRemainingSeconds)
+                continue;
+
+            slowest = new SlowSender(request, bytesPerSecond);
+            longestRemainingSeconds = remainingSeconds;
+        }
+
+        return slowest;
     }
 
     private void ScheduleTrimAndCollection() => _collectionTimer.Change(CollectionDelay, Timeout.InfiniteTimeSpan);
@@ -420,4 +433,6 @@ internal sealed partial class RequestMemory : IDisposable
         long rate,
         long max
     );
+
+    private sealed record SlowSender(IIncomingRequest Request, long BytesPerSecond);
 }

@@ -41,6 +41,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     public int Broker => broker;
 
+    /// <summary>Measures how quickly the follower fetches new records, so that a slow broker can be detected.</summary>
     public FetchPace Pace { get; } = new();
 
     /// <summary>None until its first fetch in this leader epoch.</summary>
@@ -122,11 +123,13 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
             SilentSinceMs = nowMs;
     }
 
-    /// <summary>
-    /// Records a fetch that arrives while this check is the latest. The fetch may have been sent long ago, but not
-    /// before the previous fetch got its response. So it confirms only the checks that had begun when the previous
-    /// fetch arrived.
-    /// </summary>
+    /// <summary>Records a fetch for the leadership checks.</summary>
+    /// <remarks>
+    /// The first fetch that arrives after a check has begun proves nothing, because the follower may have sent it
+    /// earlier. The follower sends the next fetch only after the response to that one, so the second fetch confirms the
+    /// check.
+    /// </remarks>
+    /// <param name="check">The number of the latest check.</param>
     public void RecordFetchDuringCheck(long check, long nowMs)
     {
         ConfirmedCheck = _checkAtLastFetch;

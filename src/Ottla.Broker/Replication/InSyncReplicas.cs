@@ -176,9 +176,14 @@ internal sealed class InSyncReplicas
         if (IsUnderMinIsr(minInsyncReplicas))
             return 0;
 
-        // The leader itself has confirmed every check.
-        var members = _followers.Where(follower => IsInMaximalIsr(follower.Broker));
-        return members.Select(follower => follower.ConfirmedCheck).Append(LeadershipCheckCount).Min();
+        var lowest = LeadershipCheckCount;
+        foreach (var follower in _followers)
+        {
+            if (IsInMaximalIsr(follower.Broker))
+                lowest = Math.Min(lowest, follower.ConfirmedCheck);
+        }
+
+        return lowest;
     }
 
     /// <summary>Whether the follower's log contains the offset, according to its fetches in this epoch.</summary>
@@ -212,19 +217,16 @@ internal sealed class InSyncReplicas
         {
             if (follower.LogEnd >= lowest)
                 continue;
-            // Also wait for a caught-up replica that may join the ISR. To join, it must reach the high watermark, which
-            // under steady traffic would otherwise always stay ahead of it.
-            var isAwaited =
-                IsInMaximalIsr(follower.Broker)
-                || (
-                    follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs)
-                    && MayJoinIsr(follower, registeredEpoch(follower.Broker))
-                );
-            if (isAwaited)
+            if (IsInMaximalIsr(follower.Broker) || IsAboutToJoinIsr(follower))
                 lowest = follower.LogEnd;
         }
 
         return Offset.Max(current, lowest);
+
+        // To join the ISR, a replica must reach the high watermark. If the high watermark did not wait for that
+        // replica, it would always stay ahead under steady traffic.
+        bool IsAboutToJoinIsr(FollowerState follower) =>
+            follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && MayJoinIsr(follower, registeredEpoch(follower.Broker));
     }
 
     /// <summary>

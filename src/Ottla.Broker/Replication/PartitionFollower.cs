@@ -1,24 +1,18 @@
-using System.Runtime.InteropServices;
 using Ottla.Broker.Replication.Following;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
-using Ottla.Log.Appending;
 using Ottla.Log.Directories;
-using Ottla.Log.Importing;
-using Ottla.Log.Retention;
-using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication;
 
 /// <summary>
-/// Applies a fetcher's commands to a partition's log. A command is rejected outside the leader epoch for which it was
-/// issued.
+/// The follower role of a partition. The replica fetcher turns each fetch response into a command, such as an append or
+/// a truncation, and this type applies the command to the log.
 /// </summary>
 /// <remarks>
-/// Any thread. Each command runs under the log's writer lock. This struct has no state of its own, because a follower's
-/// state is in its log and its fetcher.
-/// A log has a lost end if it once reached further than it does now, for example before a power loss.
+/// Any thread. Each command runs under the log's writer lock, and is rejected if the leader epoch has changed since the
+/// fetch. This struct is stateless, because a follower's state is in its log and its fetcher.
 /// </remarks>
 internal readonly struct PartitionFollower(Partition partition, ReplicaContext context)
 {
@@ -47,7 +41,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     }
 
     /// <summary>
-    /// Whether a command may do more than append to the page cache, or would have to wait for the writer lock.
+    /// Whether applying the command may block, so that it must not run on a network thread. Only a plain append to a
+    /// log whose writer lock is free does not block.
     /// </summary>
     public bool MayWait(in FollowerCommand command)
     {
@@ -56,10 +51,14 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         var mayTruncate = command.Action != FollowerAction.Append || leaderHasRemovedTombstones;
         if (mayTruncate || partition.Hosted is not { } hosted)
             return true;
-        if (command.LogStart > hosted.Log.LogStartOffset || !hosted.Writer.TryEnter())
+        var deletesRecords = command.LogStart > hosted.Log.LogStartOffset;
+        if (deletesRecords)
             return true;
-        hosted.Writer.Exit();
-        return false;
+
+        var isLockFree = hosted.Writer.TryEnter();
+        if (isLockFree)
+            hosted.Writer.Exit();
+        return !isLockFree;
     }
 
     /// <summary>Applies a command of the fetcher's state machine.</summary>
@@ -89,7 +88,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             catch (IOException fault)
             {
                 error = partition.ReportStorageFailure(log, fault, "following its leader");
-                // The directory is still online, so the disk is only full. This error makes the fetcher retry.
+                // If the directory is still online, the disk is only full. The fetcher gives up a partition after
+                // KAFKA_STORAGE_ERROR, so return an error that it retries.
                 if (hosted.Directory.IsOnline)
                     error = ErrorCode.UnknownServerError;
             }
@@ -116,7 +116,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     {
         if (partition.Hosted is not { } hosted || partition.Log is not { IsFlushDue: true })
             return null;
-        // This replica may become leader before the flush completes.
+        // The leader role tracks the flush. If this replica is elected before the flush completes, it must not commit
+        // the unflushed records.
         partition.Leader.AddPendingFlush();
         return partition.Leader.Flush(hosted);
     }
@@ -150,18 +151,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         switch (command.Action)
         {
             case FollowerAction.TruncateToEpoch:
-                // command.At is the offset at which the diverging epoch ends on the leader (KIP-279). If this log has
-                // that epoch, truncate to the lower of the two ends. If it has only an earlier epoch, truncate to the
-                // end of that one. If it has no epoch to compare, use the leader's offset.
-                var (localEpoch, localEpochEnd) = log.EndOffsetFor(command.DivergingEpoch);
-                Offset to;
-                if (localEpoch == LeaderEpoch.None)
-                    to = command.At;
-                else if (localEpoch == command.DivergingEpoch)
-                    to = Offset.Min(localEpochEnd, command.At);
-                else
-                    to = localEpochEnd;
-                Truncate(hosted, log, to);
+                Truncate(hosted, log, DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.At));
                 return ErrorCode.None;
             case FollowerAction.TruncateTo:
                 Truncate(hosted, log, command.At);
@@ -184,6 +174,17 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         }
     }
 
+    /// <summary>Returns the offset from which this log may differ from the leader's (KIP-279).</summary>
+    private static Offset DivergenceOffset(PartitionLog log, LeaderEpoch divergingEpoch, Offset leaderEpochEnd)
+    {
+        var (localEpoch, localEpochEnd) = log.EndOffsetFor(divergingEpoch);
+        if (localEpoch == LeaderEpoch.None)
+            return leaderEpochEnd;
+
+        // If this log lacks the diverging epoch, the lookup has returned the latest epoch before it.
+        return localEpoch == divergingEpoch ? Offset.Min(localEpochEnd, leaderEpochEnd) : localEpochEnd;
+    }
+
     private ErrorCode ApplyAppend(
         in FollowerCommand command,
         HostedLog hosted,
@@ -191,9 +192,11 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         PendingBatch[] batchBuffer
     )
     {
-        // If the leader has removed tombstones or markers that this replica never fetched, the log must be copied again
-        // from its start.
-        switch (partition.Removals.DecideAsFollower(log, command.Epoch, command.Removals, command.Records.Length > 0))
+        // The leader's cleaner may have removed a tombstone that this replica has not fetched. The deleted key would
+        // then survive here, so the log must be copied again from its start. An ISR member must not discard its log, so
+        // it waits until it has left the ISR.
+        var hasRecords = command.Records.Length > 0;
+        switch (partition.Removals.DecideAsFollower(log, command.Epoch, command.Removals, hasRecords))
         {
             case CopyDecision.Wait:
                 return ErrorCode.ReplicaNotAvailable;
@@ -201,64 +204,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
                 Truncate(hosted, log, log.LogStartOffset);
                 return ErrorCode.None;
             default:
-                var trusted = TakeRecordsBeforeUnexplainedGap(log, command);
-                if (trusted.IsEmpty && !command.Records.IsEmpty)
-                    return ErrorCode.CorruptMessage;
-                var error = AppendAsFollower(log, command with { Records = trusted }, batchBuffer);
-                AdoptLeaderOffsets(hosted, log, command);
-                if (hosted.LostEnd is { } lost && !partition.AwaitsLogEndRepair)
-                    ClearLostEndIfCaughtUp(hosted, lost, command);
-                return error;
+                return new FollowerAppend(partition, hosted, log, context).Apply(command, batchBuffer);
         }
-    }
-
-    /// <summary>
-    /// Returns the records before the first offset gap that compaction does not explain, because the leader may have
-    /// lost records there. If the records begin with such a gap, a repair consults the other replicas.
-    /// </summary>
-    private ReadOnlyMemory<byte> TakeRecordsBeforeUnexplainedGap(PartitionLog log, in FollowerCommand command)
-    {
-        var records = command.Records;
-
-        // A gap batch is a placeholder for records that the replicas have given up as lost. If this replica was offline
-        // then and its log ends inside that range, it appends only the rest of the placeholder.
-        if (
-            BatchHeader.TryRead(records.Span, out var firstHeader)
-            && GapBatch.Clip(firstHeader, log.LogEndOffset.Value, long.MaxValue) is { } rest
-        )
-            return rest;
-
-        var trustedBytes = OffsetGaps.TrustedBytes(
-            records.Span,
-            log.LogEndOffset,
-            command.Removals.HasGaps || log.Integrity.MayHaveOffsetGaps
-        );
-        // A gap after the first batch need not be reported yet: the batches before it are appended, and the next
-        // response then begins with the gap. A gap before the first batch is recorded for repair, once per leader
-        // epoch.
-        if (trustedBytes > 0 || log.Integrity.MayHaveOffsetGaps || !BatchHeader.TryRead(records.Span, out var first))
-        {
-            partition.RefusedGap = null;
-        }
-        else if (partition.RefusedGap?.Epoch != command.Epoch)
-        {
-            partition.RefusedGap = new(log.LogEndOffset, first.BaseOffset, command.Epoch, context.NowMs);
-            log.State.Context.DamageMonitor?.RequestRepair();
-        }
-
-        return records[..trustedBytes];
-    }
-
-    /// <summary>
-    /// Clears the mark that this log once reached further (its lost end), if it has reached that offset again or has
-    /// all that its leader has.
-    /// </summary>
-    private void ClearLostEndIfCaughtUp(HostedLog hosted, LostEnd lost, in FollowerCommand command)
-    {
-        var end = hosted.Log.LogEndOffset;
-        var isCaughtUp = command.Records.IsEmpty || partition.Registration?.Isr.Contains(context.Self.Value) == true;
-        if (end >= lost.To || (isCaughtUp && end >= command.HighWatermark))
-            hosted.ResolveLostEnd(loss: null);
     }
 
     private static void Truncate(HostedLog hosted, PartitionLog log, Offset to)
@@ -268,82 +215,10 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         log.TruncateTo(to);
 
         // Truncating a damaged segment cuts it where the damage begins, which can drop committed records. The log is
-        // then marked as having a lost end, so that it fetches them again before it may lead.
+        // then marked with a LostEnd, which makes it fetch those records again before it may lead.
         if (hosted.LostEnd is null)
-            hosted.DetectLostEnd(hosted.HighWatermark, Offset.Zero);
+            hosted.DetectLostEnd(hosted.HighWatermark, flushedEnd: Offset.Zero);
         if (hosted.HighWatermark > log.LogEndOffset)
             hosted.HighWatermark = log.LogEndOffset;
-    }
-
-    /// <summary>
-    /// Appends the leader's batches unchanged. A partial batch at the end of the response is ignored, and the next
-    /// fetch starts with it.
-    /// </summary>
-    private static ErrorCode AppendAsFollower(PartitionLog log, in FollowerCommand command, PendingBatch[] batchBuffer)
-    {
-        var records = command.Records;
-        while (records.Length > 0)
-        {
-            var (count, bytes) = SplitBatches(records, batchBuffer);
-            if (count == 0)
-            {
-                var hasAppendedAny = records.Length < command.Records.Length;
-                return hasAppendedAny ? ErrorCode.None : ErrorCode.CorruptMessage;
-            }
-
-            var batches = batchBuffer.AsSpan(0, count);
-            try
-            {
-                log.AppendAsFollower(batches, command.Epoch);
-                foreach (ref readonly var batch in batches)
-                {
-                    if (batch.Error != ErrorCode.None)
-                        return batch.Error;
-                }
-            }
-            finally
-            {
-                // The batches would keep the response's buffer alive.
-                batches.Clear();
-            }
-
-            records = records[bytes..];
-        }
-
-        return ErrorCode.None;
-    }
-
-    private static (int Count, int Bytes) SplitBatches(ReadOnlyMemory<byte> records, PendingBatch[] batchBuffer)
-    {
-        var reader = new BatchReader(records.Span);
-        var count = 0;
-        while (count < batchBuffer.Length && reader.Next())
-        {
-            // The cast is safe: the fetcher owns the buffer, and a follower does not modify batches.
-            batchBuffer[count++] = new PendingBatch(
-                MemoryMarshal.AsMemory(records[reader.CurrentPosition..reader.Position]),
-                reader.Header
-            );
-        }
-
-        return (count, reader.Position);
-    }
-
-    /// <summary>
-    /// Raises the high watermark to the leader's, capped at the log end, and the log start offset to the leader's,
-    /// capped at the high watermark.
-    /// </summary>
-    private static void AdoptLeaderOffsets(HostedLog hosted, PartitionLog log, in FollowerCommand command)
-    {
-        var highWatermark = Offset.Max(hosted.HighWatermark, Offset.Min(command.HighWatermark, log.LogEndOffset));
-        hosted.HighWatermark = highWatermark;
-        var start = Offset.Min(command.LogStart, highWatermark);
-        // Startup may have doubted the local log start offset and kept the records below it. The leader's offset
-        // confirms that they were deleted on purpose.
-        LogRetention.ConfirmDeletedBelow(log.State, start.Value);
-        if (start <= log.LogStartOffset)
-            return;
-        log.DeleteRecords(start);
-        hosted.Directory.HasNewLogStarts = true;
     }
 }

@@ -45,11 +45,20 @@ internal sealed class RemovalGuard(Partition partition, BrokerId self)
     /// its metadata is outdated. If it is true, every replica has the records that were below the local high watermark
     /// before the call.
     /// </summary>
-    public bool AreAllReplicasInSync =>
-        partition.Registration is { } registration
-        && registration.Isr.Length == registration.Replicas.Length
-        && registration.PartitionEpoch >= Math.Max(_partitionEpochMin, NoticeForHighWatermark().PartitionEpochMin)
-        && !partition.IsSuperseded;
+    public bool AreAllReplicasInSync
+    {
+        get
+        {
+            if (partition.Registration is not { } registration)
+                return false;
+            if (registration.Isr.Length != registration.Replicas.Length)
+                return false;
+
+            var requiredEpoch = Math.Max(_partitionEpochMin, NoticeForHighWatermark().PartitionEpochMin);
+            var isMetadataOutdated = registration.PartitionEpoch < requiredEpoch || partition.IsSuperseded;
+            return !isMetadataOutdated;
+        }
+    }
 
     /// <summary>
     /// The version of the log's removal history. A leader reads it before the records that it sends, to detect a

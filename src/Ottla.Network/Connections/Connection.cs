@@ -164,17 +164,7 @@ public sealed class Connection : IDisposable
             if (versions is null)
             {
                 connection.Dispose();
-                var cause = platform.Security?.Tls is null
-                    ? "may require TLS"
-                    : "may require a client certificate that it trusts";
-                return new(
-                    error!.IsEndByPeer
-                        ? error with
-                        {
-                            Text = $"{error.Text} before its first response: the listener {cause}",
-                        }
-                        : error
-                );
+                return new(AddTlsHint(error!, usesTls: platform.Security?.Tls is not null));
             }
 
             connection.Versions = versions;
@@ -355,6 +345,16 @@ public sealed class Connection : IDisposable
             $"{Address} does not support {api.Key} in a compatible version ({api.Versions}): "
                 + DescribePeerSupport(api.Key)
         );
+
+    /// <summary>Explains the likely cause if the peer has closed a new connection without any response.</summary>
+    private static LinkError AddTlsHint(LinkError error, bool usesTls)
+    {
+        if (!error.IsEndByPeer)
+            return error;
+
+        var cause = usesTls ? "may require a client certificate that it trusts" : "may require TLS";
+        return error with { Text = $"{error.Text} before its first response: the listener {cause}" };
+    }
 
     private string DescribePeerSupport(ApiKey key)
     {
@@ -605,20 +605,7 @@ public sealed class Connection : IDisposable
     {
         var id = BinaryPrimitives.ReadInt32BigEndian(frame.Memory.Span);
         _options.Traffic?.Received(frame.Memory.Length);
-        PendingRequest? pending = null;
-        lock (_lock)
-        {
-            // Responses almost always arrive in request order, so the search is short.
-            var index = 0;
-            while (index < _inFlight.Count && _inFlight[index].CorrelationId != id)
-                index++;
-            if (index < _inFlight.Count)
-            {
-                pending = _inFlight[index];
-                _inFlight.RemoveAt(index);
-                RestartIdleTimer();
-            }
-        }
+        var pending = RemoveInFlight(id);
 
         if (pending is null)
         {
@@ -639,6 +626,26 @@ public sealed class Connection : IDisposable
             return;
         _hasServedRequest = true;
         _owner?.Answered();
+    }
+
+    private PendingRequest? RemoveInFlight(int correlationId)
+    {
+        lock (_lock)
+        {
+            // Responses almost always arrive in request order, so the search is short.
+            for (var index = 0; index < _inFlight.Count; index++)
+            {
+                var pending = _inFlight[index];
+                if (pending.CorrelationId != correlationId)
+                    continue;
+
+                _inFlight.RemoveAt(index);
+                RestartIdleTimer();
+                return pending;
+            }
+
+            return null;
+        }
     }
 
     /// <summary>

@@ -31,14 +31,22 @@ internal static class AddressRace
                 cancellation.ThrowIfCancellationRequested();
                 if (attempts.Count < addresses)
                     attempts.Add(connect(attempts.Count, race.Token));
-                // A failure of the newest attempt must start the next one without waiting for the delay.
-                var running = attempts.Where(attempt => !attempt.IsFaulted).ToList<Task>();
-                if (attempts.Count < addresses)
-                    running.AddRange([attempts[^1], Task.Delay(Delay, time, race.Token)]);
-                // All addresses have failed, so this await throws the last failure.
-                else if (running.Count == 0)
+                var awaited = attempts.Where(attempt => !attempt.IsFaulted).ToList<Task>();
+                var hasUntriedAddress = attempts.Count < addresses;
+                if (hasUntriedAddress)
+                {
+                    // The newest attempt is awaited even if it has already failed, so that the next attempt then starts
+                    // without the delay.
+                    awaited.Add(attempts[^1]);
+                    awaited.Add(Task.Delay(Delay, time, race.Token));
+                }
+                else if (awaited.Count == 0)
+                {
+                    // All addresses have failed, so this await throws the last failure.
                     return await attempts[^1].ConfigureAwait(false);
-                await Task.WhenAny(running).ConfigureAwait(false);
+                }
+
+                await Task.WhenAny(awaited).ConfigureAwait(false);
                 winner = attempts.Find(attempt => attempt.IsCompletedSuccessfully);
                 if (winner is not null)
                     return winner.Result;
@@ -47,7 +55,8 @@ internal static class AddressRace
         finally
         {
             race.Cancel();
-            attempts.FindAll(attempt => attempt != winner).ForEach(loser => _ = Close(loser));
+            foreach (var loser in attempts.Where(attempt => attempt != winner))
+                _ = Close(loser);
         }
     }
 

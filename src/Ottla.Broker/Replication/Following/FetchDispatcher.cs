@@ -110,24 +110,12 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
         while (OffloadSlowAndTakeNextCommand(run, out var mayWait) is { } command)
         {
-            // A turn means that this is the thread that polls the sockets.
-            if (mayWait && Turn.Current is not null)
+            var isOnNetworkThread = Turn.Current is not null;
+            if (mayWait && isOnNetworkThread)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var flushed = _loop.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
-            lock (_stateMachine)
-            {
-                // The normal case: the command finished before the watchdog fired. Its flush is awaited after the last
-                // command.
-                if (!run.IsReplaced)
-                {
-                    run.Current = null;
-                    // The records are cleared, because they belong to the response, which the pending flush can
-                    // outlive.
-                    if (flushed is not null)
-                        (run.Flushing ??= []).Add(new(command with { Records = default }, flushed));
-                    continue;
-                }
-            }
+            if (TryCompleteCommand(run, command, flushed))
+                continue;
 
             // The append stalled, so the watchdog has suspended this partition and started another run.
             await ResumeAfter(flushed, command).ConfigureAwait(false);
@@ -155,6 +143,29 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         catch (TimeoutException)
         {
             SuspendUnflushed(flushes);
+        }
+    }
+
+    /// <summary>
+    /// Marks the run's current command as applied, and keeps its flush to be awaited after the last command. Returns
+    /// false if the watchdog has replaced the run meanwhile.
+    /// </summary>
+    private bool TryCompleteCommand(FetchRun run, in FollowerCommand command, Task? flushed)
+    {
+        lock (_stateMachine)
+        {
+            if (run.IsReplaced)
+                return false;
+
+            run.Current = null;
+            if (flushed is not null)
+            {
+                // The records are cleared, because they belong to the response, which the pending flush can outlive.
+                run.Flushing ??= [];
+                run.Flushing.Add(new PendingFlush(command with { Records = default }, flushed));
+            }
+
+            return true;
         }
     }
 
@@ -189,8 +200,9 @@ internal sealed class FetchDispatcher : IAsyncDisposable
             while (run.Commands.TryDequeue(out var command))
             {
                 var partition = _loop.Find(command.Key);
-                var mayBlock = command.Action == FollowerAction.StartAfterRemote || partition?.Stalls.IsSlow == true;
-                if (!mayBlock)
+                var isKnownToBeSlow =
+                    command.Action == FollowerAction.StartAfterRemote || partition?.Stalls.IsSlow == true;
+                if (!isKnownToBeSlow)
                 {
                     mayWait = partition?.Follower.MayWait(command) == true;
                     run.Current = command;
@@ -260,10 +272,8 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     {
         // Leaves the caller's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        if (
-            await partition.Remote!.LoadPrefix(new(_leader), command.Epoch, _stopping).ConfigureAwait(false) is
-            { } prefix
-        )
+        var prefix = await partition.Remote!.LoadPrefix(new(_leader), command.Epoch, _stopping).ConfigureAwait(false);
+        if (prefix is not null)
         {
             await ApplyOnDiskThread(partition, command with { Prefix = prefix }).ConfigureAwait(false);
             return;

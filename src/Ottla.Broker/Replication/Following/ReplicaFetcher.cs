@@ -151,7 +151,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             {
                 if (await PrepareFetch(run).ConfigureAwait(false) is not { } request)
                     continue;
-                // This is the only wait of a steady round. In a method of its own, it would allocate each time.
+                // This is the only wait of a steady round. In a separate method, it would allocate each time.
                 using var response = await _link.SendFetch(request).ConfigureAwait(false);
                 await HandleResponse(response, run).ConfigureAwait(false);
             }

@@ -1,0 +1,167 @@
+using System.Runtime.InteropServices;
+using Ottla.Broker.Replication.Following;
+using Ottla.Log;
+using Ottla.Log.Appending;
+using Ottla.Log.Directories;
+using Ottla.Log.Importing;
+using Ottla.Log.Retention;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>
+/// Appends the records of one fetch response to a follower's log, and adopts the leader's high watermark and log start
+/// offset. The caller must hold the log's writer lock.
+/// </summary>
+/// <remarks>
+/// Unlike in Kafka, a follower does not copy a gap in the offsets of an uncompacted log. If its log ends at offset 100
+/// and the leader's next batch begins at 150, the leader has probably lost a segment. The follower then appends
+/// nothing, and requests a repair, which looks for the missing records on the other replicas.
+/// </remarks>
+internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, PartitionLog log, ReplicaContext context)
+{
+    public ErrorCode Apply(in FollowerCommand command, PendingBatch[] batchBuffer)
+    {
+        var records = SelectRecordsToAppend(command);
+        var refusesAllRecords = records.IsEmpty && !command.Records.IsEmpty;
+        if (refusesAllRecords)
+            return ErrorCode.CorruptMessage;
+
+        var error = AppendBatches(command with { Records = records }, batchBuffer);
+        AdoptLeaderOffsets(command);
+        ClearLostEndIfCaughtUp(command);
+        return error;
+    }
+
+    /// <summary>Returns the fetched records up to the first offset gap that compaction does not explain.</summary>
+    private ReadOnlyMemory<byte> SelectRecordsToAppend(in FollowerCommand command)
+    {
+        var records = command.Records;
+        var hasBatch = BatchHeader.TryRead(records.Span, out var firstBatch);
+        if (hasBatch && RestOfGapBatch(firstBatch) is { } rest)
+            return rest;
+
+        var leaderMayHaveGaps = command.Removals.HasGaps || log.Integrity.MayHaveOffsetGaps;
+        var bytesBeforeGap = OffsetGaps.TrustedBytes(records.Span, log.LogEndOffset, leaderMayHaveGaps);
+
+        // A gap later in the response needs no repair yet, because the next response will begin with it.
+        var beginsWithGap = hasBatch && bytesBeforeGap == 0;
+        if (beginsWithGap && !log.Integrity.MayHaveOffsetGaps)
+            RequestRepairOncePerEpoch(gapEnd: firstBatch.BaseOffset, command.Epoch);
+        else
+            partition.RefusedGap = null;
+
+        return records[..bytesBeforeGap];
+    }
+
+    /// <summary>
+    /// If a repair finds the missing records nowhere, it fills their offsets with a gap batch, which has no records.
+    /// This replica may have been offline at that time, and its log may end inside those offsets. In that case, this
+    /// method returns a gap batch for the remaining offsets. Otherwise it returns null.
+    /// </summary>
+    private byte[]? RestOfGapBatch(in BatchHeader header) =>
+        GapBatch.Clip(header, from: log.LogEndOffset.Value, to: long.MaxValue);
+
+    private void RequestRepairOncePerEpoch(Offset gapEnd, LeaderEpoch epoch)
+    {
+        if (partition.RefusedGap?.Epoch == epoch)
+            return;
+
+        partition.RefusedGap = new RefusedGap(log.LogEndOffset, gapEnd, epoch, context.NowMs);
+        log.State.Context.DamageMonitor?.RequestRepair();
+    }
+
+    /// <summary>
+    /// Appends the leader's batches unchanged. A partial batch at the end of the response is ignored, and the next
+    /// fetch starts with it.
+    /// </summary>
+    private ErrorCode AppendBatches(in FollowerCommand command, PendingBatch[] batchBuffer)
+    {
+        var records = command.Records;
+        while (records.Length > 0)
+        {
+            var (count, bytes) = SplitBatches(records, batchBuffer);
+            if (count == 0)
+            {
+                var hasAppendedAny = records.Length < command.Records.Length;
+                return hasAppendedAny ? ErrorCode.None : ErrorCode.CorruptMessage;
+            }
+
+            var batches = batchBuffer.AsSpan(0, count);
+            try
+            {
+                log.AppendAsFollower(batches, command.Epoch);
+                foreach (ref readonly var batch in batches)
+                {
+                    if (batch.Error != ErrorCode.None)
+                        return batch.Error;
+                }
+            }
+            finally
+            {
+                // The batches would keep the response's buffer alive.
+                batches.Clear();
+            }
+
+            records = records[bytes..];
+        }
+
+        return ErrorCode.None;
+    }
+
+    private static (int Count, int Bytes) SplitBatches(ReadOnlyMemory<byte> records, PendingBatch[] batchBuffer)
+    {
+        var reader = new BatchReader(records.Span);
+        var count = 0;
+        while (count < batchBuffer.Length && reader.Next())
+        {
+            // The cast is safe: the fetcher owns the buffer, and a follower does not modify batches.
+            batchBuffer[count++] = new PendingBatch(
+                MemoryMarshal.AsMemory(records[reader.CurrentPosition..reader.Position]),
+                reader.Header
+            );
+        }
+
+        return (count, reader.Position);
+    }
+
+    /// <summary>
+    /// Raises the high watermark to the leader's, capped at the log end, and the log start offset to the leader's,
+    /// capped at the high watermark.
+    /// </summary>
+    private void AdoptLeaderOffsets(in FollowerCommand command)
+    {
+        var highWatermark = Offset.Max(hosted.HighWatermark, Offset.Min(command.HighWatermark, log.LogEndOffset));
+        hosted.HighWatermark = highWatermark;
+        var start = Offset.Min(command.LogStart, highWatermark);
+        // If startup could not verify the local log start offset, it has kept the records below that offset on disk.
+        // The leader's log start offset confirms that they were deleted on purpose.
+        LogRetention.ConfirmDeletedBelow(log.State, start.Value);
+        if (start <= log.LogStartOffset)
+            return;
+        log.DeleteRecords(start);
+        hosted.Directory.HasNewLogStarts = true;
+    }
+
+    /// <summary>
+    /// A log that has lost its last records, for example in a power failure, is marked with a <see cref="LostEnd"/>,
+    /// and cannot lead while it has that mark. This method clears the mark once the replica has fetched the records
+    /// again.
+    /// </summary>
+    private void ClearLostEndIfCaughtUp(in FollowerCommand command)
+    {
+        // If this replica has been elected meanwhile, the repair that prepares its leadership clears the mark.
+        if (hosted.LostEnd is not { } lost || partition.AwaitsLogEndRepair)
+            return;
+
+        var logEnd = hosted.Log.LogEndOffset;
+        var hasReachedFormerEnd = logEnd >= lost.To;
+
+        // The leader's log can end before the former end of this log, so catching up with the leader is enough too.
+        var isInIsr = partition.Registration?.Isr.Contains(context.Self.Value) == true;
+        var isCaughtUp = (command.Records.IsEmpty || isInIsr) && logEnd >= command.HighWatermark;
+        if (hasReachedFormerEnd || isCaughtUp)
+            hosted.ResolveLostEnd(loss: null);
+    }
+}
