@@ -19,7 +19,8 @@ public sealed partial class GroupCoordinator
         if (!settings.IsConsumerProtocolEnabled)
             return Task.FromResult(ProtocolDisabled());
 
-        // A join (epoch 0) or leave (negative epoch) affects the whole group: it may replace another member or end the
+        // Naming the member lets the request run while records of the group's other members are still being appended. A
+        // join (epoch 0) or leave (negative epoch) names no member, because it may replace another member or end the
         // group.
         var isJoinOrLeave = request.MemberEpoch <= ConsumerMember.JoinEpoch;
         return RunOnGroupShard<ConsumerGroupHeartbeatResponse>(

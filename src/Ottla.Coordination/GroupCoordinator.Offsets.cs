@@ -6,7 +6,8 @@ namespace Ottla.Broker.Coordination;
 
 // The requests for committed offsets. Each runs on the event loop of the group's shard, which holds the groups of one
 // partition of __consumer_offsets. If that loop is idle and `canRunInline` returns true, the request runs on its
-// connection's thread instead.
+// connection's thread instead. That is allowed for a small, lone request: it names few partitions, and the caller has
+// no further requests to handle right away (`IsOneOfMany` is false).
 public sealed partial class GroupCoordinator
 {
     /// <summary>
@@ -76,6 +77,8 @@ public sealed partial class GroupCoordinator
             error == ErrorCode.None
                 ? await FetchFromShard(group, requireStable: true, context).ConfigureAwait(false)
                 : new() { GroupId = group.GroupId, ErrorCode = ErrorCode.NotCoordinator };
+        // With a coordinator error, also list every partition with UNSTABLE_OFFSET_COMMIT. librdkafka retries only the
+        // partitions that have this error, and would never consume the others.
         var isCoordinatorError =
             response.ErrorCode
             is ErrorCode.NotCoordinator

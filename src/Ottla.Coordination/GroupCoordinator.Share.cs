@@ -39,24 +39,22 @@ public sealed partial class GroupCoordinator
         List<SharePartitionKey> keys = [];
         foreach (var host in Shards)
         {
-            await host.Inspect(shard =>
-                    keys.AddRange(
-                        shard
-                            .Groups.Values.OfType<ShareGroup>()
-                            .SelectMany(
-                                group => shard.SharePartitions.PartitionsWithState(group.Id, withInitializing: true),
-                                static (group, at) => new SharePartitionKey(group.Id, at.Topic, at.Partition)
-                            )
-                            .Take(max - keys.Count)
-                    )
-                )
+            await host.Inspect(shard => keys.AddRange(SharePartitionsOf(shard).Take(max - keys.Count)))
                 .ConfigureAwait(false);
         }
 
         return keys;
     }
 
-    /// <summary>Deletes a share group that still has state: first the state, then the group.</summary>
+    private static IEnumerable<SharePartitionKey> SharePartitionsOf(GroupShard shard) =>
+        from shareGroup in shard.Groups.Values.OfType<ShareGroup>()
+        from partition in shard.SharePartitions.PartitionsWithState(shareGroup.Id, withInitializing: true)
+        select new SharePartitionKey(shareGroup.Id, partition.Topic, partition.Partition);
+
+    /// <summary>
+    /// Deletes a share group whose partitions still have delivery state in the share coordinator: first that state,
+    /// then the group.
+    /// </summary>
     private async Task<ErrorCode> DeleteShareGroup(string groupId, Caller caller)
     {
         // Null selects all of the group's topics.
@@ -65,7 +63,8 @@ public sealed partial class GroupCoordinator
             return deleted.Error.Code;
         var result = await DeleteStateless(groupId, caller).ConfigureAwait(false);
 
-        // If the group still has state, return a retriable error.
+        // HasState is an internal result that means that the share coordinator still holds state of the group. The
+        // client gets a retriable error instead.
         return result.ErrorCode == ShareGroup.HasState ? ErrorCode.CoordinatorNotAvailable : result.ErrorCode;
     }
 }

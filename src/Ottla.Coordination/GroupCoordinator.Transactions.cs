@@ -5,6 +5,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination;
 
+// Transactional offset commits. Each request runs on the event loop of a shard, which holds the groups of one partition
+// of __consumer_offsets. The request fills a Decision with the records to append and the response to send afterwards.
 public sealed partial class GroupCoordinator
 {
     /// <summary>TxnOffsetCommit, versions 0 to 6. The offsets become visible when the transaction commits.</summary>
@@ -59,6 +61,7 @@ public sealed partial class GroupCoordinator
     {
         if (!_shards.TryGetValue(partition, out var host))
             return ErrorCode.NotLeaderOrFollower;
+        // A transaction can have offsets of several groups, so the operation is for the whole shard (OperationKey.All).
         var result = await host.Submit<MarkerResult>(
                 OperationKey.All,
                 caller: default,
@@ -70,15 +73,16 @@ public sealed partial class GroupCoordinator
                 }
             )
             .ConfigureAwait(false);
-        return
+        // The sender of WriteTxnMarkers addresses a partition leader, and does not expect coordinator errors.
+        var isCoordinatorError =
             result.Error
-                is ErrorCode.NotCoordinator
-                    or ErrorCode.CoordinatorLoadInProgress
-                    or ErrorCode.CoordinatorNotAvailable
-            ? ErrorCode.NotLeaderOrFollower
-            : result.Error;
+            is ErrorCode.NotCoordinator
+                or ErrorCode.CoordinatorLoadInProgress
+                or ErrorCode.CoordinatorNotAvailable;
+        return isCoordinatorError ? ErrorCode.NotLeaderOrFollower : result.Error;
     }
 
+    /// <summary>Wraps the error code, because the response of a shard's operation must be a reference type.</summary>
     private sealed record MarkerResult(ErrorCode Error)
     {
         public static readonly MarkerResult Success = new(ErrorCode.None);

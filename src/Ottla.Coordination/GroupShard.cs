@@ -33,6 +33,8 @@ internal sealed class GroupShard : IShard
     private readonly StreamsReplay _streamsReplay;
     private readonly ShardUsage _usage;
     private readonly JoinAdmission _joinAdmission;
+
+    /// <summary>The size of the committed offsets when it was last added to the memory accounting.</summary>
     private long _reportedOffsetBytes;
 
     public GroupShard(
@@ -213,7 +215,8 @@ internal sealed class GroupShard : IShard
         Deadlines.Set(new(kind, "", ""), decision.ClockMs + _table.Settings.OffsetsRetentionCheckIntervalMs);
 
     /// <summary>
-    /// Replaces the memory that a decision reserved with the actual usage of the offsets and of its group.
+    /// Updates the shard's part of the node's memory accounting after an operation. An operation that adds state
+    /// reserves an estimate first, and this method replaces the reservation with the actual sizes.
     /// </summary>
     public void UpdateUsage(string? key, Decision decision)
     {
@@ -222,7 +225,7 @@ internal sealed class GroupShard : IShard
         _usage.Release(decision);
         _usage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
         _reportedOffsetBytes = Offsets.Store.Bytes;
-        var writesGroup = decision.Records is [var first, ..] && first.Record.Key is not OffsetCommitKey;
+        var writesGroup = decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;
         // The key is the ID of the group that the operation was for. An offset commit alone does not change a group's
         // size.
         if (key is not null)
@@ -276,8 +279,15 @@ internal sealed class GroupShard : IShard
                 break;
         }
 
-        // An expired member stays in the group and keeps its partitions until its removal is written, so retry if the
-        // write fails. A classic group needs no retry, because it removes members in memory at once.
+        RetryExpiryIfAppendFails(deadline, decision);
+    }
+
+    /// <summary>
+    /// An expired member stays in the group and keeps its partitions until its removal is written, so its deadline is
+    /// set again if the write fails. A classic group needs no retry, because it removes members in memory at once.
+    /// </summary>
+    private void RetryExpiryIfAppendFails(DeadlineKey deadline, Decision decision)
+    {
         var isClassicGroupDeadline =
             deadline.Kind is DeadlineKind.ClassicSession or DeadlineKind.ClassicJoin or DeadlineKind.ClassicSync;
         if (decision.HasWrites && !isClassicGroupDeadline)

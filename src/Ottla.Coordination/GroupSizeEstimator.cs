@@ -19,8 +19,9 @@ namespace Ottla.Broker.Coordination;
 internal static class GroupSizeEstimator
 {
     /// <summary>
-    /// A group of N members is measured only once per N / 32 changes, so that on average one change costs the measuring
-    /// of 32 members. In between, its size is extrapolated.
+    /// Measuring visits every member, so a large group is not measured after every change. A group of N members is
+    /// extrapolated from its member count N / 32 times between two measurements: 10 times with 320 members, and never
+    /// with 31.
     /// </summary>
     private const int MembersPerChange = 32;
 
@@ -31,6 +32,12 @@ internal static class GroupSizeEstimator
     /// An assigned partition or task, with its entries in the target assignment and the table of owners.
     /// </summary>
     private const int AssignedBytes = 128;
+
+    /// <summary>The fixed overhead of a streams subtopology, and of each of its copartition groups.</summary>
+    private const long SubtopologyBytes = 32L * EntryBytes;
+
+    /// <summary>The fixed overhead of a changelog or repartition topic in a streams topology.</summary>
+    private const int InternalTopicBytes = 12 * EntryBytes;
 
     /// <summary>
     /// Records the size of a group after an operation on it. Routine heartbeats and commits measure nothing.
@@ -53,27 +60,31 @@ internal static class GroupSizeEstimator
         if (memberCount == 0)
             group.TrimExcess();
 
+        table.Usage.Record(group.Id, MeasureOrExtrapolate(group, memberCount, previousSize));
+    }
+
+    private static GroupSize MeasureOrExtrapolate(Group group, int memberCount, GroupSize previousSize)
+    {
         var sharePartitionCount = group is ShareGroup share
             ? share.Partitions.Initialized.Count + share.Partitions.Initializing.Count
             : 0;
         // Estimates counts the extrapolations since the last measurement. For fewer than 32 members, the maximum is 0.
         var extrapolationsMax = Math.Min(memberCount, previousSize.Members) / MembersPerChange;
         var canExtrapolate = !previousSize.IsStale && previousSize.Estimates < extrapolationsMax;
-        var size = canExtrapolate
-            ? new GroupSize(
+        if (canExtrapolate)
+        {
+            var bytesPerMember = previousSize.MemberBytes / previousSize.Members;
+            return new GroupSize(
                 previousSize.GroupBytes,
-                previousSize.MemberBytes / previousSize.Members * memberCount,
+                bytesPerMember * memberCount,
                 memberCount,
                 sharePartitionCount,
                 previousSize.Estimates + 1
-            )
-            : new GroupSize(
-                GroupSize.OfGroup(groupId, BytesWithoutMembers(group)),
-                MemberBytes(group),
-                memberCount,
-                sharePartitionCount
             );
-        table.Usage.Record(group.Id, size);
+        }
+
+        var groupBytes = GroupSize.OfGroup(group.Id, BytesWithoutMembers(group));
+        return new GroupSize(groupBytes, MemberBytes(group), memberCount, sharePartitionCount);
     }
 
     public static int CountMembers(Group group) =>
@@ -106,6 +117,8 @@ internal static class GroupSizeEstimator
             ShareGroup share => share.Members.Values.Select(BytesOf),
             _ => ((StreamsGroup)group).Members.Values.Select(BytesOf),
         };
+
+        // SizeOf adds the fixed overhead of a member to the bytes of its contents.
         return sizes.Sum(StateKind.Members.SizeOf);
     }
 
@@ -137,7 +150,7 @@ internal static class GroupSizeEstimator
         + 2L * AssignedBytes * (member.Assigned.All.Count + member.PendingRevocation.All.Count);
 
     private static long BytesOf(StreamsGroupTopologyValue.Subtopology subtopology) =>
-        32L * EntryBytes * (1 + subtopology.CopartitionGroups.Count)
+        SubtopologyBytes * (1 + subtopology.CopartitionGroups.Count)
         + NameListBytes([
             subtopology.SubtopologyId,
             .. subtopology.SourceTopics,
@@ -147,7 +160,7 @@ internal static class GroupSizeEstimator
         + subtopology.StateChangelogTopics.Concat(subtopology.RepartitionSourceTopics).Sum(BytesOf);
 
     private static long BytesOf(StreamsGroupTopologyValue.TopicInfo topic) =>
-        12 * EntryBytes
+        InternalTopicBytes
         + TextBytes(topic.Name)
         + topic.TopicConfigs.Sum(config => NameListBytes([config.Key, config.Value]));
 

@@ -4,7 +4,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination;
 
 /// <summary>
-/// A coordinator's access to the partitions of its internal topic. It is called from the shards' loops.
+/// A coordinator's access to the partitions of its internal topic, such as `__consumer_offsets`. The coordinator has
+/// one event loop for each partition that it leads, and appends and reads from that loop.
 /// </summary>
 public interface ICoordinatorLog
 {
@@ -35,9 +36,13 @@ public interface ICoordinatorLog
     Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch);
 
     /// <summary>
-    /// Starts verifying that a producer's transaction is open. Returns no verification if it is already open in this
-    /// partition.
+    /// Starts verifying that a producer's transaction is open (KIP-890). The caller checks with the transaction
+    /// coordinator, and passes the returned verification to the append, like Kafka's verification guard. The
+    /// verification is null if the transaction is already open in this partition.
     /// </summary>
+    /// <param name="raisesEpochs">
+    /// Whether the producer uses transaction version 2, in which every transaction bumps the producer epoch.
+    /// </param>
     (ErrorCode Error, TransactionVerification? Verification) BeginVerification(
         int partition,
         ProducerId producer,
@@ -80,7 +85,8 @@ public sealed record TransactionalWrite(
 /// The transaction coordinator's epoch. A stale one is rejected with TRANSACTION_COORDINATOR_FENCED.
 /// </param>
 /// <param name="TransactionVersion">
-/// From 2 on the marker's epoch is above that of the records (KIP-890, KIP-1228).
+/// The transaction protocol version. From version 2, the marker has a higher producer epoch than the transaction's
+/// records (KIP-890, KIP-1228).
 /// </param>
 public readonly record struct TransactionEnd(bool Commits, int CoordinatorEpoch, sbyte TransactionVersion);
 

@@ -8,9 +8,9 @@ namespace Ottla.Broker.Coordination.Classic;
 
 /// <summary>The state of one classic group: its members, generation and rebalance phase.</summary>
 /// <remarks>
-/// Owned by its shard's loop. As in Kafka, members and phases are soft state: only the last generation whose record was
-/// written survives a failover (<see cref="ToRecord"/>, <see cref="FromRecord"/>). <see cref="ClassicGroups"/> drives
-/// the state transitions.
+/// Only the event loop of the group's `__consumer_offsets` partition uses it. As in Kafka, members and phases are soft
+/// state: only the last generation whose record was written survives a failover (<see cref="ToRecord"/>,
+/// <see cref="FromRecord"/>). <see cref="ClassicGroups"/> drives the state transitions.
 /// </remarks>
 internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
 {
@@ -418,16 +418,17 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
                 null
             );
         }
-        group.LeaderId =
-            value.Leader is { } leader && group._membership.Members.ContainsKey(leader)
-                ? leader
-                : group._membership.Members.Keys.FirstOrDefault();
+        var hasValidLeader = value.Leader is not null && group.Members.ContainsKey(value.Leader);
+        group.LeaderId = hasValidLeader ? value.Leader : group.Members.Keys.FirstOrDefault();
         group.State = group._membership.Members.Count == 0 ? ClassicState.Empty : ClassicState.Stable;
         group.PreviousState = group.State;
         group._subscribedTopics = Subscriptions.Of(group);
         return group;
     }
 
+    /// <summary>
+    /// Returns an empty copy of a group. The copy keeps the generation, so that earlier members stay fenced.
+    /// </summary>
     public static ClassicGroup WithoutMembers(ClassicGroup previous) =>
         new(previous.Id, nowMs: 0)
         {

@@ -10,6 +10,11 @@ namespace Ottla.Broker.Coordination.Classic;
 /// Handles JoinGroup for classic groups: creates the group, and adds, updates or replaces the member. It runs on the
 /// loop that owns one partition of __consumer_offsets, and does no I/O: it adds records and responses to a Decision.
 /// </summary>
+/// <remarks>
+/// A <see cref="Decision"/> is the output of one operation. The loop appends its records to the log, and normally
+/// replays them, which applies them to the groups in memory. Classic groups are changed directly instead, so their
+/// records are appended without replay, and a WhenAppended callback undoes the change if the write fails.
+/// </remarks>
 internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, ClassicRebalances rebalances)
 {
     public void JoinGroup(JoinAttempt join, Decision decision)
@@ -159,25 +164,37 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
             return;
         }
         var member = group.Members[memberId];
-        var hasSameProtocols = member.Matches(join.Protocols);
-        switch (group.State)
+        if (RejoinNeedsRebalance(group, member, join))
         {
-            case ClassicState.PreparingRebalance:
-            case ClassicState.CompletingRebalance when !hasSameProtocols:
-            case ClassicState.Stable when !hasSameProtocols || group.LeaderId == memberId:
-                UpdateAndRebalance(group, member, join, decision);
-                break;
-            case ClassicState.CompletingRebalance:
-            case ClassicState.Stable:
-                // Nothing has changed, so return the current generation without a rebalance. The member has missed its
-                // last JoinGroup response, or is a follower in a stable group.
-                var withMembers = group.State == ClassicState.CompletingRebalance && group.LeaderId == memberId;
-                decision.Respond(join.Reply, ClassicResponses.JoinResponse(group, memberId, withMembers));
-                break;
-            default:
-                decision.Respond(join.Reply, ClassicResponses.JoinError(ErrorCode.UnknownMemberId, memberId));
-                break;
+            UpdateAndRebalance(group, member, join, decision);
         }
+        else if (group.State is ClassicState.CompletingRebalance or ClassicState.Stable)
+        {
+            // Nothing has changed, so return the current generation without a rebalance. The member has missed its last
+            // JoinGroup response, or is a follower in a stable group.
+            var withMembers = group.State == ClassicState.CompletingRebalance && group.LeaderId == memberId;
+            decision.Respond(join.Reply, ClassicResponses.JoinResponse(group, memberId, withMembers));
+        }
+        else
+        {
+            decision.Respond(join.Reply, ClassicResponses.JoinError(ErrorCode.UnknownMemberId, memberId));
+        }
+    }
+
+    /// <summary>
+    /// Whether a known member's JoinGroup starts a rebalance, or takes part in the one that is running.
+    /// </summary>
+    private static bool RejoinNeedsRebalance(ClassicGroup group, ClassicMember member, JoinAttempt join)
+    {
+        var protocolsChanged = !member.Matches(join.Protocols);
+        return group.State switch
+        {
+            ClassicState.PreparingRebalance => true,
+            ClassicState.CompletingRebalance => protocolsChanged,
+            // The leader also rejoins to have the partitions assigned again, for example after a topic has grown.
+            ClassicState.Stable => protocolsChanged || group.LeaderId == member.Id,
+            _ => false,
+        };
     }
 
     private void AddAndRebalance(ClassicGroup group, string memberId, JoinAttempt join, Decision decision)
@@ -209,6 +226,7 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
     {
         if (group.State == ClassicState.Stable)
             table.History?.Record(group.Id, MembershipChange.Rejoined, member.Name, join.Request.Reason);
+        // A member has at most one waiting JoinGroup request, so a retry replaces the earlier request.
         if (member.PendingJoin is { } earlier && !ReferenceEquals(earlier, join.Reply))
             decision.Respond(earlier, ClassicResponses.JoinError(ErrorCode.RebalanceInProgress, member.Id));
         group.Update(member, join.Protocols, join.RebalanceTimeoutMs, join.Request.SessionTimeoutMs, join.Reply);
@@ -223,13 +241,7 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
     {
         var instanceId = join.Request.GroupInstanceId!;
         var formerLeader = group.LeaderId;
-        var old = group.Members[oldId];
-        if (old.PendingJoin is { } joining)
-            decision.Respond(joining, ClassicResponses.JoinError(ErrorCode.FencedInstanceId, oldId));
-        if (old.PendingSync is { } syncing)
-            decision.Respond(syncing, ClassicResponses.SyncError(ErrorCode.FencedInstanceId));
-        timers.CancelSessionTimer(group, oldId);
-        table.History?.Record(group.Id, MembershipChange.Replaced, group.Members[oldId].Name);
+        FenceReplacedMember(group, oldId, decision);
         table.History?.Record(
             group.Id,
             MembershipChange.Joined,
@@ -264,17 +276,7 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
                 return;
             if (error == ErrorCode.None)
             {
-                var isLeader = group.LeaderId == newId;
-                var joined = ClassicResponses.JoinResponse(
-                    group,
-                    newId,
-                    withMembers: join.SupportsSkipAssignment && isLeader
-                );
-                joined.SkipAssignment = join.SupportsSkipAssignment && isLeader;
-                // An older client would compute a new assignment if it were named as leader. So return the previous
-                // leader ID, which is not its own.
-                if (!join.SupportsSkipAssignment)
-                    joined.Leader = formerLeader ?? "";
+                var joined = StaticRejoinResponse(group, newId, formerLeader, join);
                 ClassicRebalances.CompletePendingJoin(group, member, joined, nextDecision);
                 return;
             }
@@ -285,5 +287,40 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
             var restored = group.ReplaceStaticMember(instanceId, oldId: newId, newId: oldId);
             timers.RenewSession(group, restored, nextDecision);
         }
+    }
+
+    /// <summary>Fails the waiting requests of a static member's old ID, and stops its session timer.</summary>
+    private void FenceReplacedMember(ClassicGroup group, string oldId, Decision decision)
+    {
+        var old = group.Members[oldId];
+        if (old.PendingJoin is { } joining)
+            decision.Respond(joining, ClassicResponses.JoinError(ErrorCode.FencedInstanceId, oldId));
+        if (old.PendingSync is { } syncing)
+            decision.Respond(syncing, ClassicResponses.SyncError(ErrorCode.FencedInstanceId));
+
+        timers.CancelSessionTimer(group, oldId);
+        table.History?.Record(group.Id, MembershipChange.Replaced, old.Name);
+    }
+
+    /// <summary>
+    /// Builds the response for a static member that rejoins without a rebalance. If the member is the leader, it must
+    /// not compute a new assignment (KIP-814).
+    /// </summary>
+    private static JoinGroupResponse StaticRejoinResponse(
+        ClassicGroup group,
+        string newId,
+        string? formerLeader,
+        JoinAttempt join
+    )
+    {
+        var skipsAssignment = join.SupportsSkipAssignment && group.LeaderId == newId;
+        var response = ClassicResponses.JoinResponse(group, newId, withMembers: skipsAssignment);
+        response.SkipAssignment = skipsAssignment;
+
+        // An older client would compute a new assignment if it were named as leader. So return the previous leader ID,
+        // which differs from the client's new member ID.
+        if (!join.SupportsSkipAssignment)
+            response.Leader = formerLeader ?? "";
+        return response;
     }
 }

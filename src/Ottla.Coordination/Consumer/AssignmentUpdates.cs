@@ -51,20 +51,14 @@ internal sealed class AssignmentUpdates(GroupTable table)
             ReplaceStaticMember(group, replacedId, memberBefore, decision);
         if (group.Member(member.Id) is null)
             table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Name);
+        // A new member always needs a metadata record, unless ReplaceStaticMember has just added that record.
         var hasMemberRecord = replacedId is not null || group.Member(memberBefore.Id) is not null;
         var isUnchanged = member.HasSameMetadata(memberBefore) && hasMemberRecord;
         if (!isUnchanged)
             decision.Append(ConsumerRecords.Member(group.Id, member));
         // The fast path of nearly every heartbeat: nothing changed, so the other members need not be examined.
         var isSteadyState = isUnchanged && replacedId is null && IsUpToDate(group, decision.NowMs);
-        var goal = isSteadyState
-            ? new ReconciliationTarget(
-                HasSubscriptionChanged: false,
-                group.ResolvedRegexes,
-                group.AssignmentEpoch,
-                group.TargetOf(member.Id)
-            )
-            : UpdateGroupTarget(sender, member, decision);
+        var goal = isSteadyState ? ExistingTarget(group, member) : UpdateGroupTarget(sender, member, decision);
 
         var reconciled = member;
         if (goal.HasSubscriptionChanged || !member.IsReconciledTo(goal.Epoch))
@@ -84,6 +78,13 @@ internal sealed class AssignmentUpdates(GroupTable table)
         return reconciled;
     }
 
+    private static ReconciliationTarget ExistingTarget(ConsumerGroup group, ConsumerMember member) =>
+        new(HasSubscriptionChanged: false, group.ResolvedRegexes, group.AssignmentEpoch, group.TargetOf(member.Id));
+
+    /// <summary>
+    /// Returns the member's state after one step toward its target: it revokes partitions first, and then takes those
+    /// that other members have released.
+    /// </summary>
     private ConsumerMember Reconcile(
         RequestSender sender,
         ConsumerMember member,
@@ -122,7 +123,8 @@ internal sealed class AssignmentUpdates(GroupTable table)
     /// </summary>
     public bool IsUpToDate(ConsumerGroup group, long nowMs)
     {
-        // The topics have changed since the hash of the subscribed ones was last checked.
+        // The group stores a hash of its subscribed topics' metadata, and the version of the cluster metadata against
+        // which that hash was last checked. With another version, a subscribed topic may have changed.
         if (group.HashCheckedImageVersion != table.Topics.Version)
             return false;
 
@@ -151,8 +153,7 @@ internal sealed class AssignmentUpdates(GroupTable table)
             decision,
             out var regexChanged
         );
-        var mustBumpEpoch =
-            subscriptionChanged || regexChanged || SelectAssignor(members) != SelectAssignor(group.Members.Values);
+        var mustBumpEpoch = subscriptionChanged || regexChanged || ChangesAssignor(group, members);
         var epoch = UpdateGroupEpoch(group, members, regexes, mustBumpEpoch, decision);
         var (targetEpoch, target) = UpdateTargetAssignment(
             group,
@@ -163,8 +164,11 @@ internal sealed class AssignmentUpdates(GroupTable table)
             epoch,
             decision
         );
-        return new(subscriptionChanged || regexChanged, regexes, targetEpoch, target);
+        return new(HasSubscriptionChanged: subscriptionChanged || regexChanged, regexes, targetEpoch, target);
     }
+
+    private bool ChangesAssignor(ConsumerGroup group, List<ConsumerMember> updatedMembers) =>
+        SelectAssignor(updatedMembers) != SelectAssignor(group.Members.Values);
 
     /// <summary>
     /// Moves a static member's metadata, current assignment and target assignment to its new member ID.
@@ -234,7 +238,7 @@ internal sealed class AssignmentUpdates(GroupTable table)
     /// Returns the member's latest target assignment and its epoch. Computes a new one if it is stale and the
     /// assignment interval allows.
     /// </summary>
-    private (int Epoch, PartitionSet OfMember) UpdateTargetAssignment(
+    private (int Epoch, PartitionSet MemberTarget) UpdateTargetAssignment(
         ConsumerGroup group,
         ConsumerMember member,
         string? replacedId,

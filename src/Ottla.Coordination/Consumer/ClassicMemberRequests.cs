@@ -57,6 +57,7 @@ internal sealed class ClassicMemberRequests(
             owned,
             decision
         );
+        // The member has joined in time, and must now send SyncGroup within its rebalance timeout.
         table.Deadlines.Cancel(MemberTimers.JoinTimerKey(group.Id, member.Id));
         table.Deadlines.Set(
             MemberTimers.SyncTimerKey(group.Id, member.Id),
@@ -165,37 +166,46 @@ internal sealed class ClassicMemberRequests(
         subscription = Subscriptions.Parse(join.Protocols[0].Metadata);
         if (subscription is null)
             return ErrorCode.InconsistentGroupProtocol;
-        if (instanceId is null)
-        {
-            // IDs returned with MEMBER_ID_REQUIRED are not stored, so any ID is accepted.
-            sender = new(
-                group,
-                group.Member(memberId) ?? new ConsumerMember(lookup.GetOrGenerateMemberId(memberId)),
-                ReplacedMemberId: null
-            );
-            return ErrorCode.None;
-        }
+        if (instanceId is not null)
+            return ResolveStaticSender(group, memberId, instanceId, out sender);
+
+        // IDs returned with MEMBER_ID_REQUIRED are not stored, so any ID is accepted.
+        var member = group.Member(memberId) ?? new ConsumerMember(lookup.GetOrGenerateMemberId(memberId));
+        sender = new(group, member, ReplacedMemberId: null);
+        return ErrorCode.None;
+    }
+
+    /// <summary>
+    /// Finds or creates the state of the static member that sent a JoinGroup request. An empty member ID means that the
+    /// client has just started.
+    /// </summary>
+    private ErrorCode ResolveStaticSender(
+        ConsumerGroup group,
+        string memberId,
+        string instanceId,
+        out RequestSender sender
+    )
+    {
+        sender = default;
         var existing = group.StaticMember(instanceId);
-        if (!isNew)
+        if (memberId.Length > 0)
         {
             var instanceCheck = MemberLookup.CheckInstance(existing, memberId, instanceId);
             if (instanceCheck.Error == ErrorCode.None)
                 sender = new(group, existing!, ReplacedMemberId: null);
             return instanceCheck.Error;
         }
+
+        var newId = lookup.GenerateMemberId();
+        if (existing is null)
+        {
+            sender = new(group, new ConsumerMember(newId), ReplacedMemberId: null);
+            return ErrorCode.None;
+        }
+
         // A restarted static member takes over the existing member's state under a new ID.
-        sender = existing is null
-            ? new(group, new ConsumerMember(lookup.GenerateMemberId()), ReplacedMemberId: null)
-            : new(
-                group,
-                existing with
-                {
-                    Id = lookup.GenerateMemberId(),
-                    Epoch = ConsumerMember.JoinEpoch,
-                    PreviousEpoch = 0,
-                },
-                ReplacedMemberId: existing.Id
-            );
+        var replacement = existing with { Id = newId, Epoch = ConsumerMember.JoinEpoch, PreviousEpoch = 0 };
+        sender = new(group, replacement, ReplacedMemberId: existing.Id);
         return ErrorCode.None;
     }
 
@@ -212,6 +222,10 @@ internal sealed class ClassicMemberRequests(
         return isBehind ? RequireRejoin(group, member, decision) : ErrorCode.None;
     }
 
+    /// <summary>
+    /// Finds the sender of a SyncGroup or Heartbeat request. A member that uses the consumer protocol counts as
+    /// unknown. If the result is NONE, the member and its ClassicInfo are not null.
+    /// </summary>
     private static ErrorCode FindClassicMember(
         ConsumerGroup group,
         string memberId,

@@ -13,12 +13,16 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// subscribe, and acquire and revoke partitions.
 /// </summary>
 /// <remarks>
-/// Owned by the shard's loop. A heartbeat only produces records; the state changes when they are replayed
-/// (<see cref="ConsumerReplay"/>). This class validates the request, finds its group and member, and calls
-/// <see cref="AssignmentUpdates"/>.
+/// A shard holds the groups of one partition of `__consumer_offsets`, and only its event loop uses this class. A
+/// heartbeat only adds records and a response to a <see cref="Decision"/>. The state changes when the records have been
+/// appended and are replayed (<see cref="ConsumerReplay"/>). This class validates the request, finds its group and
+/// member, and calls <see cref="AssignmentUpdates"/>.
 /// </remarks>
 internal sealed class ConsumerGroups
 {
+    /// <summary>The RebalanceTimeoutMs of a request that leaves the timeout unchanged.</summary>
+    private const int OmittedTimeout = -1;
+
     private readonly GroupTable _table;
     private readonly MemberTimers _timers;
     private readonly AssignmentUpdates _assignments;
@@ -90,17 +94,11 @@ internal sealed class ConsumerGroups
             return status;
         var owned = MemberLookup.OwnedPartitions(request);
 
-        // In a state that a newer coordinator wrote, the member may continue only if it reports that it owns nothing.
-        if (sender.Member.State == MemberState.Unknown && (owned is null || owned.Any()))
-            return new(
-                ErrorCode.FencedMemberEpoch,
-                "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin."
-            );
-        if (request.SubscribedTopicRegex is { Length: > 0 } text && !TopicPattern.TryParse(text, out _, out var reason))
-            return new(
-                ErrorCode.InvalidRegularExpression,
-                $"SubscribedTopicRegex `{Quote.Of(text)}` is not a valid regular expression: {reason}."
-            );
+        status = CheckStateAndRegex(sender.Member, owned, request.SubscribedTopicRegex);
+        if (status.Error != ErrorCode.None)
+            return status;
+
+        // AdmitMember returns an error message if a new member would exceed the node's memory limits.
         var isNew = isJoining && sender.ReplacedMemberId is null && group!.Member(sender.Member.Id) is null;
         if (isNew && _table.Usage.AdmitMember(request.GroupId, decision) is { } capacityError)
             return new(ErrorCode.GroupMaxSizeReached, capacityError);
@@ -117,6 +115,29 @@ internal sealed class ConsumerGroups
             decision
         );
         decision.Respond(reply, BuildHeartbeatResponse(group!.Id, request, sender.Member, reconciled));
+        return HeartbeatStatus.Ok;
+    }
+
+    private static HeartbeatStatus CheckStateAndRegex(
+        ConsumerMember member,
+        IEnumerable<TopicIdPartition>? owned,
+        string? regex
+    )
+    {
+        // The state is unknown if a newer coordinator wrote it. The member may then continue only if it reports that it
+        // owns nothing.
+        if (member.State == MemberState.Unknown && (owned is null || owned.Any()))
+            return new(
+                ErrorCode.FencedMemberEpoch,
+                "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin."
+            );
+
+        if (!string.IsNullOrEmpty(regex) && !TopicPattern.TryParse(regex, out _, out var reason))
+            return new(
+                ErrorCode.InvalidRegularExpression,
+                $"SubscribedTopicRegex `{Quote.Of(regex)}` is not a valid regular expression: {reason}."
+            );
+
         return HeartbeatStatus.Ok;
     }
 
@@ -140,8 +161,8 @@ internal sealed class ConsumerGroups
 
         // A joining member may convert a classic group, but no group of another type.
         var isClassic = _table.TryGet(groupId, out classicGroup);
-        var isOtherGroupType = isClassic ? !isJoining : _table.All.ContainsKey(groupId);
-        if (isOtherGroupType)
+        var mayConvert = isClassic && isJoining;
+        if (_table.All.ContainsKey(groupId) && !mayConvert)
             return new(ErrorCode.GroupIdNotFound, $"Group {Quote.Of(groupId)} is not a consumer group.");
         if (!isJoining)
             return new(ErrorCode.GroupIdNotFound, $"Consumer group {Quote.Of(groupId)} not found.");
@@ -160,7 +181,7 @@ internal sealed class ConsumerGroups
     {
         // A client sends all fields again after a lost response or an error, and then needs its assignment too.
         var isFullRequest =
-            request.RebalanceTimeoutMs != -1
+            request.RebalanceTimeoutMs != OmittedTimeout
             && request.TopicPartitions is not null
             && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null);
         var includesAssignment =
@@ -173,21 +194,15 @@ internal sealed class ConsumerGroups
             MemberEpoch = after.Epoch,
             HeartbeatIntervalMs = _table.Settings.Overrides(groupId)?.ConsumerHeartbeatIntervalMs
                 ?? _table.Settings.ConsumerHeartbeatIntervalMs,
-            Assignment = !includesAssignment
-                ? null
-                : new()
-                {
-                    TopicPartitions = after.Assigned.Partitions.ByTopic(
-                        static (topic, partitionIndexes) =>
-                            new ConsumerGroupHeartbeatResponse.TopicPartitions
-                            {
-                                TopicId = topic,
-                                Partitions = partitionIndexes,
-                            }
-                    ),
-                },
+            Assignment = includesAssignment ? new() { TopicPartitions = AssignedTopicsOf(after) } : null,
         };
     }
+
+    private static List<ConsumerGroupHeartbeatResponse.TopicPartitions> AssignedTopicsOf(ConsumerMember member) =>
+        member.Assigned.Partitions.ByTopic(
+            static (topic, partitionIndexes) =>
+                new ConsumerGroupHeartbeatResponse.TopicPartitions { TopicId = topic, Partitions = partitionIndexes }
+        );
 
     /// <summary>Returns the member with the request's fields applied. Omitted fields keep their values.</summary>
     private static ConsumerMember ApplyRequest(
@@ -200,7 +215,7 @@ internal sealed class ConsumerGroups
             InstanceId = request.InstanceId ?? existing.InstanceId,
             RackId = request.RackId ?? existing.RackId,
             RebalanceTimeoutMs =
-                request.RebalanceTimeoutMs == -1 ? existing.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
+                request.RebalanceTimeoutMs == OmittedTimeout ? existing.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
             ServerAssignor = request.ServerAssignor ?? existing.ServerAssignor,
             SubscribedTopicNames = request.SubscribedTopicNames is { } names
                 ? [.. names.Distinct().Order(StringComparer.Ordinal)]

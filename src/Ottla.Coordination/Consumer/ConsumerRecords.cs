@@ -3,7 +3,10 @@ using Ottla.Protocol.CoordinatorRecords;
 
 namespace Ottla.Broker.Coordination.Consumer;
 
-/// <summary>Builds the records of consumer groups.</summary>
+/// <summary>
+/// Builds the `__consumer_offsets` records of consumer groups (KIP-848), in Kafka's formats. A tombstone is a record
+/// with a null value, and deletes its key.
+/// </summary>
 internal static class ConsumerRecords
 {
     public static CoordinatorRecord Epoch(string group, int epoch, long metadataHash) =>
@@ -29,20 +32,7 @@ internal static class ConsumerRecords
                 RebalanceTimeoutMs = member.RebalanceTimeoutMs,
                 ServerAssignor = member.ServerAssignor,
                 // Set null explicitly, because the default value would be read as a classic protocol member.
-                ClassicMemberMetadata = member.ClassicInfo is not { } classic
-                    ? null
-                    : new()
-                    {
-                        SessionTimeoutMs = classic.SessionTimeoutMs,
-                        SupportedProtocols =
-                        [
-                            .. classic.Protocols.Select(static p => new ConsumerGroupMemberMetadataValue.ClassicProtocol
-                            {
-                                Name = p.Name,
-                                Metadata = p.Metadata,
-                            }),
-                        ],
-                    },
+                ClassicMemberMetadata = member.ClassicInfo is null ? null : ToClassicMetadata(member.ClassicInfo),
             }
         );
 
@@ -56,6 +46,9 @@ internal static class ConsumerRecords
             }
         );
 
+    /// <summary>
+    /// Deletes the record that <see cref="TargetEpoch"/> builds. Each member's target has a tombstone of its own.
+    /// </summary>
     public static CoordinatorRecord TargetTombstone(string group) =>
         new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group }, null);
 
@@ -119,6 +112,18 @@ internal static class ConsumerRecords
     public static CoordinatorRecord MemberTombstone(string group, string member) =>
         new(new ConsumerGroupMemberMetadataKey { GroupId = group, MemberId = member }, null);
 
+    private static ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData ToClassicMetadata(
+        ClassicMemberInfo classic
+    )
+    {
+        var protocols = classic.Protocols.Select(static p => new ConsumerGroupMemberMetadataValue.ClassicProtocol
+        {
+            Name = p.Name,
+            Metadata = p.Metadata,
+        });
+        return new() { SessionTimeoutMs = classic.SessionTimeoutMs, SupportedProtocols = [.. protocols] };
+    }
+
     private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(
         MemberAssignment assignment
     )
@@ -127,6 +132,7 @@ internal static class ConsumerRecords
             static (topic, numbers) =>
                 new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = topic, Partitions = numbers }
         );
+        // The epochs are one flat list in the order of the partitions, so each topic takes the next slice.
         var epochs = assignment.Epochs;
         foreach (var topic in topics)
         {

@@ -2,6 +2,7 @@ using Ottla.Broker.Coordination.Classic;
 using Ottla.Broker.Coordination.Groups;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Configuration.Definitions;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Consumer;
@@ -57,6 +58,7 @@ internal sealed class GroupMigration(
             {
                 if (Subscriptions.ParseAssignment(member.Assignment) is not { } assignment)
                     return CannotUpgrade(MalformedReason);
+                // A server-side assignor cannot maintain the user data of a client's assignor.
                 if (assignment.UserData is { Length: > 0 })
                     return CannotUpgrade(CustomAssignorReason);
                 assigned =
@@ -67,21 +69,7 @@ internal sealed class GroupMigration(
                 ];
             }
             upgraded.TargetAssignment[member.Id] = assigned;
-            upgraded.Put(
-                new ConsumerMember(member.Id)
-                {
-                    InstanceId = member.InstanceId,
-                    RackId = subscription.RackId,
-                    ClientId = member.ClientId,
-                    ClientHost = member.ClientHost,
-                    SubscribedTopicNames = [.. subscription.Topics.Distinct().Order(StringComparer.Ordinal)],
-                    RebalanceTimeoutMs = member.RebalanceTimeoutMs,
-                    ClassicInfo = new ClassicMemberInfo(member.SessionTimeoutMs, member.Protocols),
-                    Epoch = classicGroup.Generation,
-                    PreviousEpoch = classicGroup.Generation,
-                    Assigned = MemberAssignment.Of(assigned, classicGroup.Generation),
-                }
-            );
+            upgraded.Put(ToConsumerMember(member, subscription, assigned, classicGroup.Generation));
         }
         upgraded.MetadataHash = assignments.MetadataHashOf([.. upgraded.Members.Values], upgraded.ResolvedRegexes);
         group = upgraded;
@@ -140,23 +128,13 @@ internal sealed class GroupMigration(
     {
         foreach (var member in group.Members.Keys)
             timers.CancelDeadlines(group.Id, member);
-        ClassicMember ToClassicMember(ConsumerMember source) =>
-            new(source.Id, source.InstanceId, source.ClientId, source.ClientHost, ClassicGroup.ConsumerProtocolType)
-            {
-                RebalanceTimeoutMs = source.RebalanceTimeoutMs,
-                SessionTimeoutMs = source.ClassicInfo!.SessionTimeoutMs,
-                Protocols = source.ClassicInfo.Protocols,
-                Assignment = ClassicAssignments.Serialize(
-                    table.Topics,
-                    source,
-                    source.ClassicInfo.Protocols[0].Metadata
-                ),
-            };
 
         var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).Select(ToClassicMember).ToList();
         var mustRebalance = leaving.Count > 0 || group.StateName != "Stable";
         var classic = ClassicGroup.FromConsumerGroup(group.Id, group.GroupEpoch, remaining, decision.NowMs);
         group.AppendTombstones(decision);
+        // The record holds only the elected protocol of each member. So it is not replayed, and the callback installs
+        // the complete group that was built above.
         decision.AppendWithoutReplay(classic.ToRecord(classic.Assignments()));
         decision.WhenAppended(
             (error, nextDecision) =>
@@ -174,7 +152,36 @@ internal sealed class GroupMigration(
     {
         if (appendError != ErrorCode.None || !table.TryGet<ConsumerGroup>(groupId, out var group))
             return;
-        if (MayDowngradeWithout(group, []))
-            Downgrade(group, [], decision);
+        if (MayDowngradeWithout(group, leaving: []))
+            Downgrade(group, leaving: [], decision);
     }
+
+    private static ConsumerMember ToConsumerMember(
+        ClassicMember member,
+        ConsumerProtocolSubscription subscription,
+        PartitionSet assigned,
+        int generation
+    ) =>
+        new(member.Id)
+        {
+            InstanceId = member.InstanceId,
+            RackId = subscription.RackId,
+            ClientId = member.ClientId,
+            ClientHost = member.ClientHost,
+            SubscribedTopicNames = [.. subscription.Topics.Distinct().Order(StringComparer.Ordinal)],
+            RebalanceTimeoutMs = member.RebalanceTimeoutMs,
+            ClassicInfo = new ClassicMemberInfo(member.SessionTimeoutMs, member.Protocols),
+            Epoch = generation,
+            PreviousEpoch = generation,
+            Assigned = MemberAssignment.Of(assigned, generation),
+        };
+
+    private ClassicMember ToClassicMember(ConsumerMember source) =>
+        new(source.Id, source.InstanceId, source.ClientId, source.ClientHost, ClassicGroup.ConsumerProtocolType)
+        {
+            RebalanceTimeoutMs = source.RebalanceTimeoutMs,
+            SessionTimeoutMs = source.ClassicInfo!.SessionTimeoutMs,
+            Protocols = source.ClassicInfo.Protocols,
+            Assignment = ClassicAssignments.Serialize(table.Topics, source, source.ClassicInfo.Protocols[0].Metadata),
+        };
 }

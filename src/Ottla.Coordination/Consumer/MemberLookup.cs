@@ -35,6 +35,10 @@ internal sealed class MemberLookup(GroupTable table)
         return existing is null ? HeartbeatStatus.Ok : CheckEpoch(existing, request);
     }
 
+    /// <summary>
+    /// Identifies a sender that has an instance ID. The sender is new to the group, takes over the instance ID and its
+    /// partitions from an earlier member, or is the current owner of the instance ID.
+    /// </summary>
     public HeartbeatStatus FindStaticMember(
         ConsumerGroup group,
         ConsumerGroupHeartbeatRequest request,
@@ -47,51 +51,61 @@ internal sealed class MemberLookup(GroupTable table)
         sender = default;
         if (isJoining && existing is null)
         {
-            if (group.Member(request.MemberId) is null && IsFull(group, out var capacityError))
+            var member = group.Member(request.MemberId);
+            if (member is null && IsFull(group, out var capacityError))
                 return capacityError;
-            sender = new(
-                group,
-                group.Member(request.MemberId) ?? new ConsumerMember(GetOrGenerateMemberId(request.MemberId)),
-                ReplacedMemberId: null
-            );
+
+            member ??= new ConsumerMember(GetOrGenerateMemberId(request.MemberId));
+            sender = new(group, member, ReplacedMemberId: null);
             return HeartbeatStatus.Ok;
         }
 
         // A static member joins again under its current ID if it missed the response to its join or was fenced. It is
         // then treated like a dynamic member that rejoins.
-        var isRejoining =
-            existing is { Epoch: not ConsumerMember.LeaveStaticEpoch, ClassicInfo: null }
-            && existing.Id == request.MemberId;
+        var isRejoining = existing is not null && !CanBeReplaced(existing) && existing.Id == request.MemberId;
         if (isJoining && !isRejoining)
-        {
-            // The instance ID can be taken over if its member has left, or is a classic member that restarts with the
-            // consumer protocol.
-            if (existing!.Epoch != ConsumerMember.LeaveStaticEpoch && existing.ClassicInfo is null)
-            {
-                return new(
-                    ErrorCode.UnreleasedInstanceId,
-                    $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(instanceId)} cannot join the group "
-                        + $"because the instance id is owned by {Quote.Of(existing.Id)} member."
-                );
-            }
-            sender = new(
-                group,
-                existing with
-                {
-                    Id = GetOrGenerateMemberId(request.MemberId),
-                    Epoch = ConsumerMember.JoinEpoch,
-                    PreviousEpoch = 0,
-                },
-                existing.Id
-            );
-            return HeartbeatStatus.Ok;
-        }
+            return TakeOverInstance(group, existing!, request.MemberId, instanceId, out sender);
         var status = CheckInstance(existing, request.MemberId, instanceId);
         if (status.Error != ErrorCode.None)
             return status;
         sender = new(group, existing!, ReplacedMemberId: null);
         return CheckEpoch(existing!, request);
     }
+
+    private HeartbeatStatus TakeOverInstance(
+        ConsumerGroup group,
+        ConsumerMember owner,
+        string requestedId,
+        string instanceId,
+        out RequestSender sender
+    )
+    {
+        sender = default;
+        if (!CanBeReplaced(owner))
+        {
+            return new(
+                ErrorCode.UnreleasedInstanceId,
+                $"Static member {Quote.Of(requestedId)} with instance id {Quote.Of(instanceId)} cannot join the group "
+                    + $"because the instance id is owned by {Quote.Of(owner.Id)} member."
+            );
+        }
+
+        var replacement = owner with
+        {
+            Id = GetOrGenerateMemberId(requestedId),
+            Epoch = ConsumerMember.JoinEpoch,
+            PreviousEpoch = 0,
+        };
+        sender = new(group, replacement, ReplacedMemberId: owner.Id);
+        return HeartbeatStatus.Ok;
+    }
+
+    /// <summary>
+    /// An instance ID can be taken over if its member has left, or is a classic member that restarts with the consumer
+    /// protocol.
+    /// </summary>
+    private static bool CanBeReplaced(ConsumerMember owner) =>
+        owner.Epoch == ConsumerMember.LeaveStaticEpoch || owner.ClassicInfo is not null;
 
     public bool IsFull(ConsumerGroup group, out HeartbeatStatus status)
     {
@@ -105,7 +119,10 @@ internal sealed class MemberLookup(GroupTable table)
         return status.Error != ErrorCode.None;
     }
 
-    /// <summary>From version 1 on members choose their ids themselves.</summary>
+    /// <summary>
+    /// From ConsumerGroupHeartbeat version 1, a client chooses its own member ID. An older client sends an empty ID,
+    /// and gets a generated one.
+    /// </summary>
     public string GetOrGenerateMemberId(string requestedId) =>
         requestedId.Length > 0 ? requestedId : GenerateMemberId();
 

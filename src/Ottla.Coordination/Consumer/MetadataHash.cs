@@ -43,6 +43,7 @@ internal static class MetadataHash
                 continue;
             foreach (var rack in racks[partition].Order(StringComparer.Ordinal))
             {
+                // Kafka also writes the length before a rack's name, so the length is hashed twice.
                 Write(bytes, rack.Length);
                 Write(bytes, rack);
             }
@@ -62,6 +63,7 @@ internal static class MetadataHash
         bytes.Advance(4);
     }
 
+    /// <summary>Encodes a string as Kafka's hash stream does: the UTF-16 characters, followed by their count.</summary>
     private static void Write(ArrayBufferWriter<byte> bytes, string text)
     {
         foreach (var c in text)

@@ -24,25 +24,37 @@ internal sealed record Reconciliation(
 )
 {
     /// <summary>Returns the member's next state, or null if its state is unknown and it must rejoin.</summary>
-    public ConsumerMember? ComputeNextState() =>
-        Member.State switch
+    public ConsumerMember? ComputeNextState()
+    {
+        switch (Member.State)
         {
-            // There is a new target.
-            MemberState.Stable when Member.Epoch != TargetEpoch => AlreadyMatchesTarget()
-                ? WithEpoch(TargetEpoch)
-                : MoveTowardTarget(Member.Epoch),
-            MemberState.Stable => SubscriptionChanged ? WithoutUnsubscribed() : Member,
-            // The member has not acknowledged its revocation yet, so it cannot advance.
-            MemberState.UnrevokedPartitions when StillOwns(Member.PendingRevocation) => SubscriptionChanged
-                ? WithoutUnsubscribed()
-                : Member,
-            // The revocation is acknowledged, or the member waits for partitions that may have been released.
-            MemberState.UnrevokedPartitions or MemberState.UnreleasedPartitions => MoveTowardTarget(Member.Epoch),
+            case MemberState.Stable:
+                if (Member.Epoch == TargetEpoch)
+                    return StayInEpoch();
 
-            // From an unknown state, the member can continue only if it reports that it owns nothing.
-            _ when Owned is not null && !Owned.Any() => MoveTowardTarget(TargetEpoch),
-            _ => null,
-        };
+                // There is a new target.
+                return AlreadyMatchesTarget() ? WithEpoch(TargetEpoch) : MoveTowardTarget(Member.Epoch);
+
+            case MemberState.UnrevokedPartitions:
+                // The member cannot advance until it has acknowledged its revocation.
+                return StillOwns(Member.PendingRevocation) ? StayInEpoch() : MoveTowardTarget(Member.Epoch);
+
+            case MemberState.UnreleasedPartitions:
+                // Other members may have released the partitions that this member waits for.
+                return MoveTowardTarget(Member.Epoch);
+
+            default:
+                // A newer coordinator wrote a state that this version does not know. The member can continue only if it
+                // reports that it owns nothing.
+                var ownsNothing = Owned is not null && !Owned.Any();
+                return ownsNothing ? MoveTowardTarget(TargetEpoch) : null;
+        }
+    }
+
+    /// <summary>
+    /// Leaves the member as it is, except that it loses the topics that it has just unsubscribed from.
+    /// </summary>
+    private ConsumerMember StayInEpoch() => SubscriptionChanged ? WithoutUnsubscribed() : Member;
 
     /// <summary>
     /// Whether the member already has exactly its target, so that only its epoch changes. That is true for most members

@@ -3,17 +3,22 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Groups;
 
-/// <summary>The base class of all group types. Owned by its shard's loop.</summary>
+/// <summary>
+/// The base class of classic, consumer, share and streams groups. Only the event loop of the group's
+/// `__consumer_offsets` partition uses it.
+/// </summary>
 internal abstract class Group(string id)
 {
     public string Id => id;
 
     public abstract GroupKind Kind { get; }
 
-    /// <summary>As ListGroups shows it; empty for a group that only holds offsets.</summary>
+    /// <summary>
+    /// The protocol type that ListGroups returns, such as `consumer`. It is empty for a group that only holds offsets.
+    /// </summary>
     public abstract string ProtocolTypeName { get; }
 
-    /// <summary>As Kafka spells it: `Stable`, `PreparingRebalance`.</summary>
+    /// <summary>Kafka's name for the group's state, such as `Stable` or `PreparingRebalance`.</summary>
     public abstract string StateName { get; }
 
     public abstract bool IsEmpty { get; }
@@ -71,7 +76,7 @@ public enum GroupKind
 
 internal static class GroupKinds
 {
-    /// <summary>As ListGroups v5 spells it.</summary>
+    /// <summary>Returns the group type as it appears in ListGroups version 5.</summary>
     public static string WireName(this GroupKind kind) =>
         kind switch
         {

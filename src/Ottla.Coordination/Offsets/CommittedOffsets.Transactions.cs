@@ -6,6 +6,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Offsets;
 
+// Handles TxnOffsetCommit on the event loop of the group's __consumer_offsets partition. The methods do no I/O. They
+// add records and the response to a Decision, which the caller appends to the log.
 internal sealed partial class CommittedOffsets
 {
     /// <summary>The first version of TxnOffsetCommit that names topics by id.</summary>
@@ -36,28 +38,7 @@ internal sealed partial class CommittedOffsets
             };
             foreach (var partition in topic.Partitions)
             {
-                var partitionError = topicError;
-                if (topicInfo is not null)
-                {
-                    var offset = ToCommit(partition) with { Producer = new(request.ProducerId) };
-                    if (partition.PartitionIndex < 0 || partition.PartitionIndex >= topicInfo.Partitions)
-                    {
-                        partitionError = ErrorCode.UnknownTopicOrPartition;
-                    }
-                    else
-                    {
-                        // The member is validated once, at the first partition that exists.
-                        validation ??= ValidateInTransaction(request);
-                        partitionError = CommitPartition(
-                            request.GroupId,
-                            validation.Value,
-                            topicInfo,
-                            offset,
-                            retentionMs: -1,
-                            decision
-                        );
-                    }
-                }
+                var partitionError = topicInfo is null ? topicError : CommitIfPartitionExists(topicInfo, partition);
                 // Producers recognize a stale member only by ILLEGAL_GENERATION, and treat any other error as fatal.
                 if (partitionError == ErrorCode.StaleMemberEpoch)
                     partitionError = ErrorCode.IllegalGeneration;
@@ -76,6 +57,22 @@ internal sealed partial class CommittedOffsets
                 verification
             );
         decision.Respond(reply, response);
+
+        ErrorCode CommitIfPartitionExists(
+            TopicInfo topicInfo,
+            TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition partition
+        )
+        {
+            var offset = ToCommit(partition) with { Producer = new(request.ProducerId) };
+            if (partition.PartitionIndex < 0 || partition.PartitionIndex >= topicInfo.Partitions)
+                return ErrorCode.UnknownTopicOrPartition;
+
+            // The member is validated once, at the first partition that exists.
+            validation ??= ValidateInTransaction(request);
+
+            // TxnOffsetCommit has no retention time, and -1 selects the broker's.
+            return CommitPartition(request.GroupId, validation.Value, topicInfo, offset, retentionMs: -1, decision);
+        }
     }
 
     private static OffsetToCommit ToCommit(TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition partition) =>
@@ -97,6 +94,8 @@ internal sealed partial class CommittedOffsets
             request.GenerationIdOrMemberEpoch >= 0
             || request.MemberId.Length > 0
             || request.GroupInstanceId is not null;
+
+        // A client without a generation or epoch is not a member, and its commit creates an unknown group.
         if (!table.TryGet<Group>(request.GroupId, out var group))
             return request.GenerationIdOrMemberEpoch < 0 ? CommitValidation.Accepted : ErrorCode.IllegalGeneration;
         // A share group has no committed offsets, so it always goes through the validation, which rejects the commit.

@@ -60,47 +60,45 @@ internal static class OffsetMessages
         short version
     )
     {
-        var response = new OffsetFetchResponse { ErrorCode = version >= 2 ? group.ErrorCode : ErrorCode.None };
-        if (group.ErrorCode != ErrorCode.None && version < 2)
+        var hasGroupErrorField = version >= 2;
+        if (hasGroupErrorField || group.ErrorCode == ErrorCode.None)
+            return new() { ErrorCode = group.ErrorCode, Topics = [.. group.Topics.Select(ToSingleGroupTopic)] };
+
+        var requestedTopics = requested.Topics ?? [];
+        return new()
         {
-            response.Topics =
-            [
-                .. (requested.Topics ?? []).Select(t => new OffsetFetchResponse.OffsetFetchResponseTopic
-                {
-                    Name = t.Name,
-                    Partitions =
-                    [
-                        .. t.PartitionIndexes.Select(p => new OffsetFetchResponse.OffsetFetchResponsePartition
-                        {
-                            PartitionIndex = p,
-                            CommittedOffset = -1,
-                            Metadata = "",
-                            ErrorCode = group.ErrorCode,
-                        }),
-                    ],
-                }),
-            ];
-            return response;
-        }
-        response.Topics =
-        [
-            .. group.Topics.Select(static t => new OffsetFetchResponse.OffsetFetchResponseTopic
-            {
-                Name = t.Name,
-                Partitions =
-                [
-                    .. t.Partitions.Select(static p => new OffsetFetchResponse.OffsetFetchResponsePartition
-                    {
-                        PartitionIndex = p.PartitionIndex,
-                        CommittedOffset = p.CommittedOffset,
-                        CommittedLeaderEpoch = p.CommittedLeaderEpoch,
-                        Metadata = p.Metadata,
-                        ErrorCode = p.ErrorCode,
-                    }),
-                ],
-            }),
-        ];
-        return response;
+            Topics = [.. requestedTopics.Select(topic => WithErrorInEachPartition(topic, group.ErrorCode))],
+        };
+    }
+
+    private static OffsetFetchResponse.OffsetFetchResponseTopic ToSingleGroupTopic(
+        OffsetFetchResponse.OffsetFetchResponseTopics topic
+    )
+    {
+        var partitions = topic.Partitions.Select(static p => new OffsetFetchResponse.OffsetFetchResponsePartition
+        {
+            PartitionIndex = p.PartitionIndex,
+            CommittedOffset = p.CommittedOffset,
+            CommittedLeaderEpoch = p.CommittedLeaderEpoch,
+            Metadata = p.Metadata,
+            ErrorCode = p.ErrorCode,
+        });
+        return new() { Name = topic.Name, Partitions = [.. partitions] };
+    }
+
+    private static OffsetFetchResponse.OffsetFetchResponseTopic WithErrorInEachPartition(
+        OffsetFetchRequest.OffsetFetchRequestTopics topic,
+        ErrorCode error
+    )
+    {
+        var partitions = topic.PartitionIndexes.Select(index => new OffsetFetchResponse.OffsetFetchResponsePartition
+        {
+            PartitionIndex = index,
+            CommittedOffset = -1,
+            Metadata = "",
+            ErrorCode = error,
+        });
+        return new() { Name = topic.Name, Partitions = [.. partitions] };
     }
 
     /// <summary>Converts from the format before version 8.</summary>

@@ -149,6 +149,9 @@ internal sealed class OffsetStore
         else
             Count++;
         Bytes += SizeOf(offset.Metadata);
+
+        // The new entry remembers when and how far the offset last moved, which it derives from the entry that it
+        // replaces.
         if (replaced is not null)
             offset.Succeed(replaced);
         offsets[(key.Topic, key.Partition)] = offset;

@@ -8,9 +8,11 @@ namespace Ottla.Broker.Coordination.Shards;
 /// Only the shard's event loop may use this class.
 /// </summary>
 /// <remarks>
-/// A key appears in only one decision, because the next step on that key must see the effect of these records, which
-/// are replayed only after the append. The exception is a decision that affects a single member, as most do in a
-/// rebalance: the group's other members may follow it.
+/// Records change the in-memory state only after the append, when they are replayed. A second step on the same key
+/// would see outdated state, so it waits for the next batch. For example, commits of groups A and B share a batch, but
+/// two commits of group A do not. The exception is a decision that affects a single member, as most do in a rebalance:
+/// steps of the group's other members may join the same batch.
+/// A part is the serialized form of a decision, or a piece of a large decision that was split.
 /// A decision that does not fit waits for the next append. An oversized one is appended alone, so that its failure
 /// affects no other. So is a transactional one, because a batch has one producer.
 /// </remarks>
@@ -24,9 +26,12 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
     private readonly List<EncodedDecision> _parts = [];
     private readonly List<RawRecord> _records = [];
 
-    // The keys of all parts but the first. Most batches have only one part, and then need no dictionary. The value
-    // lists the changed members, or is null if the whole key changed.
-    private Dictionary<string, HashSet<string>?>? _additionalKeys;
+    /// <summary>
+    /// The keys that the second and later parts change, each with its changed members, or with null if the whole key
+    /// changes. The first part's key is read from the part itself, so that the usual batch of one part allocates no
+    /// dictionary.
+    /// </summary>
+    private Dictionary<string, HashSet<string>?>? _changedMembersByKey;
     private bool _affectsAllKeys;
     private long _bytes;
 
@@ -61,7 +66,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
             first.Key == scope.Key && (scope.Member is null || first.Member is null || first.Member == scope.Member);
         if (overlapsFirst)
             return true;
-        if (_additionalKeys is null || !_additionalKeys.TryGetValue(scope.Key, out var members))
+        if (_changedMembersByKey is null || !_changedMembersByKey.TryGetValue(scope.Key, out var members))
             return false;
 
         return scope.Member is null || members is null || members.Contains(scope.Member);
@@ -93,8 +98,8 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
 
     private void TrackKey(string key, string? member)
     {
-        _additionalKeys ??= [];
-        ref var members = ref CollectionsMarshal.GetValueRefOrAddDefault(_additionalKeys, key, out _);
+        _changedMembersByKey ??= [];
+        ref var members = ref CollectionsMarshal.GetValueRefOrAddDefault(_changedMembersByKey, key, out _);
         if (member is null)
         {
             members = null;

@@ -7,8 +7,12 @@ namespace Ottla.Broker.Coordination.Shards;
 /// transactional ID.
 /// </summary>
 /// <remarks>
-/// Owned by its shard's loop. It reads no clock, never blocks and accesses no file. Time and randomness are passed in,
-/// each step produces a <see cref="Decision"/>, and replay applies records to the state.
+/// Each shard has its own event loop, and only that loop calls it. The shard reads no clock, never blocks and accesses
+/// no file; time and randomness are passed in. A step handles one request or timeout, and adds records and responses to
+/// a <see cref="Decision"/>. The state changes when those records have been appended and are passed to
+/// <see cref="Replay"/>.
+/// A sweep is a periodic task, such as offset expiry. When its shard-wide deadline is due, the loop calls
+/// <see cref="KeysToSweep"/>, then <see cref="Sweep"/> for each key, and finally <see cref="ScheduleSweep"/>.
 /// </remarks>
 internal interface IShard
 {
@@ -29,6 +33,7 @@ internal interface IShard
     /// <exception cref="InvalidOperationException">The record cannot be serialized.</exception>
     RawRecord Write(CoordinatorRecord record);
 
+    /// <summary>Applies a record to the in-memory state, while the log is loaded and after each append.</summary>
     /// <param name="offset">The record's offset.</param>
     /// <param name="producer">
     /// The producer ID of a transactional batch, otherwise <see cref="ProducerId.None"/>.
@@ -36,7 +41,7 @@ internal interface IShard
     /// <param name="record">The decoded record.</param>
     void Replay(Offset offset, ProducerId producer, CoordinatorRecord record);
 
-    /// <summary>A marker that ends the producer's transaction.</summary>
+    /// <summary>Applies the commit or abort marker of a producer's transaction.</summary>
     void ReplayEndTransaction(ProducerId producer, bool commit);
 
     /// <summary>Sets the shard-wide deadlines after the log has been loaded.</summary>
@@ -62,7 +67,10 @@ internal interface IShard
     /// </summary>
     void UpdateUsage(string? key, Decision decision) { }
 
-    /// <summary>A step on the key failed half-way, before anything was written.</summary>
+    /// <summary>
+    /// Called when a step on the key has thrown. Nothing was written, so the shard only has to reset state that the
+    /// step may have changed directly.
+    /// </summary>
     void OnStepFailed(string key);
 
     /// <summary>Fails all pending requests, because this instance of the shard is being discarded.</summary>

@@ -47,6 +47,11 @@ internal sealed class ShardHost<TShard>
 
     /// <summary>Steps that follow from an append or a load. They run before the queued requests.</summary>
     private readonly Queue<Step> _followUpSteps = new();
+
+    /// <summary>
+    /// Serialized decisions that are in no batch yet. A decision is one part, unless it is too large for a batch and
+    /// may be split.
+    /// </summary>
     private readonly Queue<EncodedDecision> _partsAwaitingAppend = new();
     private readonly DeferredResponses _responsesAwaitingCommit = new();
     private readonly Queue<(Task<ErrorCode> Committed, Action Step)> _callbacksAwaitingCommit = new();
@@ -126,6 +131,8 @@ internal sealed class ShardHost<TShard>
     );
 
     public LeaderEpoch Epoch => _epoch;
+
+    private bool HasQueuedWork => _queuedSteps.Count > 0 || _followUpSteps.Count > 0 || _partsAwaitingAppend.Count > 0;
 
     /// <summary>The Unix time, for timestamps in records.</summary>
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -310,25 +317,32 @@ internal sealed class ShardHost<TShard>
                 BeginLoading();
             if (_state != State.Active)
                 return;
+
             _responsesAwaitingCommit.FailExpired(ClockMs);
             foreach (var deadline in _shard.Deadlines.TakeDue(ClockMs))
             {
-                if (!deadline.IsShardWide)
-                {
+                if (deadline.IsShardWide)
+                    EnqueueSweep(deadline.Kind);
+                else
                     _queuedSteps.Enqueue(
                         new Step(new(deadline.Key), decision => _shard.OnDeadline(deadline, decision))
                     );
-                    continue;
-                }
-                // A shard-wide deadline sweeps its keys with one step each, and then schedules the next sweep.
-                foreach (var key in _shard.KeysToSweep(deadline.Kind, NowMs))
-                    _queuedSteps.Enqueue(new Step(new(key), decision => _shard.Sweep(deadline.Kind, key, decision)));
-                _queuedSteps.Enqueue(
-                    new Step(new(HousekeepingKey), decision => _shard.ScheduleSweep(deadline.Kind, decision))
-                );
             }
+
             Drain();
         });
+
+    /// <summary>
+    /// Queues a periodic task, such as offset expiry: one step for each affected key, and a last step that schedules
+    /// the next run.
+    /// </summary>
+    private void EnqueueSweep(DeadlineKind kind)
+    {
+        foreach (var key in _shard.KeysToSweep(kind, NowMs))
+            _queuedSteps.Enqueue(new Step(new(key), decision => _shard.Sweep(kind, key, decision)));
+
+        _queuedSteps.Enqueue(new Step(new(HousekeepingKey), decision => _shard.ScheduleSweep(kind, decision)));
+    }
 
     private void EnqueueForEachKey(Action<string, TShard, Decision> step)
     {
@@ -358,11 +372,7 @@ internal sealed class ShardHost<TShard>
     private void Drain()
     {
         _isDrainScheduled = false;
-        while (
-            _appendInFlight is null
-            && _state == State.Active
-            && (_queuedSteps.Count > 0 || _followUpSteps.Count > 0 || _partsAwaitingAppend.Count > 0)
-        )
+        while (_appendInFlight is null && _state == State.Active && HasQueuedWork)
         {
             var batch = RunStepsIntoBatch();
             if (batch.IsEmpty)
@@ -515,19 +525,20 @@ internal sealed class ShardHost<TShard>
         _hasLoggedAppendFailure |= isLogError;
         foreach (var part in batch.Parts)
         {
-            // Drop the remaining parts of a split decision too.
-            while (
-                !part.IsLast
-                && _partsAwaitingAppend.TryPeek(out var rest)
-                && ReferenceEquals(rest.Decision, part.Decision)
-            )
-                _partsAwaitingAppend.Dequeue();
+            if (!part.IsLast)
+                DropRemainingParts(part.Decision);
             FailDecision(part.Scope.Key, part.Decision, AppendErrors.ForClients(error));
         }
         // This node no longer leads in this epoch. The coordinator learns that from the metadata too, and creates a new
         // host if this node leads again.
         if (error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             EnterFailedState();
+    }
+
+    private void DropRemainingParts(Decision splitDecision)
+    {
+        while (_partsAwaitingAppend.TryPeek(out var next) && ReferenceEquals(next.Decision, splitDecision))
+            _partsAwaitingAppend.Dequeue();
     }
 
     private void FailDecision(string? key, Decision decision, ErrorCode error)

@@ -3,7 +3,13 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Shards;
 
-/// <summary>The log messages of shard hosts.</summary>
+/// <summary>
+/// The messages that a coordinator logs when it loads or appends to a partition of its internal topic.
+/// </summary>
+/// <remarks>
+/// The `keys` argument is a plural noun for what the partition holds, such as "groups". The `what` argument describes
+/// the loaded state, such as "3 groups and 12 offsets".
+/// </remarks>
 internal static partial class ShardMessages
 {
     [LoggerMessage(

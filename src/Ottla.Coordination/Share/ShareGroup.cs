@@ -7,27 +7,36 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Share;
 
 /// <summary>
-/// One share group (KIP-932): its members, their target assignment, and the partitions that have state.
+/// The group coordinator's state of one share group (KIP-932): its members, their target assignment, and the partitions
+/// that it consumes.
 /// </summary>
 /// <remarks>
-/// Owned by its shard's loop. Several members can have the same partition, so a member takes its target at once. Which
-/// records it gets is decided by the partition's leader.
+/// Only the event loop of the group's `__consumer_offsets` partition uses this class.
+/// Several members can consume the same partition, and the partition's leader decides which member gets which records.
+/// So a member never waits for another to revoke a partition, and a group with members is always stable.
+/// A share group commits no offsets. Its progress is the delivery state of each partition, which the share coordinators
+/// store.
 /// </remarks>
 internal sealed class ShareGroup(string id) : EpochGroup(id)
 {
     /// <summary>
-    /// Returned by <see cref="ValidateDelete"/> while the share coordinators still hold state of the group.
+    /// An internal result of <see cref="ValidateDelete"/> that never reaches a client. It means that the caller must
+    /// delete the group's delivery state at the share coordinators, and then retry. It borrows an error code that
+    /// DeleteGroups does not otherwise use.
     /// </summary>
     public const ErrorCode HasState = ErrorCode.OperationNotAttempted;
 
     public Dictionary<string, ShareMember> Members { get; } = [];
 
+    /// <summary>The target assignment, by member ID.</summary>
     public Dictionary<string, PartitionSet> Target { get; } = [];
 
+    /// <summary>The partitions whose delivery state exists, is being created or is being deleted.</summary>
     public StatePartitions Partitions { get; set; } = StatePartitions.None;
 
     /// <summary>
-    /// The version of the topics for which the epoch, target and partitions were found up to date. Not stored.
+    /// The version of the cluster's topic metadata at which a heartbeat last found the group up to date. Heartbeats
+    /// skip that check while the version stays the same, and null forces it. The value is not persisted.
     /// </summary>
     public long? CheckedVersion { get; set; }
 
@@ -37,12 +46,17 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
 
     public override bool IsEmpty => Members.Count == 0;
 
+    /// <summary>
+    /// A group without members and offsets normally expires. A share group never has offsets, and stays until it is
+    /// deleted.
+    /// </summary>
     public override bool CanExpire => false;
 
     public override Func<OffsetAndMetadata, long>? RetentionStartOf => null;
 
     public PartitionSet TargetOf(string memberId) => Target.GetValueOrDefault(memberId, PartitionSet.None);
 
+    /// <summary>As in Kafka, a request that commits or deletes offsets treats a share group as not found.</summary>
     public override CommitValidation ValidateOffsetCommit(
         string memberId,
         string? instanceId,
@@ -50,12 +64,16 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
         short version
     ) => ErrorCode.GroupIdNotFound;
 
+    /// <summary>OffsetFetch succeeds and returns no offsets, as it does for an unknown group.</summary>
     public override ErrorCode ValidateOffsetFetch(string? memberId, int memberEpoch) => ErrorCode.None;
 
     public override ErrorCode ValidateOffsetDelete() => ErrorCode.GroupIdNotFound;
 
-    public override ErrorCode ValidateDelete() =>
-        IsEmpty && !Partitions.IsSameAs(StatePartitions.None) ? HasState : base.ValidateDelete();
+    public override ErrorCode ValidateDelete()
+    {
+        var hasDeliveryState = !Partitions.IsSameAs(StatePartitions.None);
+        return IsEmpty && hasDeliveryState ? HasState : base.ValidateDelete();
+    }
 
     public override bool IsSubscribedTo(string topic) => Members.Values.Any(member => member.Topics.Contains(topic));
 
@@ -65,7 +83,10 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
         Target.TrimExcess();
     }
 
-    /// <summary>In the order that Kafka's replay requires.</summary>
+    /// <summary>
+    /// Appends the tombstones that delete the group. The tombstone of the group's metadata comes last, because Kafka
+    /// requires that order when it loads the log.
+    /// </summary>
     public override void AppendTombstones(Decision decision)
     {
         Invariant.That(IsEmpty);

@@ -32,6 +32,9 @@ internal sealed class ShareGroupPartitions(GroupTable table, Action<string> star
     /// </summary>
     private const int RetryMs = 1_000;
 
+    /// <summary>A start offset that the partition's leader chooses later, by `share.auto.offset.reset`.</summary>
+    private const long UndecidedStartOffset = -1;
+
     /// <summary>
     /// Returns the partitions that have state, optionally with those being initialized. Empty if the group is not a
     /// share group.
@@ -88,29 +91,24 @@ internal sealed class ShareGroupPartitions(GroupTable table, Action<string> star
         ScheduleRetry(groupId, decision);
 
         // Partitions that were added to a consumed topic start at offset 0, or their first records would be skipped.
-        // The others get -1, which leaves the start offset undecided.
         var consumedTopicIds = group.Partitions.Initialized.Select(static partition => partition.Topic).ToHashSet();
-        var operations = group
-            .Partitions.Initializing.Select(partition =>
-                InitializeOperation(
-                    groupId,
-                    partition,
-                    group.Epoch,
-                    consumedTopicIds.Contains(partition.Topic) ? 0 : -1
-                )
-            )
-            .ToList();
-        foreach (var id in group.Partitions.Deleting)
+        List<ShareStateOperation> operations = [];
+        foreach (var partition in group.Partitions.Initializing)
         {
-            if (!table.Topics.TryGet(id, out var topic))
+            var startOffset = consumedTopicIds.Contains(partition.Topic) ? 0 : UndecidedStartOffset;
+            operations.Add(InitializeOperation(groupId, partition, group.Epoch, startOffset));
+        }
+
+        foreach (var topicId in group.Partitions.Deleting)
+        {
+            // If the topic itself was deleted, the share coordinators drop its state on their own.
+            if (!table.Topics.TryGet(topicId, out var topic))
                 continue;
-            operations.AddRange(
-                PartitionsOf(topic)
-                    .Select(partition => new ShareStateOperation(
-                        ShareStateAction.Delete,
-                        new(groupId, id, partition.Partition)
-                    ))
-            );
+
+            for (var index = 0; index < topic.Partitions; index++)
+                operations.Add(
+                    new ShareStateOperation(ShareStateAction.Delete, new SharePartitionKey(groupId, topicId, index))
+                );
         }
 
         return new(operations);

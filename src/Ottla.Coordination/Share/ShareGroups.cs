@@ -36,19 +36,14 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         var settings = table.Settings.OfShareGroup(group.Id);
         var isLeaving = request.MemberEpoch == ConsumerMember.LeaveEpoch;
         var existing = group.Members.GetValueOrDefault(request.MemberId);
-        if (existing is null && !isLeaving && group.Members.Count >= settings.MaxSize)
-            return ErrorResponse(GroupError.Full(GroupKind.Share, settings.MaxSize));
-        if (existing is null && !isJoining)
-            return ErrorResponse(GroupError.UnknownMember(group.Id, request.MemberId));
+        if (CheckSender(group, existing, request, settings.MaxSize) is { } senderError)
+            return ErrorResponse(senderError);
         if (isLeaving)
         {
             RemoveMember(group, request.MemberId, MembershipChange.Left, decision);
             return new() { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
         }
 
-        // The previous epoch is accepted too, because the member may have missed a response.
-        if (!isJoining && request.MemberEpoch != existing!.Epoch && request.MemberEpoch != existing.PreviousEpoch)
-            return ErrorResponse(GroupError.FencedEpoch(GroupKind.Share, request.MemberEpoch, existing.Epoch));
         var updated = ApplyRequest(existing ?? new(request.MemberId), request, caller);
         if (existing is null)
         {
@@ -61,6 +56,33 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         var member = UpdateAndReconcile(group, existing, updated, settings, decision);
         table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.ClockMs + settings.SessionTimeoutMs);
         return BuildResponse(request, existing, member, settings);
+    }
+
+    /// <summary>
+    /// Checks that an unknown sender may join, or that a known member has a valid epoch. Returns null if so.
+    /// </summary>
+    private static GroupError? CheckSender(
+        ShareGroup group,
+        ShareMember? existing,
+        ShareGroupHeartbeatRequest request,
+        int maxSize
+    )
+    {
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        var isLeaving = request.MemberEpoch == ConsumerMember.LeaveEpoch;
+        if (existing is null)
+        {
+            if (!isLeaving && group.Members.Count >= maxSize)
+                return GroupError.Full(GroupKind.Share, maxSize);
+            return isJoining ? null : GroupError.UnknownMember(group.Id, request.MemberId);
+        }
+
+        if (isJoining || isLeaving)
+            return null;
+
+        // The previous epoch is accepted too, because the member may have missed a response.
+        var isEpochValid = request.MemberEpoch == existing.Epoch || request.MemberEpoch == existing.PreviousEpoch;
+        return isEpochValid ? null : GroupError.FencedEpoch(GroupKind.Share, request.MemberEpoch, existing.Epoch);
     }
 
     private static ShareGroupHeartbeatResponse BuildResponse(
@@ -80,21 +102,15 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
             MemberId = member.Id,
             MemberEpoch = member.Epoch,
             HeartbeatIntervalMs = settings.HeartbeatIntervalMs,
-            Assignment = !sendsAssignment
-                ? null
-                : new()
-                {
-                    TopicPartitions = member.Assigned.ByTopic(
-                        static (topic, partitionIndexes) =>
-                            new ShareGroupHeartbeatResponse.TopicPartitions
-                            {
-                                TopicId = topic,
-                                Partitions = partitionIndexes,
-                            }
-                    ),
-                },
+            Assignment = sendsAssignment ? new() { TopicPartitions = AssignedTopicsOf(member) } : null,
         };
     }
+
+    private static List<ShareGroupHeartbeatResponse.TopicPartitions> AssignedTopicsOf(ShareMember member) =>
+        member.Assigned.ByTopic(
+            static (topic, partitionIndexes) =>
+                new ShareGroupHeartbeatResponse.TopicPartitions { TopicId = topic, Partitions = partitionIndexes }
+        );
 
     /// <summary>
     /// Whether a heartbeat can be handled without looking at the other members: it neither joins, leaves nor
@@ -143,19 +159,19 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
             RemoveMember(group, memberId, MembershipChange.SessionExpired, decision);
     }
 
-    private static GroupError? Validate(ShareGroupHeartbeatRequest request) =>
-        GroupError.ValidateIdentity(request.GroupId, request.MemberId, request.RackId)
-        ?? request switch
-        {
-            { MemberId.Length: > ShareMember.IdLengthMax } => GroupError.Invalid(
-                $"MemberId can't be longer than {ShareMember.IdLengthMax} characters."
-            ),
-            { MemberEpoch: ConsumerMember.JoinEpoch, SubscribedTopicNames: null or [] } => GroupError.Invalid(
-                "SubscribedTopicNames must be set in first request."
-            ),
-            { MemberEpoch: < ConsumerMember.LeaveEpoch } => GroupError.Invalid("MemberEpoch is invalid."),
-            _ => null,
-        };
+    private static GroupError? Validate(ShareGroupHeartbeatRequest request)
+    {
+        if (GroupError.ValidateIdentity(request.GroupId, request.MemberId, request.RackId) is { } error)
+            return error;
+        if (request.MemberId.Length > ShareMember.IdLengthMax)
+            return GroupError.Invalid($"MemberId can't be longer than {ShareMember.IdLengthMax} characters.");
+        if (request.MemberEpoch == ConsumerMember.JoinEpoch && request.SubscribedTopicNames is null or [])
+            return GroupError.Invalid("SubscribedTopicNames must be set in first request.");
+        if (request.MemberEpoch < ConsumerMember.LeaveEpoch)
+            return GroupError.Invalid("MemberEpoch is invalid.");
+
+        return null;
+    }
 
     private static DeadlineKey SessionTimerKey(string group, string member) =>
         new(DeadlineKind.ShareSession, group, member);
@@ -251,6 +267,17 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         }
 
         var target = SimpleAssignor.Assign(members, assignable, group.TargetOf);
+        AppendTargetRecords(group, target, epoch, decision);
+        return (epoch, target[member.Id]);
+    }
+
+    private void AppendTargetRecords(
+        ShareGroup group,
+        Dictionary<string, PartitionSet> target,
+        int epoch,
+        Decision decision
+    )
+    {
         foreach (var (id, assigned) in target)
         {
             if (!group.Target.TryGetValue(id, out var previousTarget) || !previousTarget.IsSameAs(assigned))
@@ -259,7 +286,6 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
 
         decision.Append(ShareRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
         table.History?.RecordTargetAssignment(group.Id, epoch);
-        return (epoch, target[member.Id]);
     }
 
     private static bool IsFullyAssigned(ShareGroup group, Dictionary<string, List<TopicIdPartition>> assignable)

@@ -66,6 +66,10 @@ internal static class ShareRecords
             }
         );
 
+    /// <summary>
+    /// Builds the record that lists the partitions whose state at the share coordinators exists, is being created or is
+    /// being deleted. A topic that no longer exists gets a placeholder name, because only its ID is read back.
+    /// </summary>
     public static CoordinatorRecord Partitions(string group, StatePartitions partitions, ITopicCatalog topics)
     {
         return new(
@@ -96,7 +100,10 @@ internal static class ShareRecords
         string NameOf(Uuid topic) => topics.TryGet(topic, out var found) ? found.Name : "<UNKNOWN>";
     }
 
-    /// <summary>In the order that Kafka's replay requires.</summary>
+    /// <summary>
+    /// Appends the tombstones that remove a member. The assignments come first and the member last, because Kafka
+    /// requires that order when it loads the log.
+    /// </summary>
     public static void AppendMemberTombstones(Decision decision, string group, string member)
     {
         decision.Append(new(new ShareGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member }, null));

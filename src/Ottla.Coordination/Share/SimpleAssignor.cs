@@ -2,11 +2,13 @@ using Ottla.Broker.Coordination.Consumer;
 
 namespace Ottla.Broker.Coordination.Share;
 
-/// <summary>The `simple` assignor of share groups. Pure.</summary>
+/// <summary>
+/// The `simple` assignor of share groups, in which several members may consume one partition. It has no side effects.
+/// </summary>
 /// <remarks>
-/// Topics with the same subscribers are assigned together. Each of their partitions goes to the same number of members,
-/// the smallest that leaves no member without work, and members keep the partitions they have where the balance allows
-/// it.
+/// Topics with the same subscribers are assigned together. Each of their partitions goes to the same number of members:
+/// the smallest number that leaves no member without work. With 5 members and 2 partitions, each partition goes to 3
+/// members, so one member gets both partitions. Members keep their previous partitions as far as the balance allows.
 /// </remarks>
 internal static class SimpleAssignor
 {
@@ -60,7 +62,7 @@ internal static class SimpleAssignor
         var membersPerPartition = (previousTargets.Length + partitions.Count - 1) / partitions.Count;
         // Each member's fair share is `quota` partitions, and `remainder` members get one more.
         var (quota, remainder) = Math.DivRem(membersPerPartition * partitions.Count, previousTargets.Length);
-        var holderCounts = new int[partitions.Count];
+        var memberCountByPartition = new int[partitions.Count];
         // Members keep previous partitions up to the quota, and then one more each while the remainder lasts.
         for (var member = 0; member < partitionsByMember.Length; member++)
             KeepPrevious(member, quota);
@@ -71,29 +73,7 @@ internal static class SimpleAssignor
                 remainder--;
         }
 
-        // Give each partition's open places to the least loaded members that do not have it yet.
-        var byLoad = new PriorityQueue<int, (int Load, int Member)>(
-            Enumerable
-                .Range(0, partitionsByMember.Length)
-                .Select(member => (member, (partitionsByMember[member].Count, member)))
-        );
-        // Members stay out of the queue until the partition is done, so that none is picked twice for it.
-        List<int> dequeuedMembers = [];
-        for (var index = 0; index < partitions.Count; index++)
-        {
-            while (holderCounts[index] < membersPerPartition)
-            {
-                var member = byLoad.Dequeue();
-                dequeuedMembers.Add(member);
-                if (partitionsByMember[member].Add(partitions[index]))
-                    holderCounts[index]++;
-            }
-
-            foreach (var member in dequeuedMembers)
-                byLoad.Enqueue(member, (partitionsByMember[member].Count, member));
-            dequeuedMembers.Clear();
-        }
-
+        AssignRemaining(partitions, partitionsByMember, memberCountByPartition, membersPerPartition);
         return partitionsByMember;
 
         void KeepPrevious(int member, int limit)
@@ -102,14 +82,44 @@ internal static class SimpleAssignor
             {
                 if (partitionsByMember[member].Count >= limit)
                     return;
+
                 var index = partitions.IndexOf(partition);
-                if (
-                    index >= 0
-                    && holderCounts[index] < membersPerPartition
-                    && partitionsByMember[member].Add(partition)
-                )
-                    holderCounts[index]++;
+                var needsMoreMembers = index >= 0 && memberCountByPartition[index] < membersPerPartition;
+                if (needsMoreMembers && partitionsByMember[member].Add(partition))
+                    memberCountByPartition[index]++;
             }
+        }
+    }
+
+    /// <summary>
+    /// Gives each partition that has too few members to the least loaded members that do not have it yet.
+    /// </summary>
+    private static void AssignRemaining(
+        PartitionSet partitions,
+        HashSet<TopicIdPartition>[] partitionsByMember,
+        int[] memberCountByPartition,
+        int membersPerPartition
+    )
+    {
+        var byLoad = new PriorityQueue<int, (int Load, int Member)>(partitionsByMember.Length);
+        for (var member = 0; member < partitionsByMember.Length; member++)
+            byLoad.Enqueue(member, (partitionsByMember[member].Count, member));
+
+        // Members stay out of the queue until the partition is done, so that none is picked twice for it.
+        List<int> dequeuedMembers = [];
+        for (var index = 0; index < partitions.Count; index++)
+        {
+            while (memberCountByPartition[index] < membersPerPartition)
+            {
+                var member = byLoad.Dequeue();
+                dequeuedMembers.Add(member);
+                if (partitionsByMember[member].Add(partitions[index]))
+                    memberCountByPartition[index]++;
+            }
+
+            foreach (var member in dequeuedMembers)
+                byLoad.Enqueue(member, (partitionsByMember[member].Count, member));
+            dequeuedMembers.Clear();
         }
     }
 }

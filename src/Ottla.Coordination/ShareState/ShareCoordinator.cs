@@ -13,7 +13,7 @@ namespace Ottla.Broker.Coordination.ShareState;
 /// </summary>
 /// <remarks>
 /// Thread-safe: an operation runs on the loop of its shard. Leadership changes come from the metadata loop alone. A
-/// share partition that is coordinated elsewhere gets NOT_COORDINATOR; one whose shard is loading,
+/// share partition that is coordinated elsewhere gets NOT_COORDINATOR; one whose shard is still loading gets
 /// COORDINATOR_LOAD_IN_PROGRESS.
 /// </remarks>
 /// <param name="getSettings">
@@ -50,7 +50,7 @@ internal sealed class ShareCoordinator(
     /// <summary>WriteShareGroupState operations since the node started.</summary>
     public long Writes => Volatile.Read(ref _writes);
 
-    /// <summary>In partition order, so that a simulation is repeatable.</summary>
+    /// <summary>The shards in partition order, which keeps simulation tests deterministic.</summary>
     private IEnumerable<ShardHost<ShareStateShard>> Shards =>
         _shards.OrderBy(static s => s.Key).Select(static s => s.Value);
 
@@ -113,13 +113,13 @@ internal sealed class ShareCoordinator(
     public Task<ShareStateResult> Execute(ShareStateOperation operation, Caller caller = default)
     {
         var key = operation.Key.Text;
-        if (
-            !topics.TryGet(StateTopic, out var topic)
-            || !_shards.TryGetValue(ShardPartitioner.PartitionFor(key, topic.Partitions), out var host)
-        )
+        var host = FindShard(key);
+        if (host is null)
             return Task.FromResult(ShareStateResult.Failure(ErrorCode.NotCoordinator));
         if (operation.Action == ShareStateAction.Write)
             Interlocked.Increment(ref _writes);
+        // A lone operation may run on the calling thread. Under load (IsOneOfMany), operations are queued on the
+        // shard's loop, where they share appends.
         return host.Submit<ShareStateResult>(
             new(key),
             caller,
@@ -136,5 +136,17 @@ internal sealed class ShareCoordinator(
             .ConfigureAwait(false);
         var active = served.Count(static isServed => isServed);
         return (active, served.Length - active);
+    }
+
+    /// <summary>
+    /// Returns the shard of a share partition's key, or null if this node does not lead that shard's partition.
+    /// </summary>
+    private ShardHost<ShareStateShard>? FindShard(string key)
+    {
+        if (!topics.TryGet(StateTopic, out var topic))
+            return null;
+
+        var partition = ShardPartitioner.PartitionFor(key, topic.Partitions);
+        return _shards.TryGetValue(partition, out var host) ? host : null;
     }
 }

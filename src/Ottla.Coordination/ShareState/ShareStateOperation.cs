@@ -57,6 +57,9 @@ internal sealed record ShareStateResult(ErrorCode Error, string? Message = null)
 /// <summary>The share coordinators of the cluster, on whichever broker they run.</summary>
 internal interface IShareStateStore
 {
-    /// <summary>Any thread. Retriable errors are retried for a limited time.</summary>
+    /// <summary>
+    /// Sends the operation to its share partition's coordinator, and retries retriable errors for a limited time. It
+    /// can be called from any thread.
+    /// </summary>
     Task<ShareStateResult> Execute(ShareStateOperation operation);
 }

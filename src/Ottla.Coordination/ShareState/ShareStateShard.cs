@@ -52,18 +52,7 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
                 Initialize(operation, stored, decision);
                 return ShareStateResult.Success;
             case ShareStateAction.Read:
-                // A read by a new leader stores its epoch, so that the previous leader stays fenced after a coordinator
-                // failover.
-                if (operation.LeaderEpoch > stored!.LeaderEpoch)
-                    AppendUpdateOrSnapshot(
-                        stored.AsWrite() with
-                        {
-                            LeaderEpoch = operation.LeaderEpoch,
-                        },
-                        stored,
-                        decision
-                    );
-                return stored.AsResult();
+                return ReadState(operation, stored!, decision);
             case ShareStateAction.Write:
                 return WriteState(operation, stored!, decision);
             case ShareStateAction.Delete:
@@ -123,9 +112,8 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
 
     public void OnLoaded(Decision decision)
     {
-        ScheduleSweep(DeadlineKind.ShareColdSnapshots, decision);
-        // ScheduleSweep is not used here, because it would also prune at once.
-        Deadlines.Set(new(DeadlineKind.SharePruning, "", ""), decision.ClockMs + settings.PruneIntervalMs);
+        SetPeriodicDeadline(DeadlineKind.ShareColdSnapshots, decision);
+        SetPeriodicDeadline(DeadlineKind.SharePruning, decision);
     }
 
     public void OnLoaded(string key, Decision decision)
@@ -149,18 +137,15 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
     {
         if (!_states.TryGetValue(key, out var stored))
             return;
+        if (!PartitionExists(stored.Key))
+        {
+            decision.Append(ShareStateRecords.Tombstone(stored.Key));
+            return;
+        }
+
+        var fullState = stored.AsWrite() with { Ranges = stored.Ranges };
         decision.Append(
-            PartitionExists(stored.Key)
-                ? ShareStateRecords.Snapshot(
-                    stored.AsWrite() with
-                    {
-                        Ranges = stored.Ranges,
-                    },
-                    stored.SnapshotEpoch + 1,
-                    stored.CreatedMs,
-                    decision.NowMs
-                )
-                : ShareStateRecords.Tombstone(stored.Key)
+            ShareStateRecords.Snapshot(fullState, stored.SnapshotEpoch + 1, stored.CreatedMs, decision.NowMs)
         );
     }
 
@@ -170,13 +155,19 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
     /// </summary>
     public void ScheduleSweep(DeadlineKind kind, Decision decision)
     {
-        var isPruning = kind == DeadlineKind.SharePruning;
-        Deadlines.Set(
-            new(kind, "", ""),
-            decision.ClockMs + (isPruning ? settings.PruneIntervalMs : settings.ColdSnapshotIntervalMs)
-        );
-        if (!isPruning)
-            return;
+        SetPeriodicDeadline(kind, decision);
+        if (kind == DeadlineKind.SharePruning)
+            PruneLog(decision);
+    }
+
+    private void SetPeriodicDeadline(DeadlineKind kind, Decision decision)
+    {
+        var intervalMs = kind == DeadlineKind.SharePruning ? settings.PruneIntervalMs : settings.ColdSnapshotIntervalMs;
+        Deadlines.Set(new DeadlineKey(kind, Key: "", Member: ""), decision.ClockMs + intervalMs);
+    }
+
+    private void PruneLog(Decision decision)
+    {
         var oldestNeeded =
             _states.Count == 0 ? _logEndOffset : _states.Values.Min(static stored => stored.SnapshotOffset);
         if (oldestNeeded <= _prunedBeforeOffset)
@@ -245,6 +236,19 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
         };
         var snapshotEpoch = stored is null ? 0 : stored.SnapshotEpoch + 1;
         decision.Append(ShareStateRecords.Snapshot(state, snapshotEpoch, decision.NowMs, decision.NowMs));
+    }
+
+    private ShareStateResult ReadState(ShareStateOperation read, StoredShareState stored, Decision decision)
+    {
+        // A read by a new leader stores its epoch, so that the previous leader stays fenced after a coordinator
+        // failover.
+        if (read.LeaderEpoch > stored.LeaderEpoch)
+        {
+            var epochUpdate = stored.AsWrite() with { LeaderEpoch = read.LeaderEpoch };
+            AppendUpdateOrSnapshot(epochUpdate, stored, decision);
+        }
+
+        return stored.AsResult();
     }
 
     private ShareStateResult WriteState(ShareStateOperation write, StoredShareState stored, Decision decision)

@@ -27,7 +27,11 @@ internal readonly record struct StateRange(long First, long Last, DeliveryState 
     /// delivery count wins, then the higher state, as in Kafka. A write that arrives twice or late therefore undoes
     /// nothing.
     /// </summary>
-    /// <param name="stored">Sorted and disjoint.</param>
+    /// <example>With equal delivery counts, stored 0-9 Available and written 3-5 Acknowledged give 0-2 Available, 3-5
+    /// Acknowledged and 6-9 Available.</example>
+    /// <param name="stored">
+    /// Sorted and disjoint.
+    /// </param>
     /// <param name="written">In any order.</param>
     /// <param name="startOffset">Offsets below it are dropped.</param>
     /// <returns>Sorted and disjoint, with equal neighbors joined.</returns>
@@ -40,11 +44,7 @@ internal readonly record struct StateRange(long First, long Last, DeliveryState 
         if (stored.IsEmpty && written.IsEmpty)
             return [];
         if (!AreValidAndOrdered(written))
-        {
-            // Sort by merging the two halves. A single range gets here only if it is invalid, and is dropped.
-            var half = written.Length / 2;
-            written = half == 0 ? [] : Merge(Merge([], written[..half], startOffset), written[half..], startOffset);
-        }
+            written = Normalize(written, startOffset);
 
         // Sweep over the offsets. Each round drops the ranges that end before nextOffset, and emits the next run of
         // offsets that has one state.
@@ -72,6 +72,21 @@ internal readonly record struct StateRange(long First, long Last, DeliveryState 
                 merged.Add(piece);
             nextOffset = piece.Last + 1;
         }
+    }
+
+    /// <summary>
+    /// Turns ranges that are unordered, overlapping or invalid into sorted, disjoint ones. It is a merge sort:
+    /// <see cref="Merge"/> normalizes each half, and then combines the two.
+    /// </summary>
+    private static StateRange[] Normalize(ReadOnlySpan<StateRange> ranges, long startOffset)
+    {
+        // A single range cannot be out of order, so it is invalid, and is dropped.
+        if (ranges.Length == 1)
+            return [];
+
+        var half = ranges.Length / 2;
+        var firstHalf = Merge(stored: [], ranges[..half], startOffset);
+        return Merge(firstHalf, ranges[half..], startOffset);
     }
 
     /// <summary>

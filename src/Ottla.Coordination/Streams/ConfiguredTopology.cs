@@ -33,13 +33,16 @@ internal sealed class ConfiguredTopology
         CatalogVersion = topics.Version;
         MetadataHash = Consumer.MetadataHash.Of(topology.RequiredTopics(), topics);
         // Each step returns false after it has set InvalidTopologyError or TopicProblem, which ends the check.
-        if (
-            FindSources(topics)
-            && SizeRepartitionTopics()
-            && AlignCopartitionedTopics()
-            && CountTasksAndSizeChangelogs()
-        )
-            FindInternalTopics(topics);
+        if (!FindSources(topics))
+            return;
+        if (!SizeRepartitionTopics())
+            return;
+        if (!AlignCopartitionedTopics())
+            return;
+        if (!CountTasksAndSizeChangelogs())
+            return;
+
+        FindInternalTopics(topics);
     }
 
     public StreamsGroupTopologyValue Topology { get; }
@@ -85,6 +88,11 @@ internal sealed class ConfiguredTopology
         return true;
     }
 
+    /// <summary>
+    /// Determines the partition count (the size) of each repartition topic. Unless the topology sets a count, it is the
+    /// largest count among the inputs of the subtopologies that write to the topic. Those inputs can be repartition
+    /// topics too, so the counts are resolved in rounds.
+    /// </summary>
     private bool SizeRepartitionTopics()
     {
         const string failed = "Failed to compute number of partitions for all repartition topics";
@@ -108,15 +116,11 @@ internal sealed class ConfiguredTopology
             return FailAsInvalid($"{failed}, because a repartition source topic is never used as a sink topic.");
         while (unsized.Count > 0)
         {
-            // Size the topics whose inputs are all known. In a cycle there is none, so then use the inputs that are
-            // known.
-            var readyToSize = unsized
-                .Where(name =>
-                    InputPartitionCounts(name).All(static count => count > 0) && InputPartitionCounts(name).Any()
-                )
-                .ToList();
+            // Size the topics whose inputs all have a size. If the topics form a cycle, no topic qualifies, and one
+            // input with a size is enough.
+            var readyToSize = unsized.FindAll(AreAllInputsSized);
             if (readyToSize.Count == 0)
-                readyToSize = [.. unsized.Where(name => InputPartitionCounts(name).Any(static count => count > 0))];
+                readyToSize = unsized.FindAll(IsAnyInputSized);
             if (readyToSize.Count == 0)
                 return FailAsInvalid($"{failed}. There may be loops in the topology that cannot be resolved.");
             foreach (var name in readyToSize)
@@ -125,6 +129,11 @@ internal sealed class ConfiguredTopology
         }
 
         return true;
+
+        bool IsAnyInputSized(string topic) => InputPartitionCounts(topic).Any(static count => count > 0);
+
+        bool AreAllInputsSized(string topic) =>
+            IsAnyInputSized(topic) && InputPartitionCounts(topic).All(static count => count > 0);
 
         // The partition counts of the inputs of all subtopologies that write to the topic; 0 for one that is not sized
         // yet.
@@ -138,43 +147,57 @@ internal sealed class ConfiguredTopology
         {
             foreach (var group in subtopology.CopartitionGroups)
             {
-                // A copartition group refers to its topics by their indexes in the subtopology's lists.
-                var hasInvalidIndex =
-                    group.SourceTopics.Exists(index => index < 0 || index >= subtopology.SourceTopics.Count)
-                    || group.RepartitionSourceTopics.Exists(index =>
-                        index < 0 || index >= subtopology.RepartitionSourceTopics.Count
-                    );
-                if (hasInvalidIndex)
-                    return FailAsInvalid(
-                        $"A copartition group of subtopology {Quote.Of(subtopology.SubtopologyId)} refers to an unknown topic."
-                    );
-                var repartitioned = group.RepartitionSourceTopics.ConvertAll(index =>
-                    subtopology.RepartitionSourceTopics[index]
-                );
-                var fixedSizeTopics = group
-                    .SourceTopics.Select(index => subtopology.SourceTopics[index])
-                    .Union(repartitioned.Where(static topic => topic.Partitions > 0).Select(static topic => topic.Name))
-                    .ToList();
-                if (fixedSizeTopics.Select(PartitionCountOf).Distinct().Count() > 1)
-                {
-                    var counts = fixedSizeTopics
-                        .Order(StringComparer.Ordinal)
-                        .Select(name => $"{name}={PartitionCountOf(name)}");
-                    return FailWithProblem(
-                        StreamsStatus.IncorrectlyPartitionedTopics,
-                        $"Following topics do not have the same number of partitions: [{{{Quote.Of(string.Join(", ", counts))}}}]"
-                    );
-                }
-
-                // A topic with a fixed size decides. Without one, the largest repartition topic does.
-                var count =
-                    fixedSizeTopics.Count > 0
-                        ? PartitionCountOf(fixedSizeTopics[0])
-                        : repartitioned.Select(topic => PartitionCountOf(topic.Name)).DefaultIfEmpty().Max();
-                foreach (var topic in repartitioned)
-                    _partitionCounts[topic.Name] = count;
+                if (!AlignCopartitionGroup(subtopology, group))
+                    return false;
             }
         }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Gives the repartition topics of one copartition group the same partition count as its other topics.
+    /// </summary>
+    private bool AlignCopartitionGroup(
+        StreamsGroupTopologyValue.Subtopology subtopology,
+        StreamsGroupTopologyValue.CopartitionGroup group
+    )
+    {
+        // A copartition group refers to its topics by their indexes in the subtopology's lists.
+        var hasInvalidIndex =
+            group.SourceTopics.Exists(index => index < 0 || index >= subtopology.SourceTopics.Count)
+            || group.RepartitionSourceTopics.Exists(index =>
+                index < 0 || index >= subtopology.RepartitionSourceTopics.Count
+            );
+        if (hasInvalidIndex)
+            return FailAsInvalid(
+                $"A copartition group of subtopology {Quote.Of(subtopology.SubtopologyId)} refers to an unknown topic."
+            );
+        var repartitioned = group.RepartitionSourceTopics.ConvertAll(index =>
+            subtopology.RepartitionSourceTopics[index]
+        );
+        var fixedSizeTopics = group
+            .SourceTopics.Select(index => subtopology.SourceTopics[index])
+            .Union(repartitioned.Where(static topic => topic.Partitions > 0).Select(static topic => topic.Name))
+            .ToList();
+        if (fixedSizeTopics.Select(PartitionCountOf).Distinct().Count() > 1)
+        {
+            var counts = fixedSizeTopics
+                .Order(StringComparer.Ordinal)
+                .Select(name => $"{name}={PartitionCountOf(name)}");
+            return FailWithProblem(
+                StreamsStatus.IncorrectlyPartitionedTopics,
+                $"Following topics do not have the same number of partitions: [{{{Quote.Of(string.Join(", ", counts))}}}]"
+            );
+        }
+
+        // A topic with a fixed size decides. Without one, the largest repartition topic does.
+        var count =
+            fixedSizeTopics.Count > 0
+                ? PartitionCountOf(fixedSizeTopics[0])
+                : repartitioned.Select(topic => PartitionCountOf(topic.Name)).DefaultIfEmpty().Max();
+        foreach (var topic in repartitioned)
+            _partitionCounts[topic.Name] = count;
 
         return true;
     }
@@ -221,23 +244,7 @@ internal sealed class ConfiguredTopology
             var expected = PartitionCountOf(topic.Name);
             if (!topics.TryGet(topic.Name, out var existing))
             {
-                missing.Add(
-                    new()
-                    {
-                        Name = topic.Name,
-                        NumPartitions = expected,
-                        // The broker's default is 0 in a topology, but -1 in CreateTopics.
-                        ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
-                        Configs =
-                        [
-                            .. topic.TopicConfigs.Select(static config => new CreateTopicsRequest.CreatableTopicConfig
-                            {
-                                Name = config.Key,
-                                Value = config.Value,
-                            }),
-                        ],
-                    }
-                );
+                missing.Add(ToCreatableTopic(topic, expected));
             }
             else if (existing.Partitions != expected)
             {
@@ -257,6 +264,26 @@ internal sealed class ConfiguredTopology
             $"Internal topics are missing: {Summarize(missing.ConvertAll(static topic => topic.Name))}"
         );
     }
+
+    private static CreateTopicsRequest.CreatableTopic ToCreatableTopic(
+        StreamsGroupTopologyValue.TopicInfo topic,
+        int partitionCount
+    ) =>
+        new()
+        {
+            Name = topic.Name,
+            NumPartitions = partitionCount,
+            // A topology requests the broker's default with 0, and CreateTopics with -1.
+            ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
+            Configs =
+            [
+                .. topic.TopicConfigs.Select(static config => new CreateTopicsRequest.CreatableTopicConfig
+                {
+                    Name = config.Key,
+                    Value = config.Value,
+                }),
+            ],
+        };
 
     private static string Summarize(List<string> names) =>
         string.Join(", ", names.Order(StringComparer.Ordinal).Take(NamesListedMax))

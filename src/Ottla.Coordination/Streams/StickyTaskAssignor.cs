@@ -20,6 +20,7 @@ internal sealed class StickyTaskAssignor
 {
     public const string Name = "sticky";
 
+    /// <summary>One slot for each member, in which its new tasks are collected. Sorted by member ID.</summary>
     private readonly MemberSlot[] _slots;
     private readonly ILookup<TaskId, MemberSlot> _previousActive;
     private readonly ILookup<TaskId, MemberSlot> _previousStandby;
@@ -75,6 +76,8 @@ internal sealed class StickyTaskAssignor
             var stateful = TasksOf(topology, isStateful: true);
             assignor.AssignActive(stateful);
             assignor.AssignActive(TasksOf(topology, isStateful: false));
+
+            // A process holds at most one copy of a task, and one process has the active copy.
             var processCount = assignor._slots.DistinctBy(static slot => slot.Process).Count();
             for (var replica = 0; replica < Math.Min(settings.StandbyReplicas, processCount - 1); replica++)
                 assignor.AssignStandbys(stateful, settings.RackAwareTags);
@@ -100,27 +103,29 @@ internal sealed class StickyTaskAssignor
 
     private void AssignActive(List<TaskId> tasks)
     {
-        // Every member gets the quota, and the remainder is how many may get one more. The tasks of an earlier call
-        // (the stateful ones) count too, and may already have used some of the extra places.
+        // With 7 tasks and 3 members, the quota is 2, and one member may get an extra task. When the stateless tasks
+        // are assigned, the stateful ones count too, so some members may already have an extra task.
         var (quota, extraTasksLeft) = Math.DivRem(_holders.Count + tasks.Count, _slots.Length);
         extraTasksLeft -= _slots.Count(slot => slot.Tasks.Count > quota);
 
-        // Partition by partition, so that a member that gives up tasks keeps some of every subtopology.
+        // Go in partition order, so that a member that gives up tasks keeps some of every subtopology.
         var unassigned = tasks.OrderBy(static task => task.Partition).ToList();
-        // Each pass places what it can: on the previous owner within the quota, on that owner above it, on a previous
-        // standby, in a process with local state, and finally anywhere.
-        unassigned.RemoveAll(task => TryPlace(task, _previousActive[task].Where(slot => slot.Tasks.Count < quota)));
-        unassigned.RemoveAll(task => TryPlace(task, _previousActive[task]));
-        unassigned.RemoveAll(task => TryPlace(task, _previousStandby[task]));
-        unassigned.RemoveAll(task =>
-            TryPlace(task, _processesWithState[task].SelectMany(static process => process.Slots))
-        );
-        // Intersect restores the original order, by subtopology.
+        // Try the candidates in order of preference: the previous owner within the quota, that owner with an extra
+        // task, a previous standby, and a process that has the task's state.
+        PlaceWherePossible(task => _previousActive[task].Where(slot => slot.Tasks.Count < quota));
+        PlaceWherePossible(task => _previousActive[task]);
+        PlaceWherePossible(task => _previousStandby[task]);
+        PlaceWherePossible(task => _processesWithState[task].SelectMany(static process => process.Slots));
+        // The remaining tasks can go to any member. Intersect restores the original order, by subtopology.
         foreach (var task in tasks.Intersect(unassigned))
         {
             var isPlaced = TryPlace(task, _slots);
             Invariant.That(isPlaced);
         }
+
+        // Tries to place each unassigned task, and removes the placed ones from the list.
+        void PlaceWherePossible(Func<TaskId, IEnumerable<MemberSlot>> candidatesOf) =>
+            unassigned.RemoveAll(task => TryPlace(task, candidatesOf(task)));
 
         // Gives the task to the least loaded candidate, if that one is below the quota or can take an extra place.
         bool TryPlace(TaskId task, IEnumerable<MemberSlot> candidates)
@@ -144,36 +149,48 @@ internal sealed class StickyTaskAssignor
         var quota = (totalTasks + _slots.Length - 1) / _slots.Length;
 
         // First place the standbys for which a process already has state, and then the rest.
-        var unassigned = tasks.Where(task => !TryPlaceWithExistingState(task)).ToList();
+        List<TaskId> unassigned = [];
+        foreach (var task in tasks)
+        {
+            if (FindStandbyWithState(task, tags, quota) is { } withState)
+                Place(task, TaskRole.Standby, withState);
+            else
+                unassigned.Add(task);
+        }
+
         foreach (var task in unassigned)
-            Place(task, TaskRole.Standby, EligibleMembers(task).MinBy(static slot => slot.Load)!);
+            Place(task, TaskRole.Standby, StandbyCandidates(task, tags).MinBy(static slot => slot.Load)!);
+    }
 
-        bool TryPlaceWithExistingState(TaskId task)
-        {
-            // False sorts first, so a member that had this standby is preferred, and then the least loaded one.
-            var slot = EligibleMembers(task)
-                .Where(slot => slot.Tasks.Count < quota && _processesWithState[task].Contains(slot.Process))
-                .MinBy(slot => (!_previousStandby[task].Contains(slot), slot.Load));
-            if (slot is not null)
-                Place(task, TaskRole.Standby, slot);
-            return slot is not null;
-        }
+    /// <summary>
+    /// Returns the least loaded candidate that is below the quota and whose process has the task's state, or null. A
+    /// member that had this standby before is preferred.
+    /// </summary>
+    private MemberSlot? FindStandbyWithState(TaskId task, IReadOnlyList<string> tags, int quota)
+    {
+        var withState = StandbyCandidates(task, tags)
+            .FindAll(slot => slot.Tasks.Count < quota && _processesWithState[task].Contains(slot.Process));
+        var formerStandbys = withState.FindAll(slot => _previousStandby[task].Contains(slot));
+        var preferred = formerStandbys.Count > 0 ? formerStandbys : withState;
+        return preferred.MinBy(static slot => slot.Load);
+    }
 
-        // The members of processes that lack the task, and among them those that add the most new rack-aware tag
-        // values.
-        List<MemberSlot> EligibleMembers(TaskId task)
-        {
-            var holders = _holders[task];
-            var withoutTask = Array.FindAll(_slots, slot => !holders.Exists(holder => holder.Process == slot.Process));
-            var mostNewTagValues = withoutTask.Max(CountNewTagValues);
-            return [.. withoutTask.Where(slot => CountNewTagValues(slot) == mostNewTagValues)];
+    /// <summary>
+    /// Among the members whose process does not have the task yet, returns those that differ from the task's holders in
+    /// the most rack-aware tags.
+    /// </summary>
+    private List<MemberSlot> StandbyCandidates(TaskId task, IReadOnlyList<string> tags)
+    {
+        var holders = _holders[task];
+        var withoutTask = Array.FindAll(_slots, slot => !holders.Exists(holder => holder.Process == slot.Process));
+        var mostNewTagValues = withoutTask.Max(CountNewTagValues);
+        return [.. withoutTask.Where(slot => CountNewTagValues(slot) == mostNewTagValues)];
 
-            int CountNewTagValues(MemberSlot slot) =>
-                tags.Count(tag =>
-                    slot.Input.Member.Tag(tag) is { } value
-                    && !holders.Exists(holder => holder.Input.Member.Tag(tag) == value)
-                );
-        }
+        int CountNewTagValues(MemberSlot slot) =>
+            tags.Count(tag =>
+                slot.Input.Member.Tag(tag) is { } value
+                && !holders.Exists(holder => holder.Input.Member.Tag(tag) == value)
+            );
     }
 
     private void Place(TaskId task, TaskRole role, MemberSlot slot)

@@ -38,25 +38,27 @@ internal static class StreamsDescriptions
                 .Select(endpoint => new StreamsGroupHeartbeatResponse.EndpointToPartitions
                 {
                     UserEndpoint = new() { Host = endpoint.Key.Host, Port = endpoint.Key.Port },
-                    ActivePartitions = Partitions(endpoint, isActive: true),
-                    StandbyPartitions = Partitions(endpoint, isActive: false),
+                    ActivePartitions = InputPartitionsOf(endpoint, isActive: true),
+                    StandbyPartitions = InputPartitionsOf(endpoint, isActive: false),
                 }),
         ];
 
-        List<StreamsGroupHeartbeatResponse.TopicPartition> Partitions(IEnumerable<StreamsMember> owners, bool isActive)
+        List<StreamsGroupHeartbeatResponse.TopicPartition> InputPartitionsOf(
+            IEnumerable<StreamsMember> owners,
+            bool isActive
+        )
         {
+            // Warm-up tasks are reported as standbys.
             var tasks = owners
                 .SelectMany(static member => member.Assigned.All)
                 .Where(task => (task.Role == TaskRole.Active) == isActive);
 
             // Task N reads partition N of each input topic that has such a partition.
-            var partitionsByTopic = tasks
-                .SelectMany(
-                    task => inputTopicsBySubtopology[task.Id.Subtopology],
-                    static (task, topic) => (topic, task.Id.Partition)
-                )
-                .Where(input => input.Partition < topology.PartitionCountOf(input.topic))
-                .GroupBy(static input => input.topic, static input => input.Partition);
+            var partitionsByTopic =
+                from task in tasks
+                from inputTopic in inputTopicsBySubtopology[task.Id.Subtopology]
+                where task.Id.Partition < topology.PartitionCountOf(inputTopic)
+                group task.Id.Partition by inputTopic;
             return
             [
                 .. partitionsByTopic.Select(static topic => new StreamsGroupHeartbeatResponse.TopicPartition
@@ -70,46 +72,55 @@ internal static class StreamsDescriptions
 
     private static StreamsGroupDescribeResponse.Topology Describe(ConfiguredTopology configured)
     {
+        var sorted = configured.Topology.Subtopologies.OrderBy(
+            static subtopology => subtopology.SubtopologyId,
+            StringComparer.Ordinal
+        );
         return new()
         {
             Epoch = configured.Topology.Epoch,
-            Subtopologies =
-            [
-                .. configured
-                    .Topology.Subtopologies.OrderBy(
-                        static subtopology => subtopology.SubtopologyId,
-                        StringComparer.Ordinal
-                    )
-                    .Select(subtopology => new StreamsGroupDescribeResponse.Subtopology
-                    {
-                        SubtopologyId = subtopology.SubtopologyId,
-                        SourceTopics = [.. subtopology.SourceTopics.Order(StringComparer.Ordinal)],
-                        RepartitionSinkTopics = [.. subtopology.RepartitionSinkTopics.Order(StringComparer.Ordinal)],
-                        StateChangelogTopics = Topics(subtopology.StateChangelogTopics),
-                        RepartitionSourceTopics = Topics(subtopology.RepartitionSourceTopics),
-                    }),
-            ],
+            Subtopologies = [.. sorted.Select(subtopology => Describe(configured, subtopology))],
+        };
+    }
+
+    private static StreamsGroupDescribeResponse.Subtopology Describe(
+        ConfiguredTopology configured,
+        StreamsGroupTopologyValue.Subtopology subtopology
+    ) =>
+        new()
+        {
+            SubtopologyId = subtopology.SubtopologyId,
+            SourceTopics = [.. subtopology.SourceTopics.Order(StringComparer.Ordinal)],
+            RepartitionSinkTopics = [.. subtopology.RepartitionSinkTopics.Order(StringComparer.Ordinal)],
+            StateChangelogTopics = DescribeInternalTopics(configured, subtopology.StateChangelogTopics),
+            RepartitionSourceTopics = DescribeInternalTopics(configured, subtopology.RepartitionSourceTopics),
         };
 
-        List<StreamsGroupDescribeResponse.TopicInfo> Topics(List<StreamsGroupTopologyValue.TopicInfo> topics) =>
-            [
-                .. topics
-                    .OrderBy(static topic => topic.Name, StringComparer.Ordinal)
-                    .Select(topic => new StreamsGroupDescribeResponse.TopicInfo
-                    {
-                        Name = topic.Name,
-                        Partitions = Math.Max(topic.Partitions, configured.PartitionCountOf(topic.Name)),
-                        ReplicationFactor = topic.ReplicationFactor,
-                        TopicConfigs = topic.TopicConfigs.ConvertAll(
-                            static config => new StreamsGroupDescribeResponse.KeyValue
-                            {
-                                Key = config.Key,
-                                Value = config.Value,
-                            }
-                        ),
-                    }),
-            ];
-    }
+    /// <summary>
+    /// A topic's partition count is either set by the client or computed by the coordinator. A count that is not set or
+    /// not computed is 0, so the larger one is reported.
+    /// </summary>
+    private static List<StreamsGroupDescribeResponse.TopicInfo> DescribeInternalTopics(
+        ConfiguredTopology configured,
+        List<StreamsGroupTopologyValue.TopicInfo> topics
+    ) =>
+        [
+            .. topics
+                .OrderBy(static topic => topic.Name, StringComparer.Ordinal)
+                .Select(topic => new StreamsGroupDescribeResponse.TopicInfo
+                {
+                    Name = topic.Name,
+                    Partitions = Math.Max(topic.Partitions, configured.PartitionCountOf(topic.Name)),
+                    ReplicationFactor = topic.ReplicationFactor,
+                    TopicConfigs = topic.TopicConfigs.ConvertAll(
+                        static config => new StreamsGroupDescribeResponse.KeyValue
+                        {
+                            Key = config.Key,
+                            Value = config.Value,
+                        }
+                    ),
+                }),
+        ];
 
     private static StreamsGroupDescribeResponse.Member Describe(StreamsGroup group, StreamsMember member)
     {

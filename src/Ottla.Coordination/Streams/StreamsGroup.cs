@@ -18,7 +18,8 @@ internal sealed record TaskOffsets(
 
 /// <summary>One streams group (KIP-1071): its topology, members and target assignment.</summary>
 /// <remarks>
-/// Owned by its shard's loop. A task is active in at most one member, and no process has the same task twice.
+/// Only the event loop of the group's `__consumer_offsets` partition uses it. A task is active in at most one member,
+/// and no process has the same task twice.
 /// Everything comes from records (<see cref="StreamsReplay"/>), except where a comment says that it is not stored.
 /// </remarks>
 internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup(id)
@@ -31,8 +32,8 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     public StreamsGroupTopologyValue? Topology { get; set; }
 
     /// <summary>
-    /// The group's last metadata record. It is kept so that the next record can repeat the fields of Kafka's topology
-    /// description plugin.
+    /// The group's last metadata record. It has the topology epoch that was last validated against the topics, and
+    /// fields that only Apache Kafka uses, which the next record must carry over.
     /// </summary>
     public StreamsGroupMetadataValue Metadata { get; set; } = new();
 
@@ -42,7 +43,8 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     public Dictionary<string, TaskSet> Target { get; } = [];
 
     /// <summary>
-    /// Changes whenever the tasks behind a user endpoint do. Derived from log offsets, so it survives a failover.
+    /// The endpoint information epoch. It changes when a member's endpoint for interactive queries, or that member's
+    /// tasks, change. It is derived from the log offset of the change, so it survives a failover.
     /// </summary>
     public int EndpointEpoch { get; set; }
 
@@ -96,7 +98,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     public void PutMember(StreamsMember member)
     {
         if (Member(member.Id) is { } former)
-            Unindex(former);
+            RemoveFromLookups(former);
         _members[member.Id] = member;
         if (member.InstanceId is not null)
             _memberIdsByInstanceId[member.InstanceId] = member.Id;
@@ -107,7 +109,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     public void RemoveMember(string memberId)
     {
         if (_members.Remove(memberId, out var member))
-            Unindex(member);
+            RemoveFromLookups(member);
         ReportedOffsets.Remove(memberId);
         if (IsEmpty)
             ShutdownRequestedBy = null;
@@ -181,7 +183,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     private string? FindSubtopologyIdThatReads(string topic) =>
         Topology?.Subtopologies.Find(subtopology => subtopology.InputTopics().Contains(topic))?.SubtopologyId;
 
-    private void Unindex(StreamsMember member)
+    private void RemoveFromLookups(StreamsMember member)
     {
         if (member.InstanceId is not null && _memberIdsByInstanceId.GetValueOrDefault(member.InstanceId) == member.Id)
             _memberIdsByInstanceId.Remove(member.InstanceId);

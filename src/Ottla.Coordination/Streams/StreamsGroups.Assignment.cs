@@ -1,6 +1,7 @@
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Settings;
+using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -48,14 +49,23 @@ internal sealed partial class StreamsGroups
 
     private StreamsGroupHeartbeatResponse UpdateAndReconcile(ValidHeartbeat heartbeat, short version, Decision decision)
     {
-        var (group, _, member, request, owned, topology, settings) = heartbeat;
+        var group = heartbeat.Group;
+        var member = heartbeat.Member;
+        var request = heartbeat.Request;
         AppendMemberChanges(heartbeat, decision);
         if (group.Topology is null)
-            decision.Append(StreamsRecords.Topology(group.Id, topology.Topology));
+            decision.Append(StreamsRecords.Topology(group.Id, heartbeat.Topology.Topology));
 
         var groupEpoch = UpdateGroupEpoch(heartbeat, decision);
         var (targetEpoch, target) = UpdateTarget(heartbeat, groupEpoch, decision);
-        var reconciled = TaskReconciliation.Next(group, member, heartbeat.FormerId, targetEpoch, target, owned);
+        var reconciled = TaskReconciliation.Next(
+            group,
+            member,
+            heartbeat.FormerId,
+            targetEpoch,
+            target,
+            heartbeat.Owned
+        );
         // Reconciliation returns the same instance if the member's assignment is unchanged.
         if (!ReferenceEquals(reconciled, member))
         {
@@ -63,9 +73,12 @@ internal sealed partial class StreamsGroups
             UpdateRevocationTimer(group, reconciled, decision);
         }
 
-        table.Deadlines.Set(SessionKey(group.Id, reconciled.Id), decision.ClockMs + settings.SessionTimeoutMs);
-        // State without a record is attached to the member, and a new member exists only after its records are
-        // replayed.
+        table.Deadlines.Set(
+            SessionKey(group.Id, reconciled.Id),
+            decision.ClockMs + heartbeat.Settings.SessionTimeoutMs
+        );
+        // Task offsets and a shutdown request are kept only in memory, and only for members of the group. A new member
+        // is in the group only after its records are replayed, so wait for the append if there is one.
         if (decision.HasWrites)
             decision.WhenAppended((_, _) => ApplyUnstoredState(request));
         else
@@ -101,34 +114,43 @@ internal sealed partial class StreamsGroups
     /// <summary>Starts a new group epoch if anything has changed on which the assignment depends.</summary>
     private int UpdateGroupEpoch(ValidHeartbeat heartbeat, Decision decision)
     {
-        var (group, existing, member, _, _, topology, settings) = heartbeat;
+        var group = heartbeat.Group;
+        var topology = heartbeat.Topology;
         // -1 means that no topology epoch has been validated against the topics.
         var validatedEpoch = topology.IsReady ? topology.Topology.Epoch : -1;
-        var configs = StreamsRecords.AssignmentConfigs(settings);
-        var hasSameConfigs =
-            group.Metadata.LastAssignmentConfigs is { } last
-            && last.Count == configs.Count
-            && configs.TrueForAll(config =>
-                last.Exists(other => other.Key == config.Key && other.Value == config.Value)
-            );
-        var isUnchanged =
-            existing is not null
-            && member.HasSamePlacementAs(existing)
-            && hasSameConfigs
-            && topology.MetadataHash == group.MetadataHash
-            && validatedEpoch == group.Metadata.ValidatedTopologyEpoch;
-        if (isUnchanged)
+        var configs = StreamsRecords.AssignmentConfigs(heartbeat.Settings);
+
+        var isMemberUnchanged =
+            heartbeat.Existing is not null && heartbeat.Member.HasSamePlacementAs(heartbeat.Existing);
+        var areTopicsUnchanged =
+            topology.MetadataHash == group.MetadataHash && validatedEpoch == group.Metadata.ValidatedTopologyEpoch;
+        if (isMemberUnchanged && areTopicsUnchanged && HasSameAssignmentConfigs(group, configs))
             return group.Epoch;
         decision.Append(StreamsRecords.NextEpoch(group, topology.MetadataHash, validatedEpoch, configs));
         table.Events.RecordStreamsRebalance();
         return group.Epoch + 1;
     }
 
+    private static bool HasSameAssignmentConfigs(
+        StreamsGroup group,
+        List<StreamsGroupMetadataValue.LastAssignmentConfig> configs
+    )
+    {
+        var stored = group.Metadata.LastAssignmentConfigs;
+        if (stored is null || stored.Count != configs.Count)
+            return false;
+
+        return configs.TrueForAll(config =>
+            stored.Exists(other => other.Key == config.Key && other.Value == config.Value)
+        );
+    }
+
     /// <summary>Computes the target assignment of the group epoch, unless it exists or is delayed.</summary>
     /// <returns>The newest target of the member, and its epoch.</returns>
     private (int Epoch, TaskSet Target) UpdateTarget(ValidHeartbeat heartbeat, int epoch, Decision decision)
     {
-        var (group, _, member, request, _, topology, settings) = heartbeat;
+        var group = heartbeat.Group;
+        var settings = heartbeat.Settings;
         var current = (group.AssignmentEpoch, group.TargetOf(heartbeat.FormerId));
         if (group.AssignmentEpoch >= epoch)
             return current;
@@ -151,7 +173,7 @@ internal sealed partial class StreamsGroups
             return current;
         }
 
-        var target = StickyTaskAssignor.Assign(heartbeat.MembersWith(member).Select(InputOf), topology, settings);
+        var target = ComputeTarget(heartbeat);
         foreach (var (id, tasks) in target)
         {
             if (!group.Target.TryGetValue(id, out var previousTarget) || !previousTarget.IsSameAs(tasks))
@@ -160,12 +182,21 @@ internal sealed partial class StreamsGroups
 
         decision.Append(StreamsRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
         table.History?.RecordTargetAssignment(group.Id, epoch);
-        return (epoch, target[member.Id]);
+        return (epoch, target[heartbeat.Member.Id]);
+    }
+
+    private static Dictionary<string, TaskSet> ComputeTarget(ValidHeartbeat heartbeat)
+    {
+        var group = heartbeat.Group;
+        var inputs = heartbeat.MembersWith(heartbeat.Member).Select(InputOf);
+        return StickyTaskAssignor.Assign(inputs, heartbeat.Topology, heartbeat.Settings);
 
         AssignorInput InputOf(StreamsMember groupMember)
         {
-            var isSender = groupMember.Id == member.Id;
-            var offsetsInRequest = isSender ? request.TaskOffsets : null;
+            // A member's task offsets show which tasks it has local state for. The sender's latest offsets are not in
+            // the group yet.
+            var isSender = groupMember.Id == heartbeat.Member.Id;
+            var offsetsInRequest = isSender ? heartbeat.Request.TaskOffsets : null;
             var offsets = offsetsInRequest
                 ?? group.ReportedOffsets.GetValueOrDefault(groupMember.Id, TaskOffsets.None).Offsets;
             var previous = group.TargetOf(isSender ? heartbeat.FormerId : groupMember.Id);
@@ -197,7 +228,8 @@ internal sealed partial class StreamsGroups
 
     private static void ReportStatuses(ValidHeartbeat heartbeat, short version)
     {
-        var (group, _, member, request, _, topology, settings) = heartbeat;
+        var member = heartbeat.Member;
+        var topology = heartbeat.Topology;
         if (member.TopologyEpoch < topology.Topology.Epoch)
         {
             heartbeat.AddStatus(
@@ -208,7 +240,8 @@ internal sealed partial class StreamsGroups
 
         if (topology.TopicProblem is var (status, detail))
             heartbeat.AddStatus(status, detail);
-        var requester = group.ShutdownRequestedBy ?? (request.ShutdownApplication ? member.Id : null);
+        var requester = heartbeat.Group.ShutdownRequestedBy
+            ?? (heartbeat.Request.ShutdownApplication ? member.Id : null);
         if (requester is not null)
         {
             heartbeat.AddStatus(
@@ -221,7 +254,7 @@ internal sealed partial class StreamsGroups
         if (version < 1)
             return;
 
-        var missing = settings.RackAwareTags.Where(tag => member.Tag(tag) is null).ToList();
+        var missing = heartbeat.Settings.RackAwareTags.Where(tag => member.Tag(tag) is null).ToList();
         if (missing.Count > 0)
         {
             heartbeat.AddStatus(
@@ -232,9 +265,24 @@ internal sealed partial class StreamsGroups
         }
     }
 
+    private static bool MustSendTasks(ValidHeartbeat heartbeat, StreamsMember reconciled)
+    {
+        // The member is joining, or has missed a response.
+        var existing = heartbeat.Existing;
+        if (existing is null || heartbeat.Request.MemberEpoch != existing.Epoch)
+            return true;
+
+        if (!reconciled.Assigned.IsSameAs(existing.Assigned))
+            return true;
+
+        // The member reports a task that is not assigned to it.
+        return heartbeat.Owned is { } owned && !owned.All.All(reconciled.Assigned.Contains);
+    }
+
     private static StreamsGroupHeartbeatResponse BuildResponse(ValidHeartbeat heartbeat, StreamsMember reconciled)
     {
-        var (group, existing, _, request, _, topology, settings) = heartbeat;
+        var group = heartbeat.Group;
+        var settings = heartbeat.Settings;
         var response = new StreamsGroupHeartbeatResponse
         {
             MemberId = reconciled.Id,
@@ -246,12 +294,7 @@ internal sealed partial class StreamsGroups
             EndpointInformationEpoch = group.EndpointEpoch,
         };
 
-        // Send the tasks after a join, after a missed response, when they have changed, and when the member reports a
-        // task that it is not assigned.
-        var sendsTasks =
-            request.MemberEpoch != existing?.Epoch
-            || !reconciled.Assigned.IsSameAs(existing.Assigned)
-            || (heartbeat.Owned is { } owned && !owned.All.All(reconciled.Assigned.Contains));
+        var sendsTasks = MustSendTasks(heartbeat, reconciled);
         if (sendsTasks)
         {
             response.ActiveTasks = TasksOf(TaskRole.Active);
@@ -259,12 +302,12 @@ internal sealed partial class StreamsGroups
             response.WarmupTasks = TasksOf(TaskRole.Warmup);
         }
 
-        var hasStaleEndpoints = request.EndpointInformationEpoch != group.EndpointEpoch;
+        var hasStaleEndpoints = heartbeat.Request.EndpointInformationEpoch != group.EndpointEpoch;
         var mayChangeOwnEndpoint = sendsTasks && reconciled.Endpoint is not null;
         if (hasStaleEndpoints || mayChangeOwnEndpoint)
             response.PartitionsByUserEndpoint = StreamsDescriptions.Endpoints(
                 heartbeat.MembersWith(reconciled),
-                topology
+                heartbeat.Topology
             );
         return response;
 

@@ -51,26 +51,8 @@ internal sealed partial class StreamsGroups(GroupTable table)
         if (request.MemberEpoch < 0)
             return Leave(group, existing!, request, decision);
 
-        var topology = group.Topology;
-
-        // A topology with an older epoch is ignored. That member gets the STALE_TOPOLOGY status.
-        if (request.Topology is { } sent && (topology is null || sent.Epoch >= topology.Epoch))
-        {
-            var received = Topologies.From(sent);
-            if (topology is not null && !topology.IsSameAs(received))
-                return StreamsHeartbeatResult.Failed(GroupError.Invalid("Topology updates are not supported yet."));
-            topology ??= received;
-        }
-
-        // Only a joining member sends the topology, so make this member rejoin.
-        if (topology is null)
-            return StreamsHeartbeatResult.Failed(GroupError.UnknownMember(group.Id, request.MemberId));
-        var configured = group.ConfigureTopology(topology);
-        var error = configured.InvalidTopologyError;
-        if (error is null && configured.IsReady && owned is not null)
-            error = StreamsHeartbeatRules.CheckOwnedTasks(owned, configured);
-        if (error is not null)
-            return StreamsHeartbeatResult.Failed(error);
+        if (ResolveTopology(group, request, owned, out var configured) is { } topologyError)
+            return StreamsHeartbeatResult.Failed(topologyError);
         if (existing is null && table.Usage.AdmitMember(group.Id, decision) is { } limitError)
             return StreamsHeartbeatResult.Failed(new(ErrorCode.GroupMaxSizeReached, limitError));
         if (isNew)
@@ -81,10 +63,10 @@ internal sealed partial class StreamsGroups(GroupTable table)
             ApplyRequest(existing, request, caller),
             request,
             owned,
-            configured,
+            configured!,
             settings
         );
-        return new(UpdateAndReconcile(heartbeat, caller.ApiVersion, decision), configured.TopicsToCreate);
+        return new(UpdateAndReconcile(heartbeat, caller.ApiVersion, decision), heartbeat.Topology.TopicsToCreate);
     }
 
     public StreamsGroupDescribeResponse.DescribedGroup Describe(string groupId)
@@ -149,6 +131,42 @@ internal sealed partial class StreamsGroups(GroupTable table)
                     TaskSet.Expand(TaskRole.Warmup, tasks.SubtopologyId, tasks.Partitions)
                 ),
             ]);
+
+    /// <summary>
+    /// Takes the group's topology, or the request's if the group has none yet, and checks it against the topics and the
+    /// member's tasks. Returns an error, or null after setting <paramref name="configured"/>.
+    /// </summary>
+    private static GroupError? ResolveTopology(
+        StreamsGroup group,
+        StreamsGroupHeartbeatRequest request,
+        TaskSet? owned,
+        out ConfiguredTopology? configured
+    )
+    {
+        configured = null;
+        var topology = group.Topology;
+
+        // A topology with an older epoch is ignored. That member gets the STALE_TOPOLOGY status.
+        if (request.Topology is { } sent && (topology is null || sent.Epoch >= topology.Epoch))
+        {
+            var received = Topologies.From(sent);
+            if (topology is not null && !topology.IsSameAs(received))
+                return GroupError.Invalid("Topology updates are not supported yet.");
+            topology ??= received;
+        }
+
+        // Only a joining member sends the topology, so make this member rejoin.
+        if (topology is null)
+            return GroupError.UnknownMember(group.Id, request.MemberId);
+
+        configured = group.ConfigureTopology(topology);
+        if (configured.InvalidTopologyError is { } error)
+            return error;
+
+        return configured.IsReady && owned is not null
+            ? StreamsHeartbeatRules.CheckOwnedTasks(owned, configured)
+            : null;
+    }
 
     private static GroupError? CheckMember(
         StreamsGroup group,

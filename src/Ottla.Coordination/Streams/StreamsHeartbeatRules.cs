@@ -30,8 +30,9 @@ internal static class StreamsHeartbeatRules
     /// <summary>Checks that the tasks which a member reports exist.</summary>
     public static GroupError? CheckOwnedTasks(TaskSet owned, ConfiguredTopology topology)
     {
-        foreach (var ((subtopology, partition), _, _) in owned.All)
+        foreach (var task in owned.All)
         {
+            var (subtopology, partition) = task.Id;
             if (!topology.TaskCounts.TryGetValue(subtopology, out var count))
                 return GroupError.Invalid($"Subtopology {Quote.Of(subtopology)} does not exist in the topology.");
             if (partition < 0 || partition >= count)
@@ -45,29 +46,51 @@ internal static class StreamsHeartbeatRules
         return null;
     }
 
-    /// <summary>
-    /// The message for the first invalid field, or null. Member epoch 0 means that the member is joining.
-    /// </summary>
-    private static string? FindFieldError(StreamsGroupHeartbeatRequest request) =>
-        request switch
-        {
-            _ when request.InstanceId?.Trim().Length == 0 => "InstanceId can't be empty.",
-            { MemberEpoch: 0, RebalanceTimeoutMs: -1 } => "RebalanceTimeoutMs must be provided in first request.",
-            { MemberEpoch: 0, ActiveTasks: not [] } => "ActiveTasks must be empty when (re-)joining.",
-            { MemberEpoch: 0, StandbyTasks: not [] } => "StandbyTasks must be empty when (re-)joining.",
-            { MemberEpoch: 0, WarmupTasks: not [] } => "WarmupTasks must be empty when (re-)joining.",
-            { MemberEpoch: 0, Topology: null } => "Topology must be non-null when (re-)joining.",
-            { MemberEpoch: ConsumerMember.LeaveStaticEpoch, InstanceId: null } => "InstanceId can't be null.",
-            { MemberEpoch: < ConsumerMember.LeaveStaticEpoch } =>
-                $"MemberEpoch is {request.MemberEpoch}, but must be greater than or equal to -2.",
-            _ when (request.ActiveTasks is null) != (request.StandbyTasks is null)
-                    || (request.ActiveTasks is null) != (request.WarmupTasks is null) =>
-                "If one task-type is non-null, all must be non-null.",
-            { MemberEpoch: not 0, Topology: not null } => "Topology can only be provided when (re-)joining.",
-            _ when request.Topology?.Subtopologies.Exists(static subtopology => subtopology.SourceTopicRegex.Count > 0)
-                    == true => "Regular expressions for source topics are not supported yet.",
-            _ => null,
-        };
+    /// <summary>Returns the message for the first invalid field, or null.</summary>
+    private static string? FindFieldError(StreamsGroupHeartbeatRequest request)
+    {
+        if (request.InstanceId?.Trim().Length == 0)
+            return "InstanceId can't be empty.";
+
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        if (isJoining && FindJoinError(request) is { } joinError)
+            return joinError;
+        if (request.MemberEpoch == ConsumerMember.LeaveStaticEpoch && request.InstanceId is null)
+            return "InstanceId can't be null.";
+        if (request.MemberEpoch < ConsumerMember.LeaveStaticEpoch)
+            return $"MemberEpoch is {request.MemberEpoch}, but must be greater than or equal to -2.";
+
+        var hasAllTaskLists = request is { ActiveTasks: not null, StandbyTasks: not null, WarmupTasks: not null };
+        var hasNoTaskLists = request is { ActiveTasks: null, StandbyTasks: null, WarmupTasks: null };
+        if (!hasAllTaskLists && !hasNoTaskLists)
+            return "If one task-type is non-null, all must be non-null.";
+
+        if (request.Topology is null)
+            return null;
+        if (!isJoining)
+            return "Topology can only be provided when (re-)joining.";
+
+        var usesRegex = request.Topology.Subtopologies.Exists(static subtopology =>
+            subtopology.SourceTopicRegex.Count > 0
+        );
+        return usesRegex ? "Regular expressions for source topics are not supported yet." : null;
+    }
+
+    private static string? FindJoinError(StreamsGroupHeartbeatRequest request)
+    {
+        if (request.RebalanceTimeoutMs == -1)
+            return "RebalanceTimeoutMs must be provided in first request.";
+
+        // Each task list must be present and empty.
+        if (request.ActiveTasks is not [])
+            return "ActiveTasks must be empty when (re-)joining.";
+        if (request.StandbyTasks is not [])
+            return "StandbyTasks must be empty when (re-)joining.";
+        if (request.WarmupTasks is not [])
+            return "WarmupTasks must be empty when (re-)joining.";
+
+        return request.Topology is null ? "Topology must be non-null when (re-)joining." : null;
+    }
 
     private static string? FindTopologyError(StreamsGroupHeartbeatRequest.TopologyData topology)
     {

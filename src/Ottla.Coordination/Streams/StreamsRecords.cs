@@ -27,6 +27,7 @@ internal static class StreamsRecords
                 MetadataHash = metadataHash,
                 ValidatedTopologyEpoch = validatedTopologyEpoch,
                 LastAssignmentConfigs = configs,
+                // These two fields belong to Kafka's topology description plugin, and are only carried over.
                 StoredDescriptionTopologyEpoch = group.Metadata.StoredDescriptionTopologyEpoch,
                 FailedDescriptionTopologyEpoch = group.Metadata.FailedDescriptionTopologyEpoch,
             }
@@ -86,13 +87,13 @@ internal static class StreamsRecords
             new StreamsGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member },
             new StreamsGroupTargetAssignmentMemberValue
             {
-                ActiveTasks = Of(TaskRole.Active),
-                StandbyTasks = Of(TaskRole.Standby),
-                WarmupTasks = Of(TaskRole.Warmup),
+                ActiveTasks = TasksWithRole(TaskRole.Active),
+                StandbyTasks = TasksWithRole(TaskRole.Standby),
+                WarmupTasks = TasksWithRole(TaskRole.Warmup),
             }
         );
 
-        List<StreamsGroupTargetAssignmentMemberValue.TaskIds> Of(TaskRole role) =>
+        List<StreamsGroupTargetAssignmentMemberValue.TaskIds> TasksWithRole(TaskRole role) =>
             tasks.BySubtopology(role, static (subtopology, partitions) =>
                 new StreamsGroupTargetAssignmentMemberValue.TaskIds
                 {
@@ -119,7 +120,10 @@ internal static class StreamsRecords
             }
         );
 
-    /// <summary>In the order that Kafka's replay requires.</summary>
+    /// <summary>
+    /// Appends the tombstones that remove a member. The assignments come first and the member last, because Kafka
+    /// requires that order when it loads the log.
+    /// </summary>
     public static void AppendMemberTombstones(Decision decision, string group, string member)
     {
         decision.Append(new(new StreamsGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member }, null));
@@ -131,6 +135,9 @@ internal static class StreamsRecords
         tasks.BySubtopology(role, (subtopology, partitions) =>
         {
             var stored = new StoredTasks { SubtopologyId = subtopology, Partitions = partitions };
+
+            // Only active tasks commit offsets, and a commit is validated against the epoch in which its task was
+            // assigned (KIP-1251).
             if (role == TaskRole.Active)
                 stored.AssignmentEpochs = partitions.ConvertAll(partition =>
                     tasks.Find(new(subtopology, partition), role)!.Value.Epoch

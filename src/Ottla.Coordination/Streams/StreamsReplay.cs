@@ -8,10 +8,12 @@ using StoredTasks = Ottla.Protocol.CoordinatorRecords.StreamsGroupCurrentMemberA
 namespace Ottla.Broker.Coordination.Streams;
 
 /// <summary>
-/// Applies the records of streams groups, while loading and after each append. Owned by the shard's loop.
+/// Applies the records of streams groups (KIP-1071) to the in-memory state, while a `__consumer_offsets` partition
+/// loads and after each append. It runs only on that partition's event loop.
 /// </summary>
 /// <remarks>
-/// In a compacted log any record can be a group's first, and a tombstone can refer to something unknown.
+/// Compaction may have removed earlier records. So any record with a value creates its group and member if they are
+/// missing, and a tombstone for an unknown group or member is ignored.
 /// </remarks>
 internal sealed class StreamsReplay(GroupTable table)
 {
@@ -165,17 +167,7 @@ internal sealed class StreamsReplay(GroupTable table)
         List<StoredTasks> warmup
     ) =>
         new([
-            .. active.SelectMany(tasks =>
-                TaskSet
-                    .Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)
-                    .Select(
-                        (task, i) =>
-                            task with
-                            {
-                                Epoch = i < tasks.AssignmentEpochs?.Count ? tasks.AssignmentEpochs[i] : memberEpoch,
-                            }
-                    )
-            ),
+            .. active.SelectMany(tasks => ActiveTasksOf(tasks, memberEpoch)),
             .. standby.SelectMany(static tasks =>
                 TaskSet.Expand(TaskRole.Standby, tasks.SubtopologyId, tasks.Partitions)
             ),
@@ -183,4 +175,14 @@ internal sealed class StreamsReplay(GroupTable table)
                 TaskSet.Expand(TaskRole.Warmup, tasks.SubtopologyId, tasks.Partitions)
             ),
         ]);
+
+    private static IEnumerable<AssignedTask> ActiveTasksOf(StoredTasks tasks, int memberEpoch)
+    {
+        var epochs = tasks.AssignmentEpochs;
+        for (var i = 0; i < tasks.Partitions.Count; i++)
+        {
+            var epoch = epochs is not null && i < epochs.Count ? epochs[i] : memberEpoch;
+            yield return new AssignedTask(new TaskId(tasks.SubtopologyId, tasks.Partitions[i]), TaskRole.Active, epoch);
+        }
+    }
 }

@@ -47,16 +47,21 @@ internal static class TaskReconciliation
             };
         }
 
-        // Split the new tasks into those that another member still holds, and those that this one can take now.
-        var addedByIsHeld = target.All.Where(task => !member.Assigned.Contains(task)).ToLookup(IsHeldByAnother);
-        var unreleased = addedByIsHeld[true];
-        var acquired = addedByIsHeld[false]
-            .Select(task => task.Role == TaskRole.Active ? task with { Epoch = targetEpoch } : task);
+        // The member takes the new tasks that are free, and waits for those that another member still holds.
+        var hasUnreleased = false;
+        List<AssignedTask> acquired = [];
+        foreach (var added in target.All.Where(task => !member.Assigned.Contains(task)))
+        {
+            if (IsHeldByAnother(added))
+                hasUnreleased = true;
+            else
+                acquired.Add(added.Role == TaskRole.Active ? added with { Epoch = targetEpoch } : added);
+        }
         var next = member with
         {
             PreviousEpoch = member.Epoch,
             Epoch = targetEpoch,
-            State = unreleased.Any() ? StreamsMemberState.UnreleasedTasks : StreamsMemberState.Stable,
+            State = hasUnreleased ? StreamsMemberState.UnreleasedTasks : StreamsMemberState.Stable,
             Assigned = new([.. kept, .. acquired]),
             PendingRevocation = TaskSet.None,
         };
@@ -66,15 +71,19 @@ internal static class TaskReconciliation
 
         // A task can be active in only one member. Members of one process also share a state directory, so there a
         // holder in any role blocks the task.
-        bool IsHeldByAnother(AssignedTask task) =>
-            group
-                .HoldersOf(task.Id)
-                .Any(holder =>
-                    holder.Member.Id != formerId
-                    && (
-                        holder.Member.ProcessId == member.ProcessId
-                        || (holder.Role == TaskRole.Active && task.Role == TaskRole.Active)
-                    )
-                );
+        bool IsHeldByAnother(AssignedTask task)
+        {
+            foreach (var (holder, role) in group.HoldersOf(task.Id))
+            {
+                if (holder.Id == formerId)
+                    continue;
+
+                var areBothActive = role == TaskRole.Active && task.Role == TaskRole.Active;
+                if (areBothActive || holder.ProcessId == member.ProcessId)
+                    return true;
+            }
+
+            return false;
+        }
     }
 }

@@ -50,12 +50,15 @@ internal sealed class TaskSet
         return index >= 0 ? _tasks[index] : null;
     }
 
-    /// <summary>Ignores the epoch.</summary>
+    /// <summary>Whether the set has this task in the same role, whatever its epoch.</summary>
     public bool Contains(AssignedTask task) => Find(task.Id, task.Role) is not null;
 
     public bool IsSameAs(TaskSet other) => _tasks.AsSpan().SequenceEqual(other._tasks);
 
-    /// <summary>As messages and records list them: one entry for each subtopology, with its partitions.</summary>
+    /// <summary>
+    /// Groups the tasks of one role as responses and records do: one entry for each subtopology, created from its ID
+    /// and its partitions.
+    /// </summary>
     public List<T> BySubtopology<T>(TaskRole role, Func<string, List<int>, T> entry) =>
         [
             .. _tasks

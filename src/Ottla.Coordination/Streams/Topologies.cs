@@ -4,7 +4,10 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Coordination.Streams;
 
-/// <summary>Operations on a topology, which is kept in the form of its record and never modified.</summary>
+/// <summary>
+/// Converts, queries and compares Kafka Streams topologies. The coordinator has no class of its own for a topology: it
+/// uses the value of the `__consumer_offsets` record, and never modifies it.
+/// </summary>
 internal static class Topologies
 {
     public static StreamsGroupTopologyValue From(StreamsGroupHeartbeatRequest.TopologyData topology) =>
@@ -50,7 +53,10 @@ internal static class Topologies
     public static IEnumerable<string> RequiredTopics(this StreamsGroupTopologyValue topology) =>
         topology.SourceTopics().Union(topology.InternalTopics().Select(static topic => topic.Name));
 
-    /// <summary>The order of the subtopologies does not matter.</summary>
+    /// <summary>
+    /// Whether two topologies are equal, apart from the order of their subtopologies. Their serialized forms are
+    /// compared, which covers every nested field.
+    /// </summary>
     public static bool IsSameAs(this StreamsGroupTopologyValue topology, StreamsGroupTopologyValue other) =>
         Encode(topology).AsSpan().SequenceEqual(Encode(other));
 

@@ -10,6 +10,8 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// the records to append and the response to a <see cref="Decision"/>. A PrepareCommit or PrepareAbort record fixes the
 /// outcome, which is final once that record is committed. This coordinator or its successor then sends markers to all
 /// partitions (<see cref="IMarkerSink"/>), and a second record completes the transaction when all of them are written.
+/// A producer epoch is a 16-bit number. The highest value, 32767, is reserved so that the coordinator can always fence
+/// a producer. At 32766 a producer's epochs are exhausted, and its next bump gives it a new producer ID with epoch 0.
 /// </remarks>
 internal sealed class EndTransactionOperations(
     TransactionTable table,

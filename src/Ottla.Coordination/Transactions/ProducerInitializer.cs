@@ -11,6 +11,9 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// Each shard (the state of one `__transaction_state` partition) has an instance, which runs on the shard's event loop.
 /// It changes no state itself, but adds records and a response to a <see cref="Decision"/>. The caller appends those
 /// records to the log, applies them, and sends the response once they are committed.
+/// The highest epoch, 32767, is reserved for fencing. At 32766 the epochs are exhausted, and the client gets a new
+/// producer ID instead of a bump. This class cannot wait for the controller to provide an ID, so it responds with
+/// RetryWithNewProducerId, and the coordinator calls it again with one.
 /// </remarks>
 internal sealed class ProducerInitializer(TransactionTable table, EndTransactionOperations endTransaction)
 {
@@ -36,38 +39,61 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
     {
         if (table.Find(request.TransactionalId) is not { } current)
         {
-            // A new transactional ID needs a producer ID, and must fit into the node's memory limit.
-            if (newProducerId == ProducerId.None)
-                decision.Respond(reply, ProducerIdResult.RetryWithNewProducerId);
-            else if (table.TryReserve(request.TransactionalId, decision))
-                AssignNewProducerId(request, newProducerId, current: null, reply, decision);
-            else
-                decision.Respond(reply, ProducerIdResult.Failure(ErrorCode.PolicyViolation));
+            InitNewTransactionalId(request, newProducerId, reply, decision);
             return;
         }
 
         var error = request.HasProducerId ? CheckProducer(request, current) : ErrorCode.None;
         if (error != ErrorCode.None)
-            decision.Respond(reply, ProducerIdResult.Failure(error));
-        else if (current.Status.IsPrepared())
-            decision.Respond(reply, ProducerIdResult.Failure(ErrorCode.ConcurrentTransactions));
-        else if (HasPreviousEpoch(request, current) && current.Epoch != Transaction.FencingEpochMax)
         {
-            // The epoch was already bumped for this client, so return it without another bump. The highest epoch is
-            // excluded above, because it is reserved for fencing.
-            decision.Respond(reply, ProducerIdResult.Of(current));
+            decision.Respond(reply, ProducerIdResult.Failure(error));
+            return;
         }
-        else if (!current.Status.IsIdle())
+
+        // The markers of the previous transaction are still being written.
+        if (current.Status.IsPrepared())
+        {
+            decision.Respond(reply, ProducerIdResult.Failure(ErrorCode.ConcurrentTransactions));
+            return;
+        }
+
+        // If the epoch was already bumped for this client, return it without another bump, unless it is the reserved
+        // epoch.
+        if (HasPreviousEpoch(request, current) && current.Epoch != Transaction.FencingEpochMax)
+        {
+            decision.Respond(reply, ProducerIdResult.Of(current));
+            return;
+        }
+
+        if (!current.Status.IsIdle())
+        {
             AbortOngoingTransaction(request, current, reply, decision);
-        else if (current.Epoch < Transaction.ExhaustedEpoch)
+            return;
+        }
+
+        var areEpochsExhausted = current.Epoch >= Transaction.ExhaustedEpoch;
+        if (!areEpochsExhausted)
             BumpEpoch(request, current, reply, decision);
         else if (newProducerId == ProducerId.None)
-        {
-            // The epochs are exhausted. The coordinator allocates a producer ID and repeats this step.
             decision.Respond(reply, ProducerIdResult.RetryWithNewProducerId);
-        }
         else
             AssignNewProducerId(request, newProducerId, current, reply, decision);
+    }
+
+    /// <summary>A new transactional ID needs a producer ID, and must fit into the node's memory limit.</summary>
+    private void InitNewTransactionalId(
+        in Request request,
+        ProducerId newProducerId,
+        Reply<ProducerIdResult> reply,
+        Decision decision
+    )
+    {
+        if (newProducerId == ProducerId.None)
+            decision.Respond(reply, ProducerIdResult.RetryWithNewProducerId);
+        else if (table.TryReserve(request.TransactionalId, decision))
+            AssignNewProducerId(request, newProducerId, current: null, reply, decision);
+        else
+            decision.Respond(reply, ProducerIdResult.Failure(ErrorCode.PolicyViolation));
     }
 
     /// <summary>

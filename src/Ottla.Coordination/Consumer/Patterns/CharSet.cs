@@ -1,10 +1,12 @@
 namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
 /// <summary>
-/// A character class, restricted to what matters for topic names: ASCII, and the two other letters that case-fold to
-/// ASCII.
+/// A character class of a subscription regex, such as `[a-z]`, stored as one bit for each ASCII character.
 /// </summary>
-/// <remarks>Topic names contain no other characters, so no full Unicode tables are needed.</remarks>
+/// <remarks>
+/// Topic names are ASCII, so other characters are dropped, with two exceptions. The long s (U+017F) and the Kelvin sign
+/// (U+212A) match `s` and `k` when a pattern ignores case, so the set remembers them for <see cref="Folded"/>.
+/// </remarks>
 internal readonly record struct CharSet
 {
     /// <summary>U+017F: without regard to case it is an `s`.</summary>
@@ -39,13 +41,13 @@ internal readonly record struct CharSet
         return set;
     }
 
-    /// <summary>Both ends included.</summary>
+    /// <summary>Returns the set of the code points from the first to the last, inclusive.</summary>
     public static CharSet Range(int first, int last)
     {
         var ascii = UInt128.Zero;
         for (var c = first; c <= Math.Min(last, AsciiCount - 1); c++)
             ascii |= UInt128.One << c;
-        return new(ascii, first <= LongS && LongS <= last, first <= Kelvin && Kelvin <= last);
+        return new(ascii, longS: first <= LongS && LongS <= last, kelvin: first <= Kelvin && Kelvin <= last);
     }
 
     public static CharSet operator |(CharSet left, CharSet right) =>
@@ -53,9 +55,11 @@ internal readonly record struct CharSet
 
     public static CharSet operator ~(CharSet set) => new(~set._ascii, !set._longS, !set._kelvin);
 
-    public bool Has(char c) => c < AsciiCount && (_ascii >> c & UInt128.One) != UInt128.Zero;
+    public bool Has(char c) => c < AsciiCount && (_ascii & (UInt128.One << c)) != UInt128.Zero;
 
-    /// <summary>With each letter in both cases.</summary>
+    /// <summary>
+    /// Returns the set for matching that ignores case: it has each of this set's letters in all cases.
+    /// </summary>
     public CharSet Folded()
     {
         var folded = _ascii;

@@ -1,6 +1,13 @@
 namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
-/// <summary>A node of a pattern's syntax tree, with its precomputed size and minimum match length.</summary>
+/// <summary>
+/// A node of the syntax tree of a subscription regex, with its precomputed size and minimum match length.
+/// </summary>
+/// <remarks>
+/// The tree is later compiled to NFA instructions (steps): one for each character or anchor, a split where matching can
+/// continue in two ways, and jumps. The parser uses the precomputed values to reject a pattern that would be too large,
+/// before anything is compiled.
+/// </remarks>
 /// <param name="Steps">The number of instructions that it compiles to, with repetitions expanded.</param>
 /// <param name="CharsMin">The fewest characters that it matches.</param>
 /// <param name="Depth">The height of this subtree.</param>
@@ -44,6 +51,7 @@ internal abstract record PatternNode(long Steps, int CharsMin, int Depth)
     {
         if ((long)min * part.CharsMin > NameCharsMax)
             return NeverMatches;
+        // Copies that cannot fit into a topic name need not be compiled: `(ab){0,1000}` becomes `(ab){0,124}`.
         if (max is { } bound && part.CharsMin > 0)
             max = Math.Min(bound, NameCharsMax / part.CharsMin);
 

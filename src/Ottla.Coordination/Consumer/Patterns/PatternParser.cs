@@ -274,16 +274,16 @@ internal sealed class PatternParser(string text)
         var isNegated = Rest is ['^', ..];
         if (isNegated)
             _position++;
-        var (set, isFirst) = (CharSet.Empty, true);
-        // A leading ']' is a literal. At the end of the text, the next read throws for the missing bracket.
-        while (IsAtEnd || text[_position] != ']' || isFirst)
+        // The first item is read unconditionally, because a leading ']' is a literal. At the end of the text, ReadRange
+        // throws for the missing bracket.
+        var set = CharSet.Empty;
+        do
         {
-            isFirst = false;
             if (TryReadPosix(out var named) || TryReadNamedClass(out named))
                 set |= named;
             else
                 set |= ReadRange();
-        }
+        } while (IsAtEnd || text[_position] != ']');
         _position++;
         return isNegated ? ~set : set;
     }
@@ -292,6 +292,7 @@ internal sealed class PatternParser(string text)
     {
         var first = ReadClassChar();
         var last = first;
+        // A '-' directly before the closing bracket, as in `[a-]`, is a literal.
         if (Rest is ['-', not ']', ..])
         {
             _position++;
@@ -423,10 +424,14 @@ internal sealed class PatternParser(string text)
         var isBraced = Rest is ['{', ..];
         if (isBraced)
             _position++;
-        var (value, digits) = (0, 0);
-        for (; !IsAtEnd && (isBraced || digits < 2) && char.IsAsciiHexDigit(text[_position]); digits++, _position++)
+        var digitsMax = isBraced ? int.MaxValue : 2;
+        var value = 0;
+        var digits = 0;
+        while (digits < digitsMax && !IsAtEnd && char.IsAsciiHexDigit(text[_position]))
         {
             value = value * 16 + Convert.ToInt32(text[_position].ToString(), 16);
+            digits++;
+            _position++;
             const int codePointMax = 0x10FFFF;
             if (value > codePointMax)
                 throw InvalidEscape();

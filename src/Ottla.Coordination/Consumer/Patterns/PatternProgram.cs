@@ -65,6 +65,9 @@ internal sealed class PatternProgram
         }
     }
 
+    /// <summary>
+    /// Emits alternatives. For example, `a|b` becomes: (0) Split to 3, (1) Char a, (2) Jump to 4, (3) Char b.
+    /// </summary>
     private void Emit(Choice choice)
     {
         List<int> jumps = [];
@@ -80,18 +83,21 @@ internal sealed class PatternProgram
             _steps[jump] = new Step(StepKind.Jump, Target: _steps.Count);
     }
 
+    /// <summary>Emits the required copies of a part, followed by a loop or by the optional copies.</summary>
     private void Emit(Repeated repeated)
     {
         for (var i = 0; i < repeated.MinCount; i++)
             Emit(repeated.Part);
         if (repeated.MaxCount is not { } max)
         {
+            // `a*` becomes: (0) Split to 3, (1) Char a, (2) Jump to 0.
             var loop = Reserve();
             Emit(repeated.Part);
             _steps.Add(new Step(StepKind.Jump, Target: loop));
             _steps[loop] = new Step(StepKind.Split, Target: _steps.Count);
             return;
         }
+        // Each optional copy starts with a split that skips all remaining copies.
         List<int> exits = [];
         for (var i = repeated.MinCount; i < max; i++)
         {
@@ -102,6 +108,7 @@ internal sealed class PatternProgram
             _steps[exit] = new Step(StepKind.Split, Target: _steps.Count);
     }
 
+    /// <summary>Adds a placeholder for a split or jump whose target is not known yet, and returns its index.</summary>
     private int Reserve()
     {
         _steps.Add(default);

@@ -31,7 +31,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     private readonly Dictionary<BrokerId, BrokerQueue> _brokerQueues = [];
     private readonly Queue<Marker> _parked = new();
 
-    private sealed class PendingTransaction(MarkerCommand command)
+    internal sealed class PendingTransaction(MarkerCommand command)
     {
         public MarkerCommand Command => command;
 
@@ -59,11 +59,8 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     /// <summary>The markers of one WriteTxnMarkers request.</summary>
     internal sealed class Batch(BrokerId node)
     {
-        /// <summary>
-        /// One entry per transaction. The key is its <c>PendingTransaction</c>, typed as object because that class is
-        /// private.
-        /// </summary>
-        private readonly List<(MarkerCommand Command, object Key, List<TopicPartition> Partitions)> _markers = [];
+        /// <summary>One entry for each transaction, with the partitions that get its marker in this request.</summary>
+        private readonly List<(PendingTransaction Transaction, List<TopicPartition> Partitions)> _markers = [];
 
         public BrokerId Node => node;
 
@@ -74,22 +71,26 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
         internal bool IsAbandoned { get; set; }
 
         public IEnumerable<(MarkerCommand Command, IReadOnlyList<TopicPartition> Partitions)> Markers =>
-            _markers.Select(static marker => (marker.Command, (IReadOnlyList<TopicPartition>)marker.Partitions));
+            _markers.Select(static marker =>
+                (marker.Transaction.Command, (IReadOnlyList<TopicPartition>)marker.Partitions)
+            );
 
-        internal IEnumerable<(object Key, List<TopicPartition> Partitions)> PartitionsByTransaction =>
-            _markers.Select(static marker => (marker.Key, marker.Partitions));
+        internal IEnumerable<(
+            PendingTransaction Transaction,
+            List<TopicPartition> Partitions
+        )> PartitionsByTransaction => _markers;
 
-        internal void Add(MarkerCommand command, object key, TopicPartition partition)
+        internal void Add(PendingTransaction transaction, TopicPartition partition)
         {
             foreach (var known in _markers)
             {
-                if (!ReferenceEquals(known.Key, key))
+                if (known.Transaction != transaction)
                     continue;
                 known.Partitions.Add(partition);
                 return;
             }
 
-            _markers.Add((command, key, [partition]));
+            _markers.Add((transaction, [partition]));
         }
     }
 
@@ -162,10 +163,10 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
                 continue;
             batch.IsAbandoned = true;
             brokerQueue.InFlight = null;
-            foreach (var (key, partitions) in batch.PartitionsByTransaction)
+            foreach (var (transaction, partitions) in batch.PartitionsByTransaction)
             {
                 foreach (var partition in partitions)
-                    _parked.Enqueue(new((PendingTransaction)key, partition));
+                    _parked.Enqueue(new Marker(transaction, partition));
             }
         }
 
@@ -201,7 +202,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
             {
                 if (!marker.IsStillNeeded)
                     continue;
-                batch.Add(marker.Transaction.Command, marker.Transaction, marker.Partition);
+                batch.Add(marker.Transaction, marker.Partition);
                 count++;
             }
 
@@ -227,9 +228,8 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
         // An abandoned batch is no longer the one in flight, and another may have taken its place.
         if (!batch.IsAbandoned)
             _brokerQueues[batch.Node].InFlight = null;
-        foreach (var (key, partitions) in batch.PartitionsByTransaction)
+        foreach (var (transaction, partitions) in batch.PartitionsByTransaction)
         {
-            var transaction = (PendingTransaction)key;
             foreach (var partition in partitions)
             {
                 if (transaction.IsRemoved)
