@@ -9,7 +9,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>CreateAcls and DeleteAcls (KIP-801).</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class AclControl
 {
@@ -68,15 +69,7 @@ public sealed class AclControl
         var matchedCount = 0;
         foreach (var requestedFilter in request.Filters)
         {
-            var filter = new AclFilter(
-                (ResourceType)requestedFilter.ResourceTypeFilter,
-                requestedFilter.ResourceNameFilter,
-                (PatternType)requestedFilter.PatternTypeFilter,
-                requestedFilter.PrincipalFilter,
-                requestedFilter.HostFilter,
-                (Operation)requestedFilter.Operation,
-                (Effect)requestedFilter.PermissionType
-            );
+            var filter = ToFilter(requestedFilter);
             var result = ValidateFilter(filter);
             // A MATCH filter also finds wildcard and prefixed ACLs, which have other names, so it cannot use the
             // lookup.
@@ -119,6 +112,7 @@ public sealed class AclControl
         _existingRules.UnionWith(added);
     }
 
+    /// <summary>Checks for errors that fail every ACL of the request, not only the invalid one.</summary>
     private Verdict ValidateCreateRequest(List<AclRule> rules)
     {
         if (!HasAuthorizer)
@@ -153,6 +147,17 @@ public sealed class AclControl
             )
             : Verdict.Ok;
     }
+
+    private static AclFilter ToFilter(DeleteAclsRequest.DeleteAclsFilter filter) =>
+        new(
+            (ResourceType)filter.ResourceTypeFilter,
+            filter.ResourceNameFilter,
+            (PatternType)filter.PatternTypeFilter,
+            filter.PrincipalFilter,
+            filter.HostFilter,
+            (Operation)filter.Operation,
+            (Effect)filter.PermissionType
+        );
 
     private Uuid NewId()
     {

@@ -9,7 +9,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>Registers, fences and unregisters brokers.</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class BrokerControl
 {
@@ -53,7 +54,8 @@ public sealed class BrokerControl
             )
         );
         _elections.AddChangesForRestartedBroker(request.BrokerId, isClean, request.LogDirs, records);
-        // 200,000 partitions do not fit into one batch, and each partition's change is valid on its own.
+        // The changes of a broker with very many partitions do not fit into one batch. They may be split, because each
+        // partition's change is valid on its own.
         return MetadataDecision.NonAtomic(records, new BrokerRegistrationResponse { BrokerEpoch = epoch });
     }
 
@@ -92,8 +94,9 @@ public sealed class BrokerControl
     }
 
     /// <summary>
-    /// Whether the registered incarnation may still be running. With this node's own ID, it is normally a dead
-    /// predecessor, because this process holds the directory lock. It then counts as alive only if it sends heartbeats.
+    /// Whether the registered incarnation may still be running. A registration with this node's own ID normally belongs
+    /// to this node's previous process, which is dead, because this process holds the directory lock. Such a
+    /// registration counts as alive only if heartbeats arrive for it.
     /// </summary>
     private bool MayBeAlive(BrokerRegistration broker) =>
         broker.Id == _state.Settings.NodeId
@@ -104,6 +107,8 @@ public sealed class BrokerControl
     {
         if (request.ClusterId != _state.Settings.ClusterId)
             return new(ErrorCode.InconsistentClusterId);
+
+        // Migration from ZooKeeper is not supported. Kafka rejects it with the same error code.
         if (request.IsMigratingZkBroker)
             return new(ErrorCode.BrokerIdNotRegistered);
         if (_state.Version.HasDirectories && request.LogDirs.Count == 0)
@@ -130,7 +135,6 @@ public sealed class BrokerControl
     {
         var recordOffset = _state.NextOffset.Value + records.Count;
         var epoch = sameIncarnation?.Epoch.Value ?? recordOffset;
-        var previous = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         var version = _state.Version.RegisterBrokerRecordVersion;
         records.Add(
             new(
@@ -162,16 +166,24 @@ public sealed class BrokerControl
                     Fenced = sameIncarnation?.Fenced ?? true,
                     InControlledShutdown = sameIncarnation?.InControlledShutdown ?? false,
                     LogDirs = _state.Version.HasDirectories ? [.. request.LogDirs] : [],
-                    // Directories stay cordoned across a restart.
-                    CordonedLogDirs =
-                        _state.Version.HasCordonedDirectories && previous?.CordonedDirectories is { } cordoned
-                            ? [.. cordoned.Where(request.LogDirs.Contains)]
-                            : null,
+                    CordonedLogDirs = StillCordonedDirectories(request),
                 },
                 version
             )
         );
         return epoch;
+    }
+
+    /// <summary>
+    /// Directories stay cordoned across a restart, so the new registration takes over those that the broker still has.
+    /// </summary>
+    private List<Uuid>? StillCordonedDirectories(BrokerRegistrationRequest request)
+    {
+        var cordoned = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId))?.CordonedDirectories;
+        if (cordoned is null || !_state.Version.HasCordonedDirectories)
+            return null;
+
+        return [.. cordoned.Where(request.LogDirs.Contains)];
     }
 
     /// <summary>

@@ -16,7 +16,8 @@ namespace Ottla.Metadata.Control;
 /// the resource exists and builds the records.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class ConfigControl
 {
@@ -43,17 +44,7 @@ public sealed class ConfigControl
             var resource = new ConfigResource((ConfigResourceType)altered.ResourceType, altered.ResourceName);
             var result = duplicates.Contains((altered.ResourceType, altered.ResourceName))
                 ? DuplicateResourceError
-                : AlterResource(
-                    resource,
-                    [
-                        .. altered.Configs.Select(change => new ConfigChange(
-                            change.Name,
-                            (ConfigOperation)change.ConfigOperation,
-                            change.Value
-                        )),
-                    ],
-                    records
-                );
+                : AlterResource(resource, ChangesOf(altered), records);
             response.Responses.Add(
                 new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
                 {
@@ -100,6 +91,15 @@ public sealed class ConfigControl
             : MetadataDecision.Of(records, response);
     }
 
+    private static List<ConfigChange> ChangesOf(IncrementalAlterConfigsRequest.AlterConfigsResource resource) =>
+        [
+            .. resource.Configs.Select(change => new ConfigChange(
+                change.Name,
+                (ConfigOperation)change.ConfigOperation,
+                change.Value
+            )),
+        ];
+
     private static Verdict DuplicateResourceError =>
         new(ErrorCode.InvalidRequest, "Each resource must appear at most once.");
 
@@ -132,11 +132,7 @@ public sealed class ConfigControl
     }
 
     /// <summary>Validates the changes of one resource and adds their records.</summary>
-    private Verdict AlterResource(
-        ConfigResource resource,
-        IReadOnlyList<ConfigChange> changes,
-        List<VersionedRecord> records
-    )
+    private Verdict AlterResource(ConfigResource resource, List<ConfigChange> changes, List<VersionedRecord> records)
     {
         if (ResourceNames.RefuseAlter(resource.Type, resource.Name) is { } nameError)
             return new(nameError.Error, nameError.Message);
@@ -174,21 +170,25 @@ public sealed class ConfigControl
         if (!policy.IsOk)
             return policy;
         foreach (var (name, value) in outcome.Delta.Union(StoreLocationChanges(resource, changes)))
-        {
-            var record = new ConfigRecord
-            {
-                ResourceType = (sbyte)resource.Type,
-                ResourceName = resource.Name,
-                Name = name,
-                Value = value,
-            };
-            records.Add(new(record));
-            // ELR membership depends on min.insync.replicas (KIP-966).
-            if (_state.IsElrEnabled && name == MinInsyncReplicas.Name)
-                AddClearElrRecords(resource.Type == ConfigResourceType.Topic ? resource.Name : "", records);
-        }
+            AddConfigRecords(resource, name, value, records);
 
         return Verdict.Ok;
+    }
+
+    /// <summary>Adds the records for one changed config. A null value deletes the config.</summary>
+    private void AddConfigRecords(ConfigResource resource, string name, string? value, List<VersionedRecord> records)
+    {
+        var record = new ConfigRecord
+        {
+            ResourceType = (sbyte)resource.Type,
+            ResourceName = resource.Name,
+            Name = name,
+            Value = value,
+        };
+        records.Add(new(record));
+        // ELR membership depends on min.insync.replicas (KIP-966).
+        if (_state.IsElrEnabled && name == MinInsyncReplicas.Name)
+            AddClearElrRecords(resource.Type == ConfigResourceType.Topic ? resource.Name : "", records);
     }
 
     /// <summary>
@@ -242,9 +242,8 @@ public sealed class ConfigControl
     {
         records.Add(new(new ClearElrRecord { TopicName = topic }));
         var isForOneTopic = topic.Length > 0;
-        foreach (
-            var affectedTopic in isForOneTopic ? [_state.Image.Topics.Find(topic)!] : _state.Image.Topics.ById.Values
-        )
+        var affectedTopics = isForOneTopic ? [_state.Image.Topics.Find(topic)!] : _state.Image.Topics.ById.Values;
+        foreach (var affectedTopic in affectedTopics)
         {
             for (var partitionIndex = 0; partitionIndex < affectedTopic.PartitionCount; partitionIndex++)
             {

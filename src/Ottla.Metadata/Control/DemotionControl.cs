@@ -32,11 +32,15 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.Text != demotion.Text;
         if (isNewDemotion)
             records.Add(RecordOf(demotion));
-        // A demotion that no longer marks the broker as unhealthy is only stored.
+        // A demotion lasts for a while after the fault is gone, and then no longer marks the broker as unhealthy. Such
+        // a demotion is only stored. The same holds for a broker that is already fenced or shutting down.
         if (!demotion.IsUnhealthy || !broker.IsActive)
             return MetadataDecision.NonAtomic(records, Done.Instance);
 
         var id = broker.Id.Value;
+
+        // An unreachable broker is also fenced, unless one of its partitions needs it. A broker with a slow disk leaves
+        // ISRs only if the caller allows that.
         var shouldFence = demotion.State == DemotionState.Unreachable && !IsNeededForAvailability(id);
         var mayShrink = shrinksIsr || demotion.State != DemotionState.SlowDisk;
         var configs = state.GetEffectiveConfig();
@@ -53,10 +57,7 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
                 continue;
 
             var otherHealthyCount = CountHealthyIsrMembers(partition, except: id);
-            var minIsr = MinIsrOf(topic, configs);
-            // The ISR keeps at least min.insync.replicas healthy members. Unless the disk is full, it also keeps at
-            // least two.
-            var requiredIsrSize = demotion.State == DemotionState.FullDisk ? minIsr : Demotions.IsrFloor(minIsr);
+            var requiredIsrSize = RequiredIsrSize(demotion, MinIsrOf(topic, configs));
             var leavesIsr = mayShrink && otherHealthyCount >= requiredIsrSize;
             // A broker is fenced only if every ISR can do without it.
             Invariant.That(leavesIsr || !shouldFence);
@@ -99,6 +100,13 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
     /// <summary>A demotion is stored as a cluster-wide broker config. A null text deletes it.</summary>
     private static VersionedRecord RecordOf(BrokerId broker, string? text) =>
         BalancerState.RecordOf(ConfigResource.DefaultBroker, Demotions.ConfigNameOf(broker), text);
+
+    /// <summary>
+    /// How many healthy members must remain in an ISR for the demoted broker to leave it: `min.insync.replicas`, and at
+    /// least two (the ISR floor) unless the broker's disk is full.
+    /// </summary>
+    private static int RequiredIsrSize(Demotion demotion, int minIsr) =>
+        demotion.State == DemotionState.FullDisk ? minIsr : Demotions.IsrFloor(minIsr);
 
     private int CountHealthyIsrMembers(PartitionRegistration partition, int except) =>
         partition.Isr.Count(id => id != except && IsHealthy(partition, id));

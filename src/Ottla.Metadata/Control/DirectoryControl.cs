@@ -8,10 +8,15 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>Tracks which log directories are online and which directory holds each replica (KIP-858).</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class DirectoryControl
 {
+    // The versions of BrokerRegistrationChangeRecord that added LogDirs and CordonedLogDirs.
+    private const short LogDirsRecordVersion = 2;
+    private const short CordonedDirsRecordVersion = 3;
+
     private readonly ControlState _state;
     private readonly ElectionControl _elections;
 
@@ -56,7 +61,7 @@ public sealed class DirectoryControl
         if (online is { Count: > 0 })
         {
             change.LogDirs = [.. online];
-            version = 2;
+            version = LogDirsRecordVersion;
         }
 
         if (
@@ -66,7 +71,7 @@ public sealed class DirectoryControl
         )
         {
             change.CordonedLogDirs = [.. cordoned];
-            version = 3;
+            version = CordonedDirsRecordVersion;
         }
 
         if (version is { } recordVersion)
@@ -103,26 +108,26 @@ public sealed class DirectoryControl
             var directoryResponse = new AssignReplicasToDirsResponse.DirectoryData { Id = directory.Id };
             foreach (var topic in directory.Topics)
             {
-                directoryResponse.Topics.Add(
-                    new AssignReplicasToDirsResponse.TopicData
-                    {
-                        TopicId = topic.TopicId,
-                        Partitions =
-                        [
-                            .. topic.Partitions.Select(partition => new AssignReplicasToDirsResponse.PartitionData
-                            {
-                                PartitionIndex = partition.PartitionIndex,
-                                ErrorCode = Assign(
-                                    request.BrokerId,
-                                    directory.Id,
-                                    topic.TopicId,
-                                    partition.PartitionIndex,
-                                    records
-                                ),
-                            }),
-                        ],
-                    }
-                );
+                var topicResponse = new AssignReplicasToDirsResponse.TopicData
+                {
+                    TopicId = topic.TopicId,
+                    Partitions = [],
+                };
+                foreach (var partition in topic.Partitions)
+                {
+                    var error = Assign(
+                        request.BrokerId,
+                        directory.Id,
+                        topic.TopicId,
+                        partition.PartitionIndex,
+                        records
+                    );
+                    topicResponse.Partitions.Add(
+                        new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error }
+                    );
+                }
+
+                directoryResponse.Topics.Add(topicResponse);
             }
 
             response.Directories.Add(directoryResponse);

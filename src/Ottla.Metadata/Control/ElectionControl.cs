@@ -10,7 +10,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>Handles ElectLeaders, and updates leaders and ISRs when brokers join or leave.</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class ElectionControl
 {
@@ -150,16 +151,28 @@ public sealed class ElectionControl
     {
         foreach (var (topic, partitionIndex, partition) in AllPartitions())
         {
-            if (
-                partition.Replicas.Contains(broker)
-                && BuildChangeForRestartedBroker(topic, partitionIndex, partition, broker, isClean, onlineDirectories)
-                    is { } change
-            )
+            if (!partition.Replicas.Contains(broker))
+                continue;
+
+            var change = BuildChangeForRestartedBroker(
+                topic,
+                partitionIndex,
+                partition,
+                broker,
+                isClean,
+                onlineDirectories
+            );
+            if (change is not null)
                 records.Add(_state.ToPartitionChangeRecord(topic.Id, partitionIndex, change));
         }
     }
 
     /// <summary>Returns the change of one partition for a broker's restart, or null if it needs none.</summary>
+    /// <remarks>
+    /// - After a clean shutdown, the broker keeps its roles, and may be elected if the partition has no leader.
+    /// - After a crash, the broker leaves the ELR. It also leaves the ISR, unless no other replica could take over.
+    /// - If the replica's directory is offline, the broker loses the leadership and leaves the ISR in either case.
+    /// </remarks>
     private PartitionChangeRecord? BuildChangeForRestartedBroker(
         TopicImage topic,
         int partitionIndex,
@@ -176,7 +189,8 @@ public sealed class ElectionControl
         var hasOtherCandidates =
             partition.Isr.Length > 1 || (_state.IsElrEnabled && partition.EligibleLeaderReplicas.Length > 0);
         var yieldsToOtherReplica = !isClean && hasOtherCandidates && partition.Isr.Contains(broker);
-        var keepsIsrUnchanged = mayLead(broker) && !yieldsToOtherReplica;
+        var isReplicaOnline = mayLead(broker);
+        var keepsIsrUnchanged = isReplicaOnline && !yieldsToOtherReplica;
         // The broker remains the leader. After a crash, setting the same leader again bumps the leader epoch.
         if (keepsIsrUnchanged && partition.Leader == broker)
             return isClean ? null : new PartitionChangeRecord { Leader = broker };
@@ -187,7 +201,7 @@ public sealed class ElectionControl
         var canLeaveIsr = partition.Isr.Contains(broker) && (_state.IsElrEnabled || partition.Isr.Length > 1);
         var hasRoleToLose = leavesElr || partition.Leader == broker || canLeaveIsr;
         // The replica's directory is offline, but the broker has nothing to be removed from.
-        if (!mayLead(broker) && !hasRoleToLose)
+        if (!isReplicaOnline && !hasRoleToLose)
             return null;
         var change = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
@@ -197,12 +211,12 @@ public sealed class ElectionControl
         if (!keepsIsrUnchanged)
             change.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
         var record = change.Build();
-        // With a single replica there is no other log to recover from.
-        if (
-            record is not null
-            && partition.Replicas.Length == 1
-            && record.LeaderRecoveryState == InSyncControl.Recovering
-        )
+        if (record is null)
+            return null;
+
+        // A recovering leader looks for missing records in the other replicas' logs. A single replica has no other log
+        // to recover from.
+        if (partition.Replicas.Length == 1 && record.LeaderRecoveryState == InSyncControl.Recovering)
             record.LeaderRecoveryState = InSyncControl.NoRecoveryStateChange;
         return record;
     }

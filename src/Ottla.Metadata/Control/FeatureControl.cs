@@ -12,7 +12,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>Features: the records of a new cluster, and UpdateFeatures.</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class FeatureControl
 {
@@ -109,13 +110,8 @@ public sealed class FeatureControl
             : MetadataDecision.Of(records, response);
     }
 
-    private Verdict UpdateFeature(
-        string name,
-        short level,
-        sbyte upgradeType,
-        Dictionary<string, short> requestedLevels,
-        List<VersionedRecord> records
-    )
+    /// <summary>Checks that the level exists, that the upgrade type allows it, and that all nodes support it.</summary>
+    private Verdict ValidateLevel(string name, short level, sbyte upgradeType)
     {
         if (upgradeType is not (Upgrade or SafeDowngrade or UnsafeDowngrade))
             return InvalidUpdate(name, level, "The controller does not support the given upgrade type.");
@@ -141,9 +137,22 @@ public sealed class FeatureControl
                 level,
                 "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
             );
-        var nodeSupport = CheckAllNodesSupport(name, level);
-        if (!nodeSupport.IsOk)
-            return nodeSupport;
+        return CheckAllNodesSupport(name, level);
+    }
+
+    private Verdict UpdateFeature(
+        string name,
+        short level,
+        sbyte upgradeType,
+        Dictionary<string, short> requestedLevels,
+        List<VersionedRecord> records
+    )
+    {
+        var validation = ValidateLevel(name, level, upgradeType);
+        if (!validation.IsOk)
+            return validation;
+
+        var currentLevel = _state.Image.Features.Level(name);
 
         if (name == FeatureCatalog.KRaftVersionName)
             return ValidateKRaftVersion(level, currentLevel);
@@ -239,10 +248,9 @@ public sealed class FeatureControl
             records.Add(ClusterMinIsrRecord(minIsr));
         foreach (var (resource, configs) in _state.Image.Configs.ByResource)
         {
-            if (
-                resource is not { Type: ConfigResourceType.Broker, Name.Length: > 0 }
-                || !configs.ContainsKey("min.insync.replicas")
-            )
+            // The broker resource with an empty name is the cluster-wide default.
+            var isSingleBroker = resource.Type == ConfigResourceType.Broker && resource.Name.Length > 0;
+            if (!isSingleBroker || !configs.ContainsKey("min.insync.replicas"))
                 continue;
             // A record without a value deletes the override.
             records.Add(

@@ -7,8 +7,9 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>Handles AlterPartition, in which a leader proposes a new ISR (KIP-497, KIP-841, KIP-903).</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>. Adding the
-/// last new replica of a reassignment to the ISR completes the reassignment, which may remove the requesting leader.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed. Adding the last
+/// new replica of a reassignment to the ISR completes the reassignment, which may remove the requesting leader.
 /// </remarks>
 public sealed class InSyncControl
 {
@@ -40,29 +41,32 @@ public sealed class InSyncControl
         foreach (var topicRequest in request.Topics)
         {
             var topic = _state.Image.Topics.Find(topicRequest.TopicId);
-            response.Topics.Add(
-                new AlterPartitionResponse.TopicData
-                {
-                    TopicId = topicRequest.TopicId,
-                    Partitions =
-                    [
-                        .. topicRequest.Partitions.Select(partition =>
-                        {
-                            if (topic is null)
-                                return ErrorResult(partition, ErrorCode.UnknownTopicId);
-                            // A second change of the same partition is based on a state that the first has made stale.
-                            var isFirstChange = decided.Add((topic.Id, partition.PartitionIndex));
-                            return isFirstChange
-                                ? Alter(request.BrokerId, topic, partition, ProposedIsr(partition, version), records)
-                                : ErrorResult(partition, ErrorCode.InvalidUpdateVersion);
-                        }),
-                    ],
-                }
-            );
+            var topicResponse = new AlterPartitionResponse.TopicData
+            {
+                TopicId = topicRequest.TopicId,
+                Partitions = [],
+            };
+            foreach (var partition in topicRequest.Partitions)
+                topicResponse.Partitions.Add(AlterOnce(topic, partition));
+
+            response.Topics.Add(topicResponse);
         }
 
-        // Each partition's change is valid on its own.
+        // The records may be split over several batches, because each partition's change is valid on its own.
         return MetadataDecision.NonAtomic(records, response);
+
+        AlterPartitionResponse.PartitionData AlterOnce(TopicImage? topic, AlterPartitionRequest.PartitionData partition)
+        {
+            if (topic is null)
+                return ErrorResult(partition, ErrorCode.UnknownTopicId);
+
+            // A second change of the same partition is based on a state that the first has made stale.
+            var isFirstChange = decided.Add((topic.Id, partition.PartitionIndex));
+            if (!isFirstChange)
+                return ErrorResult(partition, ErrorCode.InvalidUpdateVersion);
+
+            return Alter(request.BrokerId, topic, partition, ProposedIsr(partition, version), records);
+        }
     }
 
     private AlterPartitionResponse.PartitionData Alter(
@@ -86,6 +90,9 @@ public sealed class InSyncControl
         {
             var election = ElectionAfterWithdrawal(withdrawal, topic, request.PartitionIndex, partition!);
             election?.BuildAndAddTo(records, out _);
+
+            // The response has no field for a withdrawal, so the error code is its result: INELIGIBLE_REPLICA if the
+            // leader stays, and NEW_LEADER_ELECTED if it no longer leads.
             return ErrorResult(request, election is null ? ErrorCode.IneligibleReplica : ErrorCode.NewLeaderElected);
         }
 

@@ -23,7 +23,10 @@ internal sealed class LimitControl(ControlState state)
     /// </summary>
     private const int ShortValueChars = 64;
 
-    /// <summary>Built for the first request that creates something.</summary>
+    /// <summary>
+    /// The estimated memory of the existing metadata. It is computed when a request first needs it, and then updated
+    /// with each change.
+    /// </summary>
     private MetadataUsage? _usage;
 
     private MetadataUsage Usage => _usage ??= new MetadataUsage(state.Image);
@@ -52,6 +55,7 @@ internal sealed class LimitControl(ControlState state)
         );
 
         long BytesBefore(int brokerId) => Usage.PartitionBytesOn(brokerId) + admitted.GetValueOrDefault(brokerId);
+        // The limit applies to each broker separately, so only the fullest broker needs to be checked.
         var fullestBrokerBytes = addedBytesByBroker.Max(entry => BytesBefore(entry.Key) + entry.Value);
         var result = CheckAndRecord(limit, addedBytesByBroker.Values.Max(), fullestBrokerBytes);
         if (!result.IsOk)
@@ -73,7 +77,7 @@ internal sealed class LimitControl(ControlState state)
         Dictionary<StateKind, long> added = [];
         foreach (var record in records)
         {
-            if (GrowthOf(record.Record) is var (kind, bytes))
+            if (LimitedGrowthOf(record.Record) is var (kind, bytes))
                 added[kind] = added.GetValueOrDefault(kind) + bytes;
         }
 
@@ -113,7 +117,7 @@ internal sealed class LimitControl(ControlState state)
     /// Returns the limit that a record counts against and the bytes that it adds, or null if it adds nothing that is
     /// limited.
     /// </summary>
-    private (StateKind Kind, long Bytes)? GrowthOf(object record) =>
+    private (StateKind Kind, long Bytes)? LimitedGrowthOf(object record) =>
         record switch
         {
             AccessControlEntryRecord acl => (StateKind.Acls, MetadataSizes.Of(AclRecords.RuleOf(acl))),

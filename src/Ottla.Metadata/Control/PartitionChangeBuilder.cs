@@ -66,7 +66,10 @@ internal sealed class PartitionChangeBuilder
 
     public ElectionKind Election { get; set; }
 
-    /// <summary>Replicas that may lead: their broker is active, their directory online.</summary>
+    /// <summary>
+    /// Whether the replica on a broker may lead. By default, the broker must be active and the replica's directory
+    /// online.
+    /// </summary>
     public Func<int, bool> MayLead { get; init; }
 
     public int[] TargetIsr { get; set; }
@@ -77,7 +80,7 @@ internal sealed class PartitionChangeBuilder
 
     public int[] RemovingReplicas { get; set; }
 
-    /// <summary>0 recovered, 1 recovering (KIP-704).</summary>
+    /// <summary>The target leader recovery state (KIP-704): 0 for recovered, or 1 for recovering.</summary>
     public sbyte RecoveryState { get; set; }
 
     /// <summary>A broker that stopped uncleanly: it may lack what was committed, so it is not eligible.</summary>
@@ -100,30 +103,17 @@ internal sealed class PartitionChangeBuilder
         // Without ELR, the ISR must not become empty.
         if (TargetIsr.Length == 0 && !_isElrEnabled)
             TargetIsr = _initialIsr;
+        SetIsrAndElr(record);
+
         // Setting the leader, even to the same broker, bumps the leader epoch.
-        var removesReplica = !_partition.Replicas.All(TargetReplicas.Contains);
-        if (removesReplica && record.Leader == PartitionRegistration.NoLeaderChange)
+        if (record.Leader == PartitionRegistration.NoLeaderChange && NeedsLeaderEpochBump(record))
             record.Leader = _partition.Leader;
-        // Elect sets record.Isr only for an unclean election, after which no other replica is eligible.
-        var wasUncleanElection = record.Isr is not null;
-        if (wasUncleanElection)
-            _targetElr = [];
-        if (!_targetElr.AsSpan().SequenceEqual(_partition.EligibleLeaderReplicas))
-            record.EligibleLeaderReplicas = [.. _targetElr];
-        if (!wasUncleanElection && !TargetIsr.AsSpan().SequenceEqual(_partition.Isr))
-            record.Isr = [.. TargetIsr];
-        // Older metadata versions also bump the leader epoch when the ISR shrinks.
-        var bumpsEpochForIsrShrink =
-            _state.Version.BumpsEpochOnIsrShrink
-            && record.Leader == PartitionRegistration.NoLeaderChange
-            && record.Isr is { } isr
-            && !_partition.Isr.All(isr.Contains);
-        if (bumpsEpochForIsrShrink)
-            record.Leader = _partition.Leader;
+
         SetLastKnownElr(record);
         SetAssignmentChanges(record);
         if (RecoveryState != _partition.LeaderRecoveryState)
             record.LeaderRecoveryState = RecoveryState;
+
         return IsNoOp(record) ? null : CheckInvariants(record);
     }
 
@@ -266,6 +256,29 @@ internal sealed class PartitionChangeBuilder
         }
 
         return (PartitionRegistration.NoLeader, false);
+    }
+
+    private void SetIsrAndElr(PartitionChangeRecord record)
+    {
+        // Elect sets record.Isr only for an unclean election, after which no other replica is eligible.
+        var wasUncleanElection = record.Isr is not null;
+        if (wasUncleanElection)
+            _targetElr = [];
+        else if (!TargetIsr.AsSpan().SequenceEqual(_partition.Isr))
+            record.Isr = [.. TargetIsr];
+
+        if (!_targetElr.AsSpan().SequenceEqual(_partition.EligibleLeaderReplicas))
+            record.EligibleLeaderReplicas = [.. _targetElr];
+    }
+
+    private bool NeedsLeaderEpochBump(PartitionChangeRecord record)
+    {
+        var removesReplica = !_partition.Replicas.All(TargetReplicas.Contains);
+        if (removesReplica)
+            return true;
+
+        // Older metadata versions also bump the leader epoch when the ISR shrinks.
+        return _state.Version.BumpsEpochOnIsrShrink && record.Isr is { } isr && !_partition.Isr.All(isr.Contains);
     }
 
     private void SetLastKnownElr(PartitionChangeRecord record)

@@ -11,7 +11,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>AlterClientQuotas (KIP-546).</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class QuotaControl
 {
@@ -81,38 +82,47 @@ public sealed class QuotaControl
             {
                 if (!catalog.Knows(key))
                     return new(ErrorCode.InvalidRequest, $"Invalid configuration key {Quote.Of(key)}");
-                if (limit <= 0 || double.IsNaN(limit))
-                    return new(ErrorCode.InvalidRequest, $"Quota {key} must be greater than 0");
-
-                var allowsFraction = key is "request_percentage" or "controller_mutation_rate";
-                var isFractional = Math.Abs(limit - Math.Round(limit)) > 1e-6;
-                if (!allowsFraction && isFractional)
-                    return new(ErrorCode.InvalidRequest, $"{key} cannot be a fractional value.");
+                var limitCheck = ValidateLimit(key, limit);
+                if (!limitCheck.IsOk)
+                    return limitCheck;
             }
 
             double? oldValue =
                 current is not null && current.TryGetValue(key, out var currentValue) ? currentValue : null;
             if (oldValue == value)
                 continue;
-            records.Add(
-                new(
-                    new ClientQuotaRecord
-                    {
-                        Entity =
-                        [
-                            .. entity.Parts.Select(part => new ClientQuotaRecord.EntityData
-                            {
-                                EntityType = part.Type,
-                                EntityName = part.Name,
-                            }),
-                        ],
-                        Key = key,
-                        Value = value ?? 0,
-                        Remove = value is null,
-                    }
-                )
-            );
+            records.Add(new(QuotaRecordOf(entity, key, value)));
         }
+
+        return Verdict.Ok;
+    }
+
+    private static ClientQuotaRecord QuotaRecordOf(QuotaEntity entity, string key, double? value) =>
+        new()
+        {
+            Entity =
+            [
+                .. entity.Parts.Select(part => new ClientQuotaRecord.EntityData
+                {
+                    EntityType = part.Type,
+                    EntityName = part.Name,
+                }),
+            ],
+            Key = key,
+            Value = value ?? 0,
+            Remove = value is null,
+        };
+
+    private static Verdict ValidateLimit(string key, double limit)
+    {
+        if (limit <= 0 || double.IsNaN(limit))
+            return new(ErrorCode.InvalidRequest, $"Quota {key} must be greater than 0");
+
+        // The protocol sends every quota as a double, so the check for a whole number tolerates a rounding error.
+        var allowsFraction = key is "request_percentage" or "controller_mutation_rate";
+        var isFractional = Math.Abs(limit - Math.Round(limit)) > 1e-6;
+        if (!allowsFraction && isFractional)
+            return new(ErrorCode.InvalidRequest, $"{key} cannot be a fractional value.");
 
         return Verdict.Ok;
     }

@@ -8,7 +8,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>AlterPartitionReassignments and ListPartitionReassignments (KIP-455).</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class ReassignmentControl
 {
@@ -149,9 +150,9 @@ public sealed class ReassignmentControl
         var policyCheck = _state.Policy.AdmitReplicas(topic.Name, originalReplicas.Length, targetReplicas.Length);
         if (!policyCheck.IsOk)
             return policyCheck;
-        // Replicas that may hold committed records stay until the target replicas have caught up. Besides the original
-        // replicas, that can be one added by an unfinished reassignment that this one replaces. Any other replica of
-        // that reassignment is dropped at once.
+        // Replicas that may hold committed records stay until the target replicas have caught up. Suppose that a move
+        // from [1,2] to [3,4] is unfinished, and is replaced by a move to [5,6]. Replicas 1 and 2 stay. Replica 3 stays
+        // too if it has joined the ISR, while replica 4, which never caught up, is dropped at once.
         int[] mayHoldRecords =
         [
             .. originalReplicas,

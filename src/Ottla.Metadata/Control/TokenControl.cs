@@ -12,7 +12,8 @@ namespace Ottla.Metadata.Control;
 /// Creates, renews and expires delegation tokens (KIP-48, KIP-373). The caller has authorized the request.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class TokenControl
 {

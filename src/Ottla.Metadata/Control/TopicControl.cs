@@ -12,7 +12,8 @@ namespace Ottla.Metadata.Control;
 
 /// <summary>CreateTopics and DeleteTopics.</summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes no state itself; see <see cref="Controller"/>.
+/// It is part of the active <see cref="Controller"/>, and runs only on the metadata event loop. A handler changes no
+/// metadata itself: it returns the records to append, and the response to send once they are committed.
 /// </remarks>
 public sealed class TopicControl
 {
@@ -88,18 +89,9 @@ public sealed class TopicControl
         CreateTopicsResponse.CreatableTopicResult result
     )
     {
-        if (topic.Name == TopicName.ClusterMetadata)
-            return new(
-                ErrorCode.InvalidRequest,
-                $"Creation of internal topic {TopicName.ClusterMetadata} is prohibited."
-            );
-        if (TopicName.WhyInvalid(topic.Name) is { } reason)
-            return new(ErrorCode.InvalidTopicException, reason);
-        if (_state.Image.Topics.Find(topic.Name) is not null)
-            return new(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
-        // As in Kafka, collisions between the topics of one request are not checked.
-        if (_state.Image.Topics.CollidingWith(topic.Name) is { } other)
-            return new(ErrorCode.InvalidTopicException, $"Topic '{topic.Name}' collides with existing topic: {other}");
+        var nameCheck = ValidateNewName(topic.Name);
+        if (!nameCheck.IsOk)
+            return nameCheck;
 
         var outcome = TopicChanges.ForNewTopic(
             brokerConfig,
@@ -121,26 +113,54 @@ public sealed class TopicControl
             return status;
 
         var id = NewTopicId();
-        context.Records.Add(new(new TopicRecord { Name = topic.Name, TopicId = id }));
+        AddTopicRecords(topic.Name, id, configs, partitions, context.Records);
+        FillResult(result, id, partitions, configs, brokerConfig);
+        return Verdict.Ok;
+    }
+
+    private Verdict ValidateNewName(string name)
+    {
+        if (name == TopicName.ClusterMetadata)
+            return new(
+                ErrorCode.InvalidRequest,
+                $"Creation of internal topic {TopicName.ClusterMetadata} is prohibited."
+            );
+        if (TopicName.WhyInvalid(name) is { } reason)
+            return new(ErrorCode.InvalidTopicException, reason);
+        if (_state.Image.Topics.Find(name) is not null)
+            return new(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
+
+        // Names collide if they differ only in '.' and '_'. As in Kafka, collisions between the topics of one request
+        // are not checked.
+        if (_state.Image.Topics.CollidingWith(name) is { } other)
+            return new(ErrorCode.InvalidTopicException, $"Topic '{name}' collides with existing topic: {other}");
+
+        return Verdict.Ok;
+    }
+
+    private void AddTopicRecords(
+        string topic,
+        Uuid id,
+        SortedDictionary<string, string> configs,
+        IReadOnlyList<int[]> partitions,
+        List<VersionedRecord> records
+    )
+    {
+        records.Add(new(new TopicRecord { Name = topic, TopicId = id }));
         foreach (var (name, value) in configs)
         {
-            context.Records.Add(
-                new(
-                    new ConfigRecord
-                    {
-                        ResourceType = (sbyte)ConfigResourceType.Topic,
-                        ResourceName = topic.Name,
-                        Name = name,
-                        Value = value,
-                    }
-                )
-            );
+            var config = new ConfigRecord
+            {
+                ResourceType = (sbyte)ConfigResourceType.Topic,
+                ResourceName = topic,
+                Name = name,
+                Value = value,
+            };
+            records.Add(new(config));
         }
 
         for (var partitionIndex = 0; partitionIndex < partitions.Count; partitionIndex++)
-            context.Records.Add(_partitions.NewPartitionRecord(id, partitionIndex, partitions[partitionIndex]));
-        FillResult(result, id, partitions, configs, brokerConfig);
-        return Verdict.Ok;
+            records.Add(_partitions.NewPartitionRecord(id, partitionIndex, partitions[partitionIndex]));
     }
 
     /// <summary>Chooses the replicas of each partition, or takes those of the request.</summary>

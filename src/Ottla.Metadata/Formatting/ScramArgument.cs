@@ -71,26 +71,8 @@ public static class ScramArgument
         var salt = RandomNumberGenerator.GetBytes(SaltBytes);
         if (fields.TryGetValue("salt", out var saltText) && !TryDecode(saltText, out salt))
             return "The 'salt' value is not base64 for add-scram";
-        byte[] saltedPassword;
-        if (fields.TryGetValue("password", out var password))
-        {
-            if (fields.ContainsKey("saltedpassword"))
-                return "You must supply one of 'password' or 'saltedpassword' to add-scram";
-            var bytes = Encoding.UTF8.GetBytes(password.Normalize(NormalizationForm.FormKC));
-            var hashLength = hash == HashAlgorithmName.SHA256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;
-            saltedPassword = Rfc2898DeriveBytes.Pbkdf2(bytes, salt, iterations, hash, hashLength);
-        }
-        else if (fields.TryGetValue("saltedpassword", out var saltedText))
-        {
-            if (saltText is null)
-                return "You must supply 'salt' with 'saltedpassword' to add-scram";
-            if (!TryDecode(saltedText, out saltedPassword))
-                return "The 'saltedpassword' value is not base64 for add-scram";
-        }
-        else
-        {
-            return "You must supply one of 'password' or 'saltedpassword' to add-scram";
-        }
+        if (ResolveSaltedPassword(fields, hash, salt, iterations, out var saltedPassword) is { } error)
+            return error;
 
         record.Name = name;
         ScramKeys.Fill(
@@ -100,6 +82,39 @@ public static class ScramArgument
             salt,
             iterations
         );
+        return null;
+    }
+
+    /// <summary>
+    /// Hashes the `password` field, or decodes the `saltedpassword` field. Returns an error message, or null on
+    /// success.
+    /// </summary>
+    private static string? ResolveSaltedPassword(
+        Dictionary<string, string> fields,
+        HashAlgorithmName hash,
+        byte[] salt,
+        int iterations,
+        out byte[] saltedPassword
+    )
+    {
+        saltedPassword = [];
+        var hasExactlyOnePassword = fields.ContainsKey("password") != fields.ContainsKey("saltedpassword");
+        if (!hasExactlyOnePassword)
+            return "You must supply one of 'password' or 'saltedpassword' to add-scram";
+
+        if (fields.TryGetValue("password", out var password))
+        {
+            var bytes = Encoding.UTF8.GetBytes(password.Normalize(NormalizationForm.FormKC));
+            var hashLength = hash == HashAlgorithmName.SHA256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;
+            saltedPassword = Rfc2898DeriveBytes.Pbkdf2(bytes, salt, iterations, hash, hashLength);
+            return null;
+        }
+
+        if (!fields.ContainsKey("salt"))
+            return "You must supply 'salt' with 'saltedpassword' to add-scram";
+        if (!TryDecode(fields["saltedpassword"], out saltedPassword))
+            return "The 'saltedpassword' value is not base64 for add-scram";
+
         return null;
     }
 

@@ -24,6 +24,7 @@ public static class StorageFormatter
 {
     public static FormatOutcome Format(IFileSystem files, TimeProvider time, Random random, FormatRequest request)
     {
+        // The ensemble sorts the directories into formatted, empty and unreadable (failed) ones.
         var ensemble = MetaPropertiesEnsemble.Load(files, request.LogDirs, request.MetadataLogDir);
         if (ensemble.Failed.Count > 0)
         {
@@ -261,6 +262,30 @@ public static class StorageFormatter
     )
     {
         voters = null;
+        if (ValidateQuorumOptions(request, levels) is { } error)
+            return error;
+
+        // A controller that joins later knows that the quorum is dynamic, but does not know its voters yet.
+        if (request.Voters == InitialVoters.None && request.IsController && !request.HasStaticVoters)
+            voters = new VoterSet(KRaftVersion: 1, []);
+
+        var formatsMetadataDirectory = newDirectoryIds.ContainsKey(ensemble.MetadataLogDir);
+        if (!formatsMetadataDirectory)
+            return null;
+
+        return request.Voters switch
+        {
+            InitialVoters.Standalone => BuildStandaloneVoters(request, ensemble, newDirectoryIds, out voters),
+            InitialVoters.Named => ParseInitialControllers(request, ensemble, newDirectoryIds, out voters),
+            _ => null,
+        };
+    }
+
+    /// <summary>
+    /// Returns an error message unless the options agree on either a static or a dynamic quorum (KIP-853).
+    /// </summary>
+    private static string? ValidateQuorumOptions(FormatRequest request, Dictionary<string, short> levels)
+    {
         // Standalone is --standalone, Named is --initial-controllers, None is --no-initial-controllers, and
         // FromProperties means that none of these flags was given.
         var hasInitialVoters = request.Voters is InitialVoters.Standalone or InitialVoters.Named;
@@ -293,15 +318,7 @@ public static class StorageFormatter
             }
         }
 
-        // A controller that joins later knows that the quorum is dynamic, but does not know its voters yet.
-        if (request.Voters == InitialVoters.None && request.IsController && !request.HasStaticVoters)
-            voters = new VoterSet(KRaftVersion: 1, []);
-        var formatsMetadataDirectory = newDirectoryIds.ContainsKey(ensemble.MetadataLogDir);
-        if (!hasInitialVoters || !formatsMetadataDirectory)
-            return null;
-        return request.Voters == InitialVoters.Standalone
-            ? BuildStandaloneVoters(request, ensemble, newDirectoryIds, out voters)
-            : ParseInitialControllers(request, ensemble, newDirectoryIds, out voters);
+        return null;
     }
 
     private static string? BuildStandaloneVoters(

@@ -7,44 +7,40 @@ namespace Ottla.Metadata.Image;
 /// <summary>Applies broker and controller records to a cluster image and returns the new image.</summary>
 internal static class ClusterChanges
 {
-    public static ClusterImage Apply(ClusterImage cluster, object record) =>
-        record switch
+    public static ClusterImage Apply(ClusterImage cluster, object record)
+    {
+        switch (record)
         {
-            RegisterBrokerRecord r => cluster with
-            {
-                Brokers = cluster.Brokers.SetItem(r.BrokerId, NewRegistration(cluster, r)),
-            },
-            UnregisterBrokerRecord r => cluster with
-            {
-                Brokers = cluster.Brokers.Remove(
-                    GetRegistration(cluster, r.BrokerId, r.BrokerEpoch, "unregistered").Id.Value
-                ),
-            },
-            FenceBrokerRecord r => Replace(
-                cluster,
-                GetRegistration(cluster, r.Id, r.Epoch, "fenced") with
-                {
-                    Fenced = true,
-                }
-            ),
-            UnfenceBrokerRecord r => Replace(
-                cluster,
-                GetRegistration(cluster, r.Id, r.Epoch, "unfenced") with
-                {
-                    Fenced = false,
-                }
-            ),
-            BrokerRegistrationChangeRecord r => Replace(
-                cluster,
-                ApplyChange(GetRegistration(cluster, r.BrokerId, r.BrokerEpoch, "changed"), r)
-            ),
-            RegisterControllerRecord r => cluster with
-            {
-                Controllers = cluster.Controllers.SetItem(r.ControllerId, ControllerRegistration.From(r)),
-            },
-            UnregisterControllerRecord r => cluster with { Controllers = cluster.Controllers.Remove(r.ControllerId) },
-            _ => throw new InvariantException($"{record.GetType().Name} says nothing about a node"),
-        };
+            case RegisterBrokerRecord r:
+                return WithBroker(cluster, NewRegistration(cluster, r));
+
+            case UnregisterBrokerRecord r:
+                var unregistered = GetRegistration(cluster, r.BrokerId, r.BrokerEpoch, "unregistered");
+                return cluster with { Brokers = cluster.Brokers.Remove(unregistered.Id.Value) };
+
+            case FenceBrokerRecord r:
+                var fenced = GetRegistration(cluster, r.Id, r.Epoch, "fenced");
+                return WithBroker(cluster, fenced with { Fenced = true });
+
+            case UnfenceBrokerRecord r:
+                var unfenced = GetRegistration(cluster, r.Id, r.Epoch, "unfenced");
+                return WithBroker(cluster, unfenced with { Fenced = false });
+
+            case BrokerRegistrationChangeRecord r:
+                var changed = GetRegistration(cluster, r.BrokerId, r.BrokerEpoch, "changed");
+                return WithBroker(cluster, ApplyChange(changed, r));
+
+            case RegisterControllerRecord r:
+                var controller = ControllerRegistration.From(r);
+                return cluster with { Controllers = cluster.Controllers.SetItem(r.ControllerId, controller) };
+
+            case UnregisterControllerRecord r:
+                return cluster with { Controllers = cluster.Controllers.Remove(r.ControllerId) };
+
+            default:
+                throw new InvariantException($"{record.GetType().Name} says nothing about a node");
+        }
+    }
 
     private static BrokerRegistration NewRegistration(ClusterImage cluster, RegisterBrokerRecord record)
     {
@@ -57,26 +53,26 @@ internal static class ClusterChanges
     private static BrokerRegistration ApplyChange(BrokerRegistration broker, BrokerRegistrationChangeRecord change) =>
         broker with
         {
-            // -1 unfences, 1 fences, and 0 means no change.
-            Fenced = change.Fenced switch
-            {
-                0 => broker.Fenced,
-                < 0 => false,
-                _ => true,
-            },
-            InControlledShutdown =
-                change.InControlledShutdown == 0 ? broker.InControlledShutdown : change.InControlledShutdown > 0,
+            Fenced = ApplyFlagChange(broker.Fenced, change.Fenced),
+            InControlledShutdown = ApplyFlagChange(broker.InControlledShutdown, change.InControlledShutdown),
             Directories =
                 change.LogDirs is { } directories && directories.Count > 0 ? [.. directories] : broker.Directories,
             CordonedDirectories = change.CordonedLogDirs is { } cordoned ? [.. cordoned] : broker.CordonedDirectories,
         };
 
-    private static ClusterImage Replace(ClusterImage cluster, BrokerRegistration broker) =>
+    /// <summary>In a change record, 1 sets a flag, -1 clears it, and 0 leaves it unchanged.</summary>
+    private static bool ApplyFlagChange(bool current, sbyte change) => change == 0 ? current : change > 0;
+
+    private static ClusterImage WithBroker(ClusterImage cluster, BrokerRegistration broker) =>
         cluster with
         {
             Brokers = cluster.Brokers.SetItem(broker.Id.Value, broker),
         };
 
+    /// <summary>
+    /// Returns the registration that a record refers to, and throws if there is none with that epoch. The action is
+    /// used only in the error message.
+    /// </summary>
     private static BrokerRegistration GetRegistration(ClusterImage cluster, int id, long epoch, string action)
     {
         if (!cluster.Brokers.TryGetValue(id, out var broker))

@@ -11,20 +11,27 @@ namespace Ottla.Metadata.Image;
 /// credentials), so that clients cannot exhaust the memory.
 /// </summary>
 /// <remarks>
-/// <c>StateKind.SizeOf(n)</c> returns the kind's fixed size per item, plus the part of the n variable bytes that
-/// exceeds a quarter of that size. A character takes 2 bytes, and a larger factor allows for several copies of the
-/// string.
+/// Each kind has a fixed size per item, of which a quarter is meant for strings. <c>StateKind.SizeOf(n)</c> adds what n
+/// bytes of strings need beyond that quarter. With a fixed size of 1,000, SizeOf(200) is 1,000 and SizeOf(300) is
+/// 1,050.
 /// </remarks>
 internal static class MetadataSizes
 {
     /// <summary>What a partition costs on every node, whether it has a replica or not.</summary>
     public const int PartitionBytes = 512;
 
+    /// <summary>The allowance for copies of a topic's name in one replica.</summary>
+    private const int TopicNameCopies = 8;
+
+    /// <summary>A string's object header and the reference to it.</summary>
+    private const int StringOverheadBytes = 32;
+
     /// <summary>
     /// The additional bytes on a broker that hosts a replica and has written to it. The size grows with the topic's
     /// name, which is part of each of the replica's file paths.
     /// </summary>
-    public static long OfReplica(string topic) => StateKind.Partitions.SizeOf(16L * topic.Length) - PartitionBytes;
+    public static long OfReplica(string topic) =>
+        StateKind.Partitions.SizeOf(TextBytes(topic, TopicNameCopies)) - PartitionBytes;
 
     /// <summary>
     /// The size of one config entry, or 0 for a deleted entry. Topic configs count against the partition limit instead
@@ -36,21 +43,28 @@ internal static class MetadataSizes
         const long listItemBytes = 64;
         if (value is null)
             return 0;
-        var text = 2L * (name.Length + value.Length) + listItemBytes * value.AsSpan().Count(',');
+        // A comma-separated value is parsed into a list, which has a string for each item.
+        var contentBytes = TextBytes(name) + TextBytes(value) + listItemBytes * value.AsSpan().Count(',');
         return resource.Type == ConfigResourceType.Topic
-            ? entryBytes + text
-            : StateKind.Configs.SizeOf(text + 2L * resource.Name.Length);
+            ? entryBytes + contentBytes
+            : StateKind.Configs.SizeOf(contentBytes + TextBytes(resource.Name));
     }
 
     public static long OfQuota(QuotaEntity entity) =>
-        StateKind.Configs.SizeOf(entity.Parts.Sum(part => 4L * (part.Name?.Length ?? 0)));
+        StateKind.Configs.SizeOf(entity.Parts.Sum(part => TextBytes(part.Name ?? "", copies: 2)));
 
     public static long Of(AclRule acl) =>
-        StateKind.Acls.SizeOf(2L * (acl.Name.Length + 2 * acl.Principal.Length + acl.Host.Length));
+        StateKind.Acls.SizeOf(TextBytes(acl.Name) + TextBytes(acl.Principal, copies: 2) + TextBytes(acl.Host));
 
     public static long Of(UserScramCredentialRecord user) =>
-        StateKind.Credentials.SizeOf(2L * user.Name.Length + user.Salt.Length);
+        StateKind.Credentials.SizeOf(TextBytes(user.Name) + user.Salt.Length);
 
-    public static long Of(DelegationTokenRecord token) =>
-        StateKind.Credentials.SizeOf(token.Renewers.Append(token.Owner).Sum(name => 32 + 2L * name.Length));
+    public static long Of(DelegationTokenRecord token)
+    {
+        var principals = token.Renewers.Append(token.Owner);
+        return StateKind.Credentials.SizeOf(principals.Sum(name => StringOverheadBytes + TextBytes(name)));
+    }
+
+    /// <summary>The UTF-16 size of a text that the node holds the given number of times.</summary>
+    private static long TextBytes(string text, int copies = 1) => (long)text.Length * sizeof(char) * copies;
 }

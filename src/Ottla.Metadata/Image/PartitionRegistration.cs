@@ -7,7 +7,8 @@ namespace Ottla.Metadata.Image;
 /// The metadata of one partition. Immutable; the arrays are shared between partitions and must not be modified.
 /// </summary>
 /// <remarks>
-/// About 120 bytes a partition, since equal lists of replicas are one array (<see cref="SharedLists"/>).
+/// Many partitions have equal replica lists, and <see cref="SharedLists"/> gives them all the same array. A
+/// registration therefore takes only about 120 bytes.
 /// </remarks>
 public sealed class PartitionRegistration
 {
@@ -109,26 +110,28 @@ public sealed class PartitionRegistration
     public PartitionRegistration After(PartitionChangeRecord change, SharedLists lists)
     {
         var setsLeader = change.Leader != NoLeaderChange;
-        var replicas = change.Replicas is { } changed ? lists.Share([.. changed]) : Replicas;
+        var replicas = ChangedOrCurrent(change.Replicas, Replicas);
         return new PartitionRegistration
         {
             Replicas = replicas,
             Directories = change.Directories is { } directories
                 ? lists.Share([.. directories])
                 : KeepDirectories(replicas, lists),
-            Isr = change.Isr is { } isr ? lists.Share([.. isr]) : Isr,
-            RemovingReplicas = change.RemovingReplicas is { } removing ? lists.Share([.. removing]) : RemovingReplicas,
-            AddingReplicas = change.AddingReplicas is { } adding ? lists.Share([.. adding]) : AddingReplicas,
-            EligibleLeaderReplicas = change.EligibleLeaderReplicas is { } eligible
-                ? lists.Share([.. eligible])
-                : EligibleLeaderReplicas,
-            LastKnownElr = change.LastKnownElr is { } lastKnown ? lists.Share([.. lastKnown]) : LastKnownElr,
+            Isr = ChangedOrCurrent(change.Isr, Isr),
+            RemovingReplicas = ChangedOrCurrent(change.RemovingReplicas, RemovingReplicas),
+            AddingReplicas = ChangedOrCurrent(change.AddingReplicas, AddingReplicas),
+            EligibleLeaderReplicas = ChangedOrCurrent(change.EligibleLeaderReplicas, EligibleLeaderReplicas),
+            LastKnownElr = ChangedOrCurrent(change.LastKnownElr, LastKnownElr),
             Leader = setsLeader ? change.Leader : Leader,
             LeaderEpoch = setsLeader ? new LeaderEpoch(LeaderEpoch.Value + 1) : LeaderEpoch,
             PartitionEpoch = PartitionEpoch + 1,
             // A recovery state of -1 means no change.
             LeaderRecoveryState = change.LeaderRecoveryState >= 0 ? change.LeaderRecoveryState : LeaderRecoveryState,
         };
+
+        // A null list in the record means no change.
+        int[] ChangedOrCurrent(List<int>? changed, int[] current) =>
+            changed is null ? current : lists.Share([.. changed]);
     }
 
     /// <summary>The record that a snapshot holds for this registration.</summary>
@@ -208,10 +211,10 @@ public static class DirectoryIds
     /// <summary>The replica was placed before directories had IDs, so its directory is unknown.</summary>
     public static readonly Uuid Migrating = new(0, 0);
 
-    /// <summary>Not chosen yet.</summary>
+    /// <summary>The broker has not chosen the replica's directory yet.</summary>
     public static readonly Uuid Unassigned = new(0, 1);
 
-    /// <summary>In a directory that is offline.</summary>
+    /// <summary>The replica is in a directory that is offline.</summary>
     public static readonly Uuid Lost = new(0, 2);
 
     /// <summary>The first 100 IDs are reserved.</summary>

@@ -96,7 +96,7 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
 
     public bool ContainsKey(TKey key) => GetValueOrDefault(key) is not null;
 
-    /// <summary>The value; null where the key is not there.</summary>
+    /// <summary>Returns the key's value, or null if the map does not contain the key.</summary>
     public TValue? GetValueOrDefault(TKey key)
     {
         var hash = HashOf(key);
@@ -123,7 +123,7 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
         }
     }
 
-    /// <summary>The map with the key at that value.</summary>
+    /// <summary>Returns a map in which the key has this value.</summary>
     public PersistentMap<TKey, TValue> SetItem(TKey key, TValue value)
     {
         var isNewKey = true;
@@ -132,7 +132,7 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
         return new PersistentMap<TKey, TValue>(root, isNewKey ? Count + 1 : Count);
     }
 
-    /// <summary>The map without the key; the same map where it is not there.</summary>
+    /// <summary>Returns a map without the key, or this map if it does not contain the key.</summary>
     public PersistentMap<TKey, TValue> Remove(TKey key)
     {
         if (!ContainsKey(key))
@@ -249,6 +249,7 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
     /// <summary>Mixes the hash so that its low bits, which the trie uses first, depend on all bits.</summary>
     private static uint HashOf(TKey key)
     {
+        // The multiplier is 2^32 divided by the golden ratio (Fibonacci hashing).
         var hash = (uint)(key is string text ? StableHash.Of(text) : key.GetHashCode()) * 0x9E3779B9;
         return hash ^ (hash >> 15);
     }

@@ -20,7 +20,7 @@ public sealed class TopicImage
 
     public int PartitionCount => _partitions.Length;
 
-    /// <summary>The partition of that number; null where there is none.</summary>
+    /// <summary>Returns the partition with this index, or null if there is none.</summary>
     public PartitionRegistration? Partition(int number) =>
         (uint)number < (uint)_partitions.Length ? _partitions[number] : null;
 
@@ -57,7 +57,10 @@ public sealed class TopicsImage
 
     public int Count => ByName.Count;
 
-    /// <summary>Another topic whose metrics would have the same name; null for none.</summary>
+    /// <summary>
+    /// Returns another topic whose name differs only in '.' and '_', or null. Such names collide, because metric names
+    /// replace '.' with '_'.
+    /// </summary>
     public string? CollidingWith(string name) => _colliding.FindCollision(name);
 
     internal CollidingNames Colliding => _colliding;

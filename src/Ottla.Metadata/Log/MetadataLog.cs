@@ -130,10 +130,11 @@ public sealed partial class MetadataLog : IDisposable
         new(context, logDirectory, limits);
 
     /// <summary>
-    /// Loads the metadata as two replays. One stops at the latest snapshot, which is known to be committed. The other
-    /// continues to the log end, although the high watermark is not known yet.
+    /// Loads the metadata into two replays. A <see cref="MetadataReplay"/> holds the metadata up to some offset and can
+    /// continue from there. One stops at the latest snapshot, which is known to be committed. The other continues to
+    /// the log end, although the high watermark is not known yet.
     /// </summary>
-    /// <param name="lists">The shared lists, which the caller keeps using with the image.</param>
+    /// <param name="lists">Deduplicates equal replica lists. The caller keeps using it with the image.</param>
     internal LoadedMetadata Load(SharedLists lists)
     {
         var committed = LoadSnapshot(lists);
@@ -210,11 +211,13 @@ public sealed partial class MetadataLog : IDisposable
     public OffsetAndEpoch Append(EpochOpening opening, LeaderEpoch epoch, long nowMs) =>
         AppendBatch(_encoder.EncodeOpening(opening, LogEndOffset, epoch, nowMs), epoch);
 
-    /// <summary>Appends the control records that name the voters.</summary>
+    /// <summary>
+    /// Appends the control record with the voter set, and optionally the one with the `kraft.version` level.
+    /// </summary>
     public OffsetAndEpoch Append(VoterSet voters, bool withLevel, LeaderEpoch epoch, long nowMs) =>
         AppendBatch(_encoder.EncodeVoters(voters, withLevel, LogEndOffset, epoch, nowMs), epoch);
 
-    /// <summary>Makes all that was appended durable. Blocks; any thread.</summary>
+    /// <summary>Makes everything that was appended durable. It blocks, and may be called from any thread.</summary>
     public void Flush()
     {
         using (Writes.Begin())
@@ -225,7 +228,8 @@ public sealed partial class MetadataLog : IDisposable
     public bool IsSnapshotDue => BytesSinceSnapshot >= _limits.RecordBytesBetweenSnapshotsMax;
 
     /// <summary>
-    /// Writes a snapshot of an image all of whose records are durable. Blocks; any thread, one at a time.
+    /// Writes a snapshot of an image, whose records must already be durable, and returns the file's size. It blocks,
+    /// and may be called from any thread, but not concurrently.
     /// </summary>
     public long WriteSnapshot(MetadataImage image, VoterSet? voters) =>
         _snapshotFiles.Write(image, voters, _context.Time.GetUtcNow().ToUnixTimeMilliseconds());

@@ -50,14 +50,9 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
         if (usable is { Start.Position: > 0 })
             CopyToNewSegment(usable.Start);
 
-        // The base offsets of the first and last segment to keep. The first segment now starts exactly at the usable
-        // range. If it is the copy made above, its base offset can exceed that of the segment in which the range ended,
-        // hence the Max. Without a usable range, no segment is kept.
-        var firstKeptSegment = usable?.Start.Offset.Value ?? long.MaxValue;
-        var lastKeptSegment = Math.Max(firstKeptSegment, usable?.End.SegmentBaseOffset ?? 0);
         foreach (var segment in scan.SegmentBytes.Keys)
         {
-            if (segment < firstKeptSegment || segment > lastKeptSegment)
+            if (usable is null || !IsInRange(segment, usable))
                 Remove(PathOf(segment));
         }
 
@@ -67,6 +62,20 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
         // Recovery rebuilds the leader epoch checkpoint from the batches that remain.
         files.DeleteFile(Path.Combine(directory, LeaderEpochCheckpoint.FileName));
         files.FlushDirectory(directory);
+    }
+
+    /// <summary>
+    /// Whether the segment with this base offset holds a part of the range, once a segment begins exactly at the
+    /// range's start.
+    /// </summary>
+    private static bool IsInRange(long segmentBaseOffset, IntactRange range)
+    {
+        var firstSegment = range.Start.Offset.Value;
+
+        // If the range was offsets 41 to 149 of segment 0, it has been copied to segment 41. Its end still names
+        // segment 0, but the copy is now both the first and the last segment.
+        var lastSegment = Math.Max(firstSegment, range.End.SegmentBaseOffset);
+        return segmentBaseOffset >= firstSegment && segmentBaseOffset <= lastSegment;
     }
 
     private void TruncateEnd(FilePosition end, int segmentBytes)

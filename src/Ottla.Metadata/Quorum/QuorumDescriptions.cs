@@ -26,25 +26,10 @@ internal static class QuorumDescriptions
         var response = new DescribeQuorumResponse();
         foreach (var topic in request.Topics)
         {
-            response.Topics.Add(
-                new DescribeQuorumResponse.TopicData
-                {
-                    TopicName = topic.TopicName,
-                    Partitions =
-                    [
-                        .. topic.Partitions.Select(partition =>
-                        {
-                            var isMetadataPartition =
-                                topic.TopicName == RequestsOut.TopicName && partition.PartitionIndex == 0;
-                            if (!isMetadataPartition)
-                                return UnknownPartition(partition.PartitionIndex);
-                            return description is null
-                                ? NotLeader(leader)
-                                : ToPartitionData(description, leader, image.Features.KRaftVersion > 0, unixOffsetMs);
-                        }),
-                    ],
-                }
+            var partitions = topic.Partitions.Select(partition =>
+                DescribePartition(topic.TopicName, partition.PartitionIndex)
             );
+            response.Topics.Add(new() { TopicName = topic.TopicName, Partitions = [.. partitions] });
         }
 
         foreach (var controller in image.Cluster.Controllers.Values)
@@ -67,6 +52,18 @@ internal static class QuorumDescriptions
         }
 
         return response;
+
+        DescribeQuorumResponse.PartitionData DescribePartition(string topicName, int partitionIndex)
+        {
+            var isMetadataPartition = topicName == RequestsOut.TopicName && partitionIndex == 0;
+            if (!isMetadataPartition)
+                return UnknownPartition(partitionIndex);
+            if (description is null)
+                return NotLeader(leader);
+
+            var votersHaveDirectories = image.Features.KRaftVersion > 0;
+            return ToPartitionData(description, leader, votersHaveDirectories, unixOffsetMs);
+        }
     }
 
     /// <summary>

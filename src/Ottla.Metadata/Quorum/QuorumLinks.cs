@@ -10,8 +10,8 @@ using Ottla.Raft.Quorum;
 namespace Ottla.Metadata.Quorum;
 
 /// <summary>
-/// The network transport of the quorum. It has two links to each node: one for long-polling fetches, and one for all
-/// other requests.
+/// The network transport of the quorum. A link is a connection that is reopened when it breaks. There are two links to
+/// each node: one for long-polling fetches, and one for all other requests.
 /// </summary>
 /// <remarks>
 /// Thread-safe. Requests use the negotiated version, and a response's bytes are copied before its buffer is returned.
@@ -26,6 +26,11 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
     private readonly Dictionary<(NodeAddress Address, bool IsForFetches), NodeLink> _links = [];
     private bool _isDisposed;
 
+    /// <summary>
+    /// Sends a request of the Raft state machine to a peer, and returns the response or the reason for the failure.
+    /// `RequestsOut.ToWire` builds the Kafka request for the negotiated version, and `AnswersIn.From` converts the
+    /// Kafka response back.
+    /// </summary>
     public async ValueTask<QuorumReply> Ask(QuorumPeer peer, QuorumRequest request)
     {
         var isFetch = request is QuorumRequest.Fetch or QuorumRequest.FetchSnapshot;

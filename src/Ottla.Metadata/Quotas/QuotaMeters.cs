@@ -13,26 +13,28 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
     where TKey : notnull
     where TMeter : class
 {
-    /// <summary>Some 20 MB of meters.</summary>
+    /// <summary>The limit on the total weight of the meters, which keeps their memory at about 20 MB.</summary>
     public const int CountMax = 50_000;
 
     /// <summary>
-    /// A meter counts as one additional meter for every 64 characters of its client ID, because long IDs take more
-    /// memory.
+    /// A meter has a weight of 1, plus 1 for every 64 characters of its client ID, because long IDs take more memory.
     /// </summary>
     private const int CharsPerMeter = 64;
 
+    /// <summary>Below this total weight, expired meters are not worth removing.</summary>
     private const int SweepWeightMin = 64;
 
     private readonly Dictionary<TKey, (TMeter Meter, long UsedMs)> _meters = [];
 
-    /// <summary>The number of meters, where one with a long client ID counts as several.</summary>
+    /// <summary>The total weight of all meters.</summary>
     private int _weight;
     private int _sweepAtWeight = SweepWeightMin;
     private long _lastSweepMs;
     private TMeter? _overflowMeter;
 
-    /// <summary>The length of the client ID in a key. A meter with a long one counts as several.</summary>
+    /// <summary>
+    /// Returns the length of a key's client ID, which adds to its meter's weight. Without it, every meter weighs 1.
+    /// </summary>
     public Func<TKey, int>? ClientIdLength { get; init; }
 
     public int Count => _meters.Count;

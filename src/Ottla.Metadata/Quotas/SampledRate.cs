@@ -14,10 +14,12 @@ namespace Ottla.Metadata.Quotas;
 /// </remarks>
 public sealed class SampledRate(QuotaWindow window)
 {
+    private const int InitialSamplesMax = 15;
+
     private readonly long _samplesMax = window.Samples + 1L;
 
     /// <summary>A ring buffer that starts small and grows up to the window's size.</summary>
-    private Sample[] _samples = new Sample[Math.Min(window.Samples, 15) + 1];
+    private Sample[] _samples = new Sample[Math.Min(window.Samples, InitialSamplesMax) + 1];
     private int _count;
     private int _current;
 
@@ -53,7 +55,7 @@ public sealed class SampledRate(QuotaWindow window)
 
         elapsedMs = nowMs - oldestStartMs;
         // Pad the elapsed time of a new window to all but one of its samples, so that the first values do not yield a
-        // very high rate.
+        // very high rate. With 11 samples of 1 s, 1,000 bytes in the first 0.2 s are divided by 10.2 s.
         var missingSamples = window.Samples - 1 - elapsedMs / window.SampleMs;
         if (missingSamples > 0)
             elapsedMs += missingSamples * window.SampleMs;

@@ -104,7 +104,9 @@ internal sealed class BatchEncoder : IDisposable
         return _builder.LastOffset + 1;
     }
 
-    /// <summary>The batch that opens an epoch.</summary>
+    /// <summary>
+    /// Encodes a new leader's first batch: the LeaderChange record, and the voter set if that has to be written.
+    /// </summary>
     public ReadOnlyMemory<byte> EncodeOpening(EpochOpening opening, Offset baseOffset, LeaderEpoch epoch, long nowMs)
     {
         BeginBatch(baseOffset, epoch, isControl: true);
@@ -208,36 +210,30 @@ internal sealed class BatchEncoder : IDisposable
         // A controller that was formatted to join a dynamic quorum later knows no voters yet.
         if (voters.Count == 0)
             return;
-        AddControl(
-            ControlRecordType.KRaftVoters,
-            new VotersRecord
-            {
-                Voters =
-                [
-                    .. voters.Voters.Select(voter => new VotersRecord.Voter
-                    {
-                        VoterId = voter.Id.Value,
-                        VoterDirectoryId = voter.DirectoryId,
-                        Endpoints =
-                        [
-                            .. voter.Endpoints.Select(e => new VotersRecord.Endpoint
-                            {
-                                Name = e.Listener,
-                                Host = e.Host,
-                                Port = (ushort)e.Port,
-                            }),
-                        ],
-                        KRaftVersionFeature = new()
-                        {
-                            MinSupportedVersion = voter.KRaftVersions.Min,
-                            MaxSupportedVersion = voter.KRaftVersions.Max,
-                        },
-                    }),
-                ],
-            },
-            nowMs
-        );
+        var record = new VotersRecord { Voters = [.. voters.Voters.Select(ToRecordVoter)] };
+        AddControl(ControlRecordType.KRaftVoters, record, nowMs);
     }
+
+    private static VotersRecord.Voter ToRecordVoter(Voter voter) =>
+        new()
+        {
+            VoterId = voter.Id.Value,
+            VoterDirectoryId = voter.DirectoryId,
+            Endpoints =
+            [
+                .. voter.Endpoints.Select(e => new VotersRecord.Endpoint
+                {
+                    Name = e.Listener,
+                    Host = e.Host,
+                    Port = (ushort)e.Port,
+                }),
+            ],
+            KRaftVersionFeature = new()
+            {
+                MinSupportedVersion = voter.KRaftVersions.Min,
+                MaxSupportedVersion = voter.KRaftVersions.Max,
+            },
+        };
 
     private void AddControl(ControlRecordType type, IMessage message, long nowMs)
     {

@@ -74,30 +74,8 @@ public sealed class ControllerService
         _loadedAtOpen = loaded;
         _metadata = new ReplicatedMetadata(options, log, loaded, lists);
         _loop = new EventLoop("metadata", options.Fault, options.Loops);
-        var recordedVoters = VotersInSnapshot(loaded) ?? log.Bootstrap.Voters;
-        if (recordedVoters is { KRaftVersion: >= 1 } && options.StaticVoters.Count > 0)
-            ServiceMessages.StaticVotersIgnored(options.Context.Logger, recordedVoters.Ids());
-        var initialVoters = recordedVoters ?? options.StaticVoters;
-        var start = new QuorumStart(
-            log.ReadQuorumState(),
-            LogSummaries.Of(log),
-            initialVoters,
-            VotersAreRecorded: VotersInSnapshot(loaded) is not null,
-            loaded.FullReplay.VoterChanges
-        )
-        {
-            LostEnd = flushedEndFile.LostEnd,
-        };
-        var local = options.Local ?? SoleVoterReplica(options.Settings.NodeId, initialVoters);
-        _quorum = new QuorumDriver(
-            options,
-            log,
-            _metadata,
-            new QuorumNode(options.Quorum, local, start, options.Random),
-            _loop,
-            OnCommitted,
-            OnQuorumFinished
-        )
+        var node = CreateQuorumNode(options, log, loaded, flushedEndFile);
+        _quorum = new QuorumDriver(options, log, _metadata, node, _loop, OnCommitted, OnQuorumFinished)
         {
             FlushedEndFile = flushedEndFile,
             DamageReporter = damage,
@@ -422,18 +400,48 @@ public sealed class ControllerService
     {
         foreach (var feature in image.Features.Finalized())
         {
-            if (FeatureCatalog.SupportedLevels(feature.Name) is { } levels && levels.Contains(feature.Level))
+            var supported = FeatureCatalog.SupportedLevels(feature.Name);
+            if (supported?.Contains(feature.Level) == true)
                 continue;
+
+            var supportedRange = supported is { } levels ? $" ({levels.Min} to {levels.Max})" : "";
             return $"The cluster is at level {feature.Level} of {feature.Name}, which this version does not support"
-                + (
-                    FeatureCatalog.SupportedLevels(feature.Name) is { } supported
-                        ? $" ({supported.Min} to {supported.Max})"
-                        : ""
-                )
+                + supportedRange
                 + ". Nothing was changed; start it with a newer version.";
         }
 
         return null;
+    }
+
+    /// <summary>Creates the Raft state machine from what is on disk.</summary>
+    private static QuorumNode CreateQuorumNode(
+        ControllerServiceOptions options,
+        MetadataLog log,
+        LoadedMetadata loaded,
+        FlushedEndFile flushedEndFile
+    )
+    {
+        // The initial voters come from the latest snapshot, else from the bootstrap snapshot, else from
+        // controller.quorum.voters. The log's voter changes apply on top of them.
+        var snapshotVoters = VotersInSnapshot(loaded);
+        var recordedVoters = snapshotVoters ?? log.Bootstrap.Voters;
+        if (recordedVoters is { KRaftVersion: >= 1 } && options.StaticVoters.Count > 0)
+            ServiceMessages.StaticVotersIgnored(options.Context.Logger, recordedVoters.Ids());
+
+        var initialVoters = recordedVoters ?? options.StaticVoters;
+        var start = new QuorumStart(
+            log.ReadQuorumState(),
+            LogSummaries.Of(log),
+            initialVoters,
+            VotersAreRecorded: snapshotVoters is not null,
+            loaded.FullReplay.VoterChanges
+        )
+        {
+            // If corruption has removed flushed records, this is how far the log reached before.
+            LostEnd = flushedEndFile.LostEnd,
+        };
+        var local = options.Local ?? SoleVoterReplica(options.Settings.NodeId, initialVoters);
+        return new QuorumNode(options.Quorum, local, start, options.Random);
     }
 
     private static VoterSet? VotersInSnapshot(LoadedMetadata loaded) =>

@@ -15,7 +15,7 @@ namespace Ottla.Metadata.Service;
 /// <summary>What a controller needs from the node that hosts it.</summary>
 public sealed record ControllerServiceOptions
 {
-    /// <summary>Disk, clock, handles, logger.</summary>
+    /// <summary>The file system, clock, file handles and logger that the metadata log uses.</summary>
     public required LogContext Context { get; init; }
 
     /// <summary>
@@ -26,7 +26,8 @@ public sealed record ControllerServiceOptions
     public required ControllerSettings Settings { get; init; }
 
     /// <summary>
-    /// The voters of `controller.quorum.voters`; <see cref="VoterSet.Empty"/> where the log names them.
+    /// The voters of `controller.quorum.voters`, or <see cref="VoterSet.Empty"/> for a dynamic quorum, whose voters are
+    /// recorded in the log.
     /// </summary>
     public required VoterSet StaticVoters { get; init; }
 

@@ -14,7 +14,9 @@ using WireRecords = Ottla.Protocol.Wire.Records;
 namespace Ottla.Metadata.Service;
 
 /// <summary>
-/// Runs a <see cref="QuorumNode"/>: feeds it inputs, and executes its outputs on the disk, the network and the timer.
+/// Does the I/O for a <see cref="QuorumNode"/>, the Raft state machine of the metadata quorum. In each step, the driver
+/// passes the node one input, such as a request, a response or a completed flush. It then executes the node's outputs
+/// on the disk, the network and the timer.
 /// </summary>
 /// <remarks>
 /// Owned by the metadata loop, which also performs appends, truncations and writes of the quorum state. Flushes run one
@@ -50,6 +52,8 @@ internal sealed class QuorumDriver : IDisposable
     private bool _isFlushing;
     private bool _isStepping;
     private volatile bool _isCaughtUp;
+
+    /// <summary>Set while <see cref="RunWithSingleFlush"/> collects appends.</summary>
     private bool _isFlushDeferred;
     private bool _isClosed;
 
@@ -401,12 +405,18 @@ internal sealed class QuorumDriver : IDisposable
         }
 
         // Damage that was found at startup is repaired once the lost records have been fetched again and flushed.
-        if (DamageReporter.AwaitsCopy && Node.IsCaughtUp && !Node.HasLostEnd && !Node.HasToFlush)
+        if (DamageReporter.AwaitsCopy && HasCompleteDurableLog())
         {
             UnusableFiles.DeleteDamagedCopies(_options.Context.Files, _log.Directory);
             DamageReporter.ReportRepaired($"it was fetched again, up to offset {_log.LogEndOffset}");
         }
     }
+
+    /// <summary>
+    /// Whether the log has caught up with the leader, no longer lacks a tail that corruption removed, and needs no
+    /// flush.
+    /// </summary>
+    private bool HasCompleteDurableLog() => Node.IsCaughtUp && !Node.HasLostEnd && !Node.HasToFlush;
 
     private void StoreSnapshotPart(QuorumOutput.StoreSnapshotPart part)
     {

@@ -40,7 +40,8 @@ internal sealed class ReplicatedMetadata
     private readonly SharedLists _lists;
 
     /// <summary>
-    /// The replay of the log up to the high watermark. It does not advance while this node is the leader.
+    /// The metadata as read from the log up to the high watermark, with the position at which reading continues. It
+    /// does not advance while this node is the leader.
     /// </summary>
     private readonly MetadataReplay _committedReplay;
     private readonly List<IMetadataSubscriber> _subscribers = [];
@@ -110,13 +111,7 @@ internal sealed class ReplicatedMetadata
     {
         Invariant.That(ActiveController is null && epoch > _epoch);
         _epoch = epoch;
-        // The replay from startup can be reused only until something is published, because each delta must be relative
-        // to the last published image.
-        var canReuseStartupReplay =
-            _startupReplay is not null && !_hasPublished && _startupReplay.End.EndOffset == _log.LogEndOffset;
-        var fullReplay = canReuseStartupReplay ? _startupReplay! : _committedReplay.Fork();
-        _startupReplay = null;
-        _log.ReplayUpTo(fullReplay, _log.LogEndOffset);
+        var fullReplay = ReplayToLogEnd();
         var image = fullReplay.BuildImage(out var delta);
         ActiveController = new Controller(_options.Settings, image, _lists, _options.Random, ElapsedMs)
         {
@@ -235,6 +230,19 @@ internal sealed class ReplicatedMetadata
         }
 
         return controller.Periodic.NextMs;
+    }
+
+    private MetadataReplay ReplayToLogEnd()
+    {
+        // The replay from startup can be reused only until something is published, because each delta must be relative
+        // to the last published image.
+        var canReuseStartupReplay =
+            _startupReplay is not null && !_hasPublished && _startupReplay.End.EndOffset == _log.LogEndOffset;
+        var replay = canReuseStartupReplay ? _startupReplay! : _committedReplay.Fork();
+        _startupReplay = null;
+
+        _log.ReplayUpTo(replay, _log.LogEndOffset);
+        return replay;
     }
 
     private void OpenEpoch(EpochOpening opening)
@@ -385,6 +393,8 @@ internal sealed class ReplicatedMetadata
         // The first delta must contain the whole image.
         if (!_hasPublished && _subscribers.Count > 0)
             delta = MetadataDelta.FromNothing(image);
+
+        // The reserved disk space is allocated when the first image is published.
         if (!_hasPublished)
             _log.Reserve.Fill();
         _hasPublished = true;

@@ -168,19 +168,37 @@ internal sealed class BalancerControl(
 
         _nextTickMs = state.NowMs + PollMs;
         var running = view.Partitions().Where(found => found.Registration.IsReassigning).ToList();
-        if (running.Count > 0)
-        {
-            // Without a rebalance in progress, these are an operator's reassignments. Wait for them.
-            if (!view.StoredState.IsMoving)
-                yield break;
-            if (_appliedBytesPerSecond != _settings.BytesPerSecond)
-                yield return ThrottleRecords(view, view.RunningBalancerMoves(), log);
-            yield return CancelMovesToLeavingBrokers(view, running);
-            yield break;
-        }
+        var steps = running.Count > 0 ? SuperviseRunningMoves(view, running, log) : AdvancePlan(view, log);
+        foreach (var records in steps)
+            yield return records;
+    }
 
-        // No reassignment is running, so the last batch has ended.
-        if (_lastBatch is [_, ..] finished)
+    /// <summary>
+    /// While a batch runs, applies a changed throttle rate, and cancels the moves to brokers that are no longer
+    /// targets.
+    /// </summary>
+    private IEnumerable<IReadOnlyList<VersionedRecord>> SuperviseRunningMoves(
+        BalancerView view,
+        List<(TopicPartition Partition, PartitionRegistration Registration)> running,
+        Action<string> log
+    )
+    {
+        // Without a rebalance in progress, these are an operator's reassignments. Wait for them.
+        if (!view.StoredState.IsMoving)
+            yield break;
+
+        if (_appliedBytesPerSecond != _settings.BytesPerSecond)
+            yield return ThrottleRecords(view, view.RunningBalancerMoves(), log);
+        yield return CancelMovesToLeavingBrokers(view, running);
+    }
+
+    /// <summary>
+    /// Called when no reassignment is running. Elects the leaders of the batch that has ended, and then starts the next
+    /// batch or completes the rebalance.
+    /// </summary>
+    private IEnumerable<IReadOnlyList<VersionedRecord>> AdvancePlan(BalancerView view, Action<string> log)
+    {
+        if (_lastBatch is { Count: > 0 } finished)
         {
             _isPlanStale |= finished.Exists(move => !HasReplicas(move.Partition, move.To));
             yield return ElectPreferred(finished);
@@ -210,6 +228,12 @@ internal sealed class BalancerControl(
         _remainingMoves = null;
         if (_isPlanStale)
             yield break;
+        foreach (var records in CompleteRebalance(view, log))
+            yield return records;
+    }
+
+    private IEnumerable<IReadOnlyList<VersionedRecord>> CompleteRebalance(BalancerView view, Action<string> log)
+    {
         yield return ElectPreferred(moves: null);
         // Internal topics that have gained replicas can now have a higher minimum ISR.
         foreach (var target in InternalTopicReplicas.WithLowMinIsr(state.Image, state.Settings.Static))
@@ -246,30 +270,35 @@ internal sealed class BalancerControl(
         return demoted is null;
     }
 
+    /// <summary>Plans the moves from the current assignment to a balanced one, and logs a summary.</summary>
+    private MoveQueue MakePlan(BalancerView view, Action<string> log)
+    {
+        var factors = InternalTopicTarget
+            .Of(state.Settings.Static)
+            .ToDictionary(target => target.Topic, target => target.ReplicationFactor);
+        var layout = view.Layout() with { MinReplicationFactors = factors };
+        var plan = BalancePlanner.Plan(layout);
+        _lastWarning = null;
+        WarnOnce(layout.MissingRackWarning(), log);
+        _isPlanStale = false;
+        log(
+            $"Rebalancing for brokers {string.Join(", ", view.TargetBrokers)}: {plan.ReplicaMoves} replica moves and {plan.LeaderChanges} leader changes."
+        );
+        if (plan.Blocked is [var first, ..])
+        {
+            log(
+                $"{plan.Blocked.Count} partitions, such as {first.Partition}, stay on cordoned or unregistered brokers to keep their "
+                    + $"{(first.Reason == BlockReason.RackSpread ? "rack spread" : "replication factor")}. They move when a suitable broker joins."
+            );
+        }
+
+        return new MoveQueue(plan.Moves);
+    }
+
     /// <summary>Takes the next moves that can start from the plan, and first makes a plan if there is none.</summary>
     private List<PartitionMove> TakeNextBatch(BalancerView view, Action<string> log)
     {
-        if (_remainingMoves is null)
-        {
-            var factors = InternalTopicTarget
-                .Of(state.Settings.Static)
-                .ToDictionary(target => target.Topic, target => target.ReplicationFactor);
-            var layout = view.Layout() with { MinReplicationFactors = factors };
-            var plan = BalancePlanner.Plan(layout);
-            _lastWarning = null;
-            WarnOnce(layout.MissingRackWarning(), log);
-            (_remainingMoves, _isPlanStale) = (new MoveQueue(plan.Moves), false);
-            log(
-                $"Rebalancing for brokers {string.Join(", ", view.TargetBrokers)}: {plan.ReplicaMoves} replica moves and {plan.LeaderChanges} leader changes."
-            );
-            if (plan.Blocked is [var first, ..])
-            {
-                log(
-                    $"{plan.Blocked.Count} partitions, such as {first.Partition}, stay on cordoned or unregistered brokers to keep their "
-                        + $"{(first.Reason == BlockReason.RackSpread ? "rack spread" : "replication factor")}. They move when a suitable broker joins."
-                );
-            }
-        }
+        _remainingMoves ??= MakePlan(view, log);
 
         // A move is outdated if its partition no longer has the replicas that the plan assumed. It is taken too, to get
         // it out of the queue, and is dropped below.
