@@ -22,9 +22,11 @@ public sealed class BatchListing
     {
         Headers.Clear();
         var reader = new BatchReader(batches);
-        while (
-            Headers.Count < HeadersMax && (Headers is not [.., var last] || last.LastOffset < Through) && reader.Next()
-        )
+        while (Headers.Count < HeadersMax && reader.Next())
+        {
             Headers.Add(reader.Header);
+            if (reader.Header.LastOffset >= Through)
+                return;
+        }
     }
 }

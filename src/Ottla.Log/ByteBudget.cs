@@ -25,7 +25,8 @@ public sealed class ByteBudget(TimeProvider time, QuotaWindow window)
         lock (_gate)
         {
             Refill(rate);
-            _availableBytes = Math.Max(_availableBytes - bytes, -(double)rate * window.TotalMs / 1000);
+            var debtBytesMax = (double)rate * window.TotalMs / 1000;
+            _availableBytes = Math.Max(_availableBytes - bytes, -debtBytesMax);
         }
     }
 
@@ -37,19 +38,22 @@ public sealed class ByteBudget(TimeProvider time, QuotaWindow window)
         lock (_gate)
         {
             Refill(rate);
-            return _availableBytes > 0
-                ? 0
-                : Math.Max(1, (long)Math.Min(int.MaxValue, (1 - _availableBytes) * 1000 / Math.Max(1, rate)));
+            if (_availableBytes > 0)
+                return 0;
+
+            // A transfer may start once the debt is repaid and one byte is available.
+            var missingBytes = 1 - _availableBytes;
+            var refillMs = missingBytes * 1000 / Math.Max(1, rate);
+            return Math.Max(1, (long)Math.Min(int.MaxValue, refillMs));
         }
     }
 
     private void Refill(long rate)
     {
         var now = time.GetTimestamp();
-        _availableBytes = Math.Min(
-            (double)rate * window.SampleMs / 1000,
-            _availableBytes + time.GetElapsedTime(_filledAt, now).TotalSeconds * rate
-        );
+        var capacityBytes = (double)rate * window.SampleMs / 1000;
+        var refilledBytes = time.GetElapsedTime(_filledAt, now).TotalSeconds * rate;
+        _availableBytes = Math.Min(capacityBytes, _availableBytes + refilledBytes);
         _filledAt = now;
     }
 }

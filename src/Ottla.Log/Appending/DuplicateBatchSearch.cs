@@ -5,13 +5,21 @@ using Ottla.Protocol.Batches;
 
 namespace Ottla.Log.Appending;
 
-/// <summary>Searches the log for a retried batch that is older than the batches in its producer's entry.</summary>
+/// <summary>Searches the log for the original of a retried batch that the producer state no longer remembers.</summary>
 /// <remarks>
-/// A producer has up to five batches in flight per connection. The Java producer writes to a new leader while requests
-/// to the former one are still pending, so it can retry its last five batches of every leader epoch. Its
-/// <see cref="ProducerEntry"/> keeps only the last five overall, and a producer snapshot only the last one. The batches
-/// in question are near the end of their leader epoch, so each epoch is read backwards from its end.
-/// The search runs under the writer lock and reads only batch headers.
+/// <para>
+/// A <see cref="ProducerEntry"/> remembers a producer's last five batches, because a producer has up to five in flight
+/// per connection. After a load from a producer snapshot, it remembers only the last one.
+/// </para>
+/// <para>
+/// That is not always enough. The Java producer writes to a new leader while its requests to the former leader are
+/// still pending. For example, batches 1 to 5 are written in leader epoch 7, but their responses never arrive. Batches
+/// 6 to 10 are written in epoch 8. When the producer retries batch 1, the entry has only 6 to 10.
+/// </para>
+/// <para>
+/// So the original is among the producer's last five batches of some leader epoch, and each epoch is read backwards
+/// from its end. The search runs under the log's writer lock and reads a limited number of batch headers.
+/// </para>
 /// </remarks>
 internal sealed class DuplicateBatchSearch
 {
@@ -97,38 +105,44 @@ internal sealed class DuplicateBatchSearch
         var logStart = _segments[0].BaseOffset;
         // The exclusive end offset of the epoch being searched. The latest epoch has no end yet.
         var epochEnd = long.MaxValue;
-        for (var i = epochs.Length - 1; epochEnd > logStart && _candidate is null && _headersRead < _headersMax; i--)
+        for (var i = epochs.Length - 1; epochEnd > logStart; i--)
         {
+            if (_candidate is not null || _headersRead >= _headersMax)
+                return;
             // The oldest epoch extends down to the log start, which ends the loop. A log without epochs (i is -1) is
             // one range.
             var epochStart = i > 0 ? Math.Max(logStart, epochs[i].StartOffset.Value) : logStart;
             // Batches that the entry has count toward the five that can be retried from this epoch.
-            var batchesMax = ProducerEntry.BatchesMax - _entry.CountBatchesIn(epochStart, epochEnd);
-            ReadBackwards(epochStart, Math.Min(epochEnd, searchEndOffset), batchesMax);
+            var batchesLeft = ProducerEntry.BatchesMax - _entry.CountBatchesIn(epochStart, epochEnd);
+            ReadBackwards(epochStart, Math.Min(epochEnd, searchEndOffset), batchesLeft);
             epochEnd = epochStart;
         }
     }
 
     /// <summary>
-    /// Looks at up to <paramref name="batchesMax"/> of the producer's batches in the offset range, newest first, and
+    /// Looks at up to <paramref name="batchesLeft"/> of the producer's batches in the offset range, newest first, and
     /// sets <see cref="_candidate"/> to the first that is not newer than the retry.
     /// </summary>
-    private void ReadBackwards(long start, long end, int batchesMax)
+    private void ReadBackwards(long start, long end, int batchesLeft)
     {
         var remainingBudget = _headersMax - _headersRead;
         var headersReadLimit = _headersRead + (remainingBudget + 1) / 2;
         var window = FirstWindowOffsets;
-        while (end > start && batchesMax > 0 && _headersRead < headersReadLimit)
+        while (end > start && batchesLeft > 0 && _headersRead < headersReadLimit)
         {
             var segment = _segments[LogState.FloorSegmentIndex(_segments, end - 1)];
             var from = Math.Max(Math.Max(start, segment.BaseOffset), end - window);
             var batches = ReadWindow(segment, from, end);
-            for (; batchesMax > 0 && batches.TryPop(out var batch); batchesMax--)
+            while (batchesLeft > 0 && batches.TryPop(out var batch))
             {
-                if (IsBefore(_retry.BaseSequence, batch.FirstSequence))
-                    continue;
-                _candidate = batch;
-                return;
+                var isNewerThanRetry = IsBefore(_retry.BaseSequence, batch.FirstSequence);
+                if (!isNewerThanRetry)
+                {
+                    _candidate = batch;
+                    return;
+                }
+
+                batchesLeft--;
             }
 
             end = from;
@@ -153,9 +167,13 @@ internal sealed class DuplicateBatchSearch
             segment.Bytes,
             stackalloc byte[HeaderScanner.BufferBytes]
         );
-        for (; _headersRead < _headersMax && scanner.Next() && scanner.Header.LastOffset.Value < end; _headersRead++)
+        while (_headersRead < _headersMax && scanner.Next())
         {
             var header = scanner.Header;
+            if (header.LastOffset.Value >= end)
+                break;
+
+            _headersRead++;
             var isFromProducer =
                 header.ProducerId.Value == _entry.ProducerId
                 && header.ProducerEpoch == _entry.Epoch

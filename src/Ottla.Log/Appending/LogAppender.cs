@@ -63,12 +63,7 @@ internal static class LogAppender
         var processed = 0;
         try
         {
-            // The disk reserve is a file that sets aside space for internal logs and recovery on a full disk. If space
-            // was borrowed from it, TryRestore tries to grow it back. Until that succeeds, ordinary appends fail,
-            // because producers would otherwise take that space.
-            var isReserveShort = log.Context.Reserve?.TryRestore() == false;
-            if (isReserveShort && !log.Settings.UsesReserve)
-                throw DiskFault.Full(log.Folder.Path);
+            RestoreReserveOrThrow(log);
             staged.Begin(log.LogEndOffset, log.Epochs.Latest);
             // A follower cannot refuse new producers, so it evicts old ones to bound memory. The roll then stores a
             // producer snapshot without them.
@@ -86,12 +81,8 @@ internal static class LogAppender
 
             WriteAndPublish(log, batches, staged);
 
-            // An import (a mirror or restore) needs its producers only while their transactions are open. RemoveWhere
-            // keeps those, and drops the rest so that they do not count against the node's producer limit.
             if (log.Settings.IsImporting)
-                log.Producers.StateOrNull?.RemoveWhere(static entry =>
-                    entry.ProducerId >= ImportBatches.FirstProducerId
-                );
+                RemoveImportedProducers(log);
         }
         catch
         {
@@ -105,6 +96,28 @@ internal static class LogAppender
             StagedAppendPool.Return(staged);
             log.Producers.UpdateNodeProducerCount(log);
         }
+    }
+
+    /// <summary>
+    /// The disk reserve is a file that sets aside space for internal logs and recovery on a full disk. If space was
+    /// borrowed from the reserve, this tries to grow the file back. Until that succeeds, ordinary appends fail, because
+    /// producers would otherwise take that space.
+    /// </summary>
+    private static void RestoreReserveOrThrow(LogState log)
+    {
+        var isReserveShort = log.Context.Reserve?.TryRestore() == false;
+        if (isReserveShort && !log.Settings.UsesReserve)
+            throw DiskFault.Full(log.Folder.Path);
+    }
+
+    /// <summary>
+    /// An import (a mirror or a restore) needs the state of its producers only while their transactions are open. The
+    /// other producers are removed, so that they do not count against the node's producer limit.
+    /// </summary>
+    private static void RemoveImportedProducers(LogState log)
+    {
+        // RemoveWhere never removes a producer with an open transaction.
+        log.Producers.StateOrNull?.RemoveWhere(static entry => entry.ProducerId >= ImportBatches.FirstProducerId);
     }
 
     /// <summary>After a failed append, sets KAFKA_STORAGE_ERROR on the staged and the unprocessed batches.</summary>
@@ -147,6 +160,8 @@ internal static class LogAppender
         ref var batch = ref batches[index];
         ref readonly var header = ref batch.Header;
         var isFollower = origin == AppendOrigin.Replication;
+
+        // An import copies batches from another cluster (a mirror) or from a backup (a restore).
         var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
         if (isFollower)
             batch.Error = CheckAsFollower(log, batch, staged, epoch);
@@ -155,13 +170,7 @@ internal static class LogAppender
         if (batch.Error != ErrorCode.None)
             return;
 
-        TransactionMarker? marker = null;
-        if (
-            header.IsControl
-            && header.HasProducerId
-            && TransactionMarker.TryRead(batch.Bytes.Span, out var parsedMarker)
-        )
-            marker = parsedMarker;
+        var marker = ReadTransactionMarker(batch);
 
         var needsProducerCheck = header.HasProducerId && !isFollower && !isImport;
         if (needsProducerCheck && !CheckProducer(log, ref batch, marker, origin, staged))
@@ -191,13 +200,20 @@ internal static class LogAppender
         // Distinguish producers that this broker admitted as leader from those that came from replication or disk.
         if (batch.IsOfNewProducer)
             log.Producers.State.Find(header.ProducerId.Value)!.WasAdmittedAsLeader = true;
-        staged.Add(
-            batch.Bytes,
-            new(index, baseOffset, lastOffset, isFollower ? header.PartitionLeaderEpoch : epoch, completedTransaction)
-        );
+        var batchEpoch = isFollower ? header.PartitionLeaderEpoch : epoch;
+        staged.Add(batch.Bytes, new(index, baseOffset, lastOffset, batchEpoch, completedTransaction));
         batch.BaseOffset = new Offset(baseOffset);
         batch.LogAppendTime =
             header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : BatchHeader.NoTimestamp;
+    }
+
+    /// <summary>Returns the batch's commit or abort marker; null for any other batch.</summary>
+    private static TransactionMarker? ReadTransactionMarker(in PendingBatch batch)
+    {
+        if (!batch.Header.IsControl || !batch.Header.HasProducerId)
+            return null;
+
+        return TransactionMarker.TryRead(batch.Bytes.Span, out var marker) ? marker : null;
     }
 
     private static ErrorCode CheckAsLeader(LogState log, in PendingBatch batch)

@@ -9,6 +9,16 @@ namespace Ottla.Log.Appending;
 /// changed base offset, which the CRC does not cover. Gaps are normal in a compacted log, so the batches after a gap
 /// are accepted only if there is evidence of compaction.
 /// </summary>
+/// <remarks>
+/// Examples for a follower whose log end offset is 10, and a leader whose log is not known to be compacted:
+/// <code>
+/// Fetched batches        Appended  Reason
+/// 10-19, 20-29           all       There is no gap.
+/// 50-59, 60-69           none      The leader may have lost offsets 10 to 49.
+/// 10-19, 50-59, 30-39    10-19     The offsets go backwards, so the base offset 50 may be corrupt.
+/// 10-19, 50-59, 60-69    all       The third batch confirms the base offset 50, so compaction made the gap.
+/// </code>
+/// </remarks>
 internal static class OffsetGaps
 {
     /// <summary>Returns how many bytes of another log's batches may be appended.</summary>
@@ -22,8 +32,10 @@ internal static class OffsetGaps
         var isCompacted = sourceMayHaveGaps;
         var expectedOffset = logEnd;
 
-        // Byte positions: of the first batch that followed a gap, and of the previous batch if it followed one.
+        // The byte position of the first batch that follows a gap.
         int? firstGapPosition = null;
+
+        // The byte position of the previous batch if that batch follows a gap; otherwise null.
         int? previousGapPosition = null;
         while (reader.Next())
         {

@@ -25,17 +25,27 @@ internal sealed record CompactionCandidate(
     /// </summary>
     public bool MayRemove { get; init; }
 
-    public bool IsDue => Range.IsDue(Settings) || ResumesRemoval;
+    public bool IsDue => Range.IsDue(Settings) || HasDeferredRemovalDue;
 
     /// <summary>
     /// Whether the log needs compacting, however little of it is dirty, to remove expired tombstones or markers that an
     /// earlier compaction had to keep, for example because a replica was out of sync.
     /// </summary>
-    private bool ResumesRemoval =>
-        MayRemove
-        && Log.RemovalsOrNull?.Deferred?.FirstMs <= Log.Context.NowMs
-        && Range.CleanBytes > 0
-        && Range.FirstDirty <= Range.FirstUncleanable;
+    private bool HasDeferredRemovalDue
+    {
+        get
+        {
+            if (!MayRemove)
+                return false;
+
+            var earliestDeleteHorizonMs = Log.RemovalsOrNull?.Deferred?.FirstMs;
+            var hasExpiredRecords = earliestDeleteHorizonMs <= Log.Context.NowMs;
+
+            // The kept records are in the part that was compacted before, so that whole part must be cleanable now.
+            var canCompactCleanPart = Range.CleanBytes > 0 && Range.FirstDirty <= Range.FirstUncleanable;
+            return hasExpiredRecords && canCompactCleanPart;
+        }
+    }
 
     public static CompactionCandidate Of(LogState log, long? cleanedUpTo, long lastStableOffset)
     {

@@ -18,6 +18,10 @@ namespace Ottla.Log.Compaction;
 /// <param name="firstDirty">The first offset that this replica has not compacted yet.</param>
 internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, long deleteRetentionMs)
 {
+    /// <summary>
+    /// The earliest and the latest delete horizon of the removals that this compaction has deferred; null if there are
+    /// none.
+    /// </summary>
     private DeferredRemoval? _deferred;
 
     public bool IsAllowed => isAllowed;
@@ -53,8 +57,13 @@ internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, 
     /// </summary>
     public long? Keep(in BatchHeader header)
     {
-        long? newHorizonMs = !header.HasDeleteHorizon || HasReplicatedHorizon(header) ? HorizonMs : null;
-        if (!isAllowed || HasReplicatedHorizon(header))
+        var isHorizonFromOtherReplica = HasReplicatedHorizon(header);
+        var needsNewHorizon = !header.HasDeleteHorizon || isHorizonFromOtherReplica;
+        long? newHorizonMs = needsNewHorizon ? HorizonMs : null;
+
+        // Renewing another replica's horizon postpones the removal, so it counts as deferred too.
+        var isRemovalDeferred = !isAllowed || isHorizonFromOtherReplica;
+        if (isRemovalDeferred)
             _deferred = DeferredRemoval.Including(_deferred, newHorizonMs ?? header.BaseTimestamp);
         return newHorizonMs;
     }

@@ -97,8 +97,7 @@ public sealed class LogCleaner
     {
         if (!_directories.IsServing)
             return null;
-        var maxDirtyRatio = 0.0;
-        (HostedLog Hosted, PartitionLog Log, CompactionCandidate Candidate)? best = null;
+
         var stalledDirectories = _directories.All.FindAll(_directories.ShouldAvoid);
         // The active segment is never compacted, so first roll those that have exceeded max.compaction.lag.ms.
         foreach (var hosted in _directories.Logs.All)
@@ -107,34 +106,48 @@ public sealed class LogCleaner
                 RollIfOverdue(hosted);
         }
 
+        if (ReserveMostUrgentLog(stalledDirectories) is not { } chosen)
+            return null;
+
+        lock (chosen.Hosted.Writer)
+        {
+            var run = new CompactionRun(chosen.Candidate, _hash, _options.Limits());
+            return new LogCleaning(this, chosen.Hosted, chosen.Log, run);
+        }
+    }
+
+    /// <summary>
+    /// Finds the log that most needs compaction, and marks it as in progress so that no other cleaner thread takes it.
+    /// Returns null if no log is due. The scan also updates the cleaner's metrics.
+    /// </summary>
+    private CleanableLog? ReserveMostUrgentLog(List<LogDirectory> stalledDirectories)
+    {
         lock (_lock)
         {
+            var maxDirtyRatio = 0.0;
+            CleanableLog? best = null;
             foreach (var hosted in _directories.Logs.All)
             {
-                if (stalledDirectories.Contains(hosted.Directory) || FindCandidate(hosted) is not { } found)
+                if (stalledDirectories.Contains(hosted.Directory))
                     continue;
+                if (FindCandidate(hosted) is not { } found)
+                    continue;
+
                 maxDirtyRatio = Math.Max(maxDirtyRatio, found.Candidate.Range.DirtyRatio);
                 if (!found.Candidate.IsDue)
                     continue;
-                if (best is not { } bestSoFar || IsMoreUrgent(found.Candidate.Range, bestSoFar.Candidate.Range))
-                    best = (hosted, found.Log, found.Candidate);
+
+                if (best is null || IsMoreUrgent(found.Candidate.Range, best.Value.Candidate.Range))
+                    best = found;
             }
 
             Volatile.Write(ref _maxDirtyRatio, maxDirtyRatio);
             Volatile.Write(ref _lastScanMs, _directories.Context.NowMs);
-            if (best is not { } chosen)
-                return null;
-            _inProgress.Add(chosen.Log);
-        }
 
-        var (chosenHosted, chosenLog, chosenCandidate) = best.Value;
-        lock (chosenHosted.Writer)
-            return new LogCleaning(
-                this,
-                chosenHosted,
-                chosenLog,
-                new CompactionRun(chosenCandidate, _hash, _options.Limits())
-            );
+            if (best is { } chosen)
+                _inProgress.Add(chosen.Log);
+            return best;
+        }
     }
 
     /// <summary>
@@ -235,15 +248,12 @@ public sealed class LogCleaner
     /// <summary>
     /// The log's cleanable range, due or not. Null if the log cannot be compacted now. The caller must hold the lock.
     /// </summary>
-    private (PartitionLog Log, CompactionCandidate Candidate)? FindCandidate(HostedLog hosted)
+    private CleanableLog? FindCandidate(HostedLog hosted)
     {
         var (log, directory) = hosted.Place;
-        if (
-            !log.Settings.Compact
-            || !IsOnlineAndNotMoving(hosted, log)
-            || _inProgress.Contains(log)
-            || log.Integrity.IsDamaged
-        )
+        if (!log.Settings.Compact || !IsOnlineAndNotMoving(hosted, log))
+            return null;
+        if (_inProgress.Contains(log) || log.Integrity.IsDamaged)
             return null;
         if (_uncleanable.TryGetValue(log.Partition, out var uncleanable) && uncleanable.Blocks(log))
             return null;
@@ -252,7 +262,8 @@ public sealed class LogCleaner
             var lastStableOffset = log.LastStableOffset(new(hosted.HighWatermark)).Value;
             var cleanerCheckpoint = directory.CleanerOffsets.Find(log.Partition);
             var candidate = CompactionCandidate.Of(log.State, cleanerCheckpoint?.Value, lastStableOffset.Value);
-            return (log, candidate with { MayRemove = AreAllReplicasInSync(log.Partition) });
+            var mayRemoveTombstones = AreAllReplicasInSync(log.Partition);
+            return new CleanableLog(hosted, log, candidate with { MayRemove = mayRemoveTombstones });
         }
         catch (IOException fault)
         {
@@ -267,11 +278,18 @@ public sealed class LogCleaner
     private static bool IsMoreUrgent(in CleanableRange one, in CleanableRange other) =>
         one.IsOverdue != other.IsOverdue ? one.IsOverdue : one.DirtyRatio > other.DirtyRatio;
 
+    /// <summary>A log and the range of it that could be compacted.</summary>
+    /// <param name="Log">
+    /// The log that was examined. A move between directories can replace <c>Hosted.Log</c> later.
+    /// </param>
+    private readonly record struct CleanableLog(HostedLog Hosted, PartitionLog Log, CompactionCandidate Candidate);
+
     /// <summary>Why a log could not be compacted, and where its first segment began at that time.</summary>
     private sealed record CompactionFailure(PartitionLog Log, long FirstSegmentOffset, string Reason)
     {
         /// <summary>
-        /// The cleaner tries again once a segment has been deleted, because it may have held the bad batch.
+        /// Whether this failure still makes the partition's current log uncleanable. The cleaner tries again once the
+        /// first segment has been deleted, because that segment may have held the corrupt batch.
         /// </summary>
         public bool Blocks(PartitionLog? current) =>
             current == Log && Log.Settings.Compact && Log.State.Segments[0].BaseOffset == FirstSegmentOffset;

@@ -30,26 +30,7 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
             // succeed.
             var cleanDirectories = new HashSet<LogDirectory>(directories.All.Where(d => d.IsOnline));
             var logs = directories.Logs.All.ToArray();
-            var closedFolders = new ClosedFolder?[logs.Length];
-            // Close the logs in parallel, and record the final state of each folder at the log's index.
-            directories.Options.Loops.Share(logs.Length, directories.Options.Workers, i =>
-            {
-                var hosted = logs[i];
-                lock (hosted.Writer)
-                {
-                    if (hosted.Future is { } future)
-                        CloseLog(future, flushedByVolume, cleanDirectories);
-                    // If a segment file was deleted while it is still open, save its records now, because closing would
-                    // lose them.
-                    HostedDirectories.TryRun(hosted.Directory, $"checking {hosted.Partition}", _ =>
-                        DeletedFiles.RestoreBeforeClosing(hosted.Log.State)
-                    );
-                    CloseLog(hosted.Place, flushedByVolume, cleanDirectories);
-                    HostedDirectories.TryRun(hosted.Directory, $"checking {hosted.Partition}", _ =>
-                        closedFolders[i] = ClosedFolder.Of(hosted.Log.State)
-                    );
-                }
-            });
+            var closedFolders = CloseLogsInParallel(logs, flushedByVolume, cleanDirectories);
             // The second volume flush covers the indexes and snapshots that closing has written.
             foreach (var directory in flushedByVolume)
             {
@@ -63,21 +44,69 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
             foreach (var directory in directories.All.Where(cleanDirectories.Contains))
             {
                 HostedDirectories.TryRun(directory, "writing the clean shutdown marker", d =>
-                {
-                    checkpoints.FlushDirectoryEntries(d);
-                    checkpoints.WriteHighWatermarks(d);
-                    checkpoints.Write(d);
-                    WriteClosedFolders(d, epoch, logs, closedFolders);
-                    d.WriteCleanShutdownMarker(epoch);
-                });
+                    WriteShutdownFiles(d, epoch, logs, closedFolders)
+                );
             }
 
-            DirectoryMessages.Closed(
-                directories.Context.Logger,
-                logs.Length,
-                (long)directories.Context.Time.GetElapsedTime(startTimestamp).TotalMilliseconds
-            );
+            var elapsedMs = (long)directories.Context.Time.GetElapsedTime(startTimestamp).TotalMilliseconds;
+            DirectoryMessages.Closed(directories.Context.Logger, logs.Length, elapsedMs);
         }
+    }
+
+    /// <summary>
+    /// Closes the logs and their future replicas. A directory in which that fails is removed from
+    /// <paramref name="cleanDirectories"/>.
+    /// </summary>
+    /// <returns>The final state of each log's folder, at the log's index; null where none could be recorded.</returns>
+    private ClosedFolder?[] CloseLogsInParallel(
+        HostedLog[] logs,
+        HashSet<LogDirectory> flushedByVolume,
+        HashSet<LogDirectory> cleanDirectories
+    )
+    {
+        var closedFolders = new ClosedFolder?[logs.Length];
+        directories.Options.Loops.Share(logs.Length, directories.Options.Workers, CloseAt);
+        return closedFolders;
+
+        void CloseAt(int index)
+        {
+            var hosted = logs[index];
+            lock (hosted.Writer)
+            {
+                if (hosted.Future is { } future)
+                    CloseLog(future, flushedByVolume, cleanDirectories);
+
+                // If a segment file was deleted while it is still open, save its records now, because closing would
+                // lose them.
+                var operation = $"checking {hosted.Partition}";
+                HostedDirectories.TryRun(hosted.Directory, operation, _ =>
+                    DeletedFiles.RestoreBeforeClosing(hosted.Log.State)
+                );
+
+                CloseLog(hosted.Place, flushedByVolume, cleanDirectories);
+                HostedDirectories.TryRun(hosted.Directory, operation, _ =>
+                    closedFolders[index] = ClosedFolder.Of(hosted.Log.State)
+                );
+            }
+        }
+    }
+
+    /// <summary>
+    /// Writes the files in the directory's root. The clean shutdown marker comes last, because it tells the next
+    /// startup to trust the others.
+    /// </summary>
+    private void WriteShutdownFiles(
+        LogDirectory directory,
+        BrokerEpoch epoch,
+        HostedLog[] logs,
+        ClosedFolder?[] closedFolders
+    )
+    {
+        checkpoints.FlushDirectoryEntries(directory);
+        checkpoints.WriteHighWatermarks(directory);
+        checkpoints.Write(directory);
+        WriteClosedFolders(directory, epoch, logs, closedFolders);
+        directory.WriteCleanShutdownMarker(epoch);
     }
 
     /// <summary>
@@ -106,8 +135,8 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
     }
 
     /// <summary>
-    /// Flushes the whole volume of each directory with many dirty logs, and returns those directories. They need a
-    /// short second flush after indexes and snapshots are written.
+    /// Flushes the whole volume of each directory with many unflushed logs, which is faster than one fsync per file.
+    /// Returns those directories. They need a short second flush after indexes and snapshots are written.
     /// </summary>
     private HashSet<LogDirectory> FlushBusyVolumes()
     {

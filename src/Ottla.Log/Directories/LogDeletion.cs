@@ -9,7 +9,7 @@ namespace Ottla.Log.Directories;
 /// Thread-safe. The pending set is bounded by the number of logs on the stalled disk. After a crash, startup finds them
 /// as stray logs.
 /// </remarks>
-internal sealed class LogDeletion(HostedDirectories hosted, LogMoving moving)
+internal sealed class LogDeletion(HostedDirectories directories, LogMoving moving)
 {
     /// <summary>The logs that are out of service, but whose folders are not renamed yet.</summary>
     private readonly HashSet<HostedLog> _pending = [];
@@ -20,7 +20,7 @@ internal sealed class LogDeletion(HostedDirectories hosted, LogMoving moving)
     /// </summary>
     public ErrorCode Delete(HostedLog log)
     {
-        if (!hosted.Logs.TryRemove(log))
+        if (!directories.Logs.TryRemove(log))
             return ErrorCode.KafkaStorageError;
         lock (_pending)
             _pending.Add(log);
@@ -41,15 +41,25 @@ internal sealed class LogDeletion(HostedDirectories hosted, LogMoving moving)
     /// Completes any pending deletion of this partition in the directory, so that a new log can use the folder name.
     /// Returns false if one is still pending.
     /// </summary>
-    public bool TryFreeName(LogDirectory directory, TopicPartition partition) =>
-        PendingIn(directory)
-            .Where(log => log.Partition == partition)
-            .All(log => log.TryRunUnderWriterLock(() => Complete(log)));
+    public bool TryFreeName(LogDirectory directory, TopicPartition partition)
+    {
+        foreach (var log in PendingIn(directory))
+        {
+            if (log.Partition != partition)
+                continue;
+
+            var gotWriterLock = log.TryRunUnderWriterLock(() => Complete(log));
+            if (!gotWriterLock)
+                return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Completes all pending deletions, even if that blocks on a stalled disk.</summary>
     public void CompleteAll()
     {
-        foreach (var log in hosted.All.SelectMany(PendingIn))
+        foreach (var log in directories.All.SelectMany(PendingIn))
         {
             lock (log.Writer)
                 Complete(log);
@@ -57,7 +67,7 @@ internal sealed class LogDeletion(HostedDirectories hosted, LogMoving moving)
     }
 
     private bool IsOnStalledDisk(HostedLog log) =>
-        hosted.ShouldAvoid(log.Directory) || (log.Future is { } copy && hosted.ShouldAvoid(copy.Directory));
+        directories.ShouldAvoid(log.Directory) || (log.Future is { } copy && directories.ShouldAvoid(copy.Directory));
 
     private HostedLog[] PendingIn(LogDirectory directory)
     {
@@ -80,7 +90,7 @@ internal sealed class LogDeletion(HostedDirectories hosted, LogMoving moving)
 
         HostedLogs.Release(log);
         moving.Cancel(log);
-        var error = hosted.CloseAndRename(log.Place, DirectoryKind.Deleted);
+        var error = directories.CloseAndRename(log.Place, DirectoryKind.Deleted);
         lock (_pending)
             _pending.Remove(log);
         return error;

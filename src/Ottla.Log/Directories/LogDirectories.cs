@@ -100,13 +100,11 @@ public sealed class LogDirectories
             _checkpoints,
             _deletion
         ));
-        MaintenanceTasks =
-        [
-            .. _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick)),
-            AsMaintenanceTask(new ProducerEviction(_directories).Tick),
-            AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs)),
-            () => _directories.IsServing && _moving.CopySome(CopyingMsMax),
-        ];
+        var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
+        var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
+        var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
+        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.CopySome(CopyingMsMax);
+        MaintenanceTasks = [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
         Cleaner = new(_directories, _checkpoints, random);
         _diskLoop = new("log-directories", options.Fault, options.Loops);
         Threads = new(options.Fault, options.Loops);
@@ -272,38 +270,52 @@ public sealed class LogDirectories
                 return CheckOrAssignTopicId(existing, topicId);
             if (_directories.Logs.IsOffline(partition))
                 return (null, ErrorCode.KafkaStorageError);
-            // If a directory is full, try the next one.
-            foreach (var directory in CandidateDirectories(partition, wanted, isNew))
-            {
-                var isHung = All.Count > 1 && directory.MostOverdueDiskCall.IsHung;
-                // TryFreeName fails while a deleted log of the same name still occupies the directory name.
-                if (isHung || !_deletion.TryFreeName(directory, partition))
-                    continue;
-                try
-                {
-                    using var timed = directory.MaintenanceIo.Begin();
-                    if (FindCollidingPartition(directory, partition) is { } owner)
-                    {
-                        directory.WarnNameTaken(partition, owner);
-                        continue;
-                    }
-
-                    var hosted = CreateHosted(directory, partition, topicId, settings);
-                    CheckForLostRecords(hosted, directory, partition, isNew);
-                    _directories.Logs.Register(hosted);
-                    return directory.IsOnline ? (hosted, ErrorCode.None) : (null, ErrorCode.KafkaStorageError);
-                }
-                catch (IOException fault)
-                {
-                    directory.FreeSpace.NoteFailedWrite(fault);
-                    directory.Report(fault, $"creating {partition}");
-                    if (!DiskFault.IsFull(fault))
-                        break;
-                }
-            }
-
-            return (null, ErrorCode.KafkaStorageError);
+            return CreateInFirstUsableDirectory(partition, topicId, settings, wanted, isNew);
         }
+    }
+
+    /// <summary>
+    /// Creates and registers a log. If a directory is full or hung, or the folder name is taken there, the next
+    /// directory is tried. The caller must hold the log set lock.
+    /// </summary>
+    private (HostedLog? Log, ErrorCode Error) CreateInFirstUsableDirectory(
+        TopicPartition partition,
+        Uuid topicId,
+        LogSettings settings,
+        Uuid? wanted,
+        bool isNew
+    )
+    {
+        foreach (var directory in CandidateDirectories(partition, wanted, isNew))
+        {
+            var isHung = All.Count > 1 && directory.MostOverdueDiskCall.IsHung;
+            // TryFreeName fails while a deleted log of the same name still occupies the directory name.
+            if (isHung || !_deletion.TryFreeName(directory, partition))
+                continue;
+            try
+            {
+                using var timed = directory.MaintenanceIo.Begin();
+                if (FindCollidingPartition(directory, partition) is { } owner)
+                {
+                    directory.WarnNameTaken(partition, owner);
+                    continue;
+                }
+
+                var hosted = CreateHosted(directory, partition, topicId, settings);
+                CheckForLostRecords(hosted, directory, partition, isNew);
+                _directories.Logs.Register(hosted);
+                return directory.IsOnline ? (hosted, ErrorCode.None) : (null, ErrorCode.KafkaStorageError);
+            }
+            catch (IOException fault)
+            {
+                directory.FreeSpace.NoteFailedWrite(fault);
+                directory.Report(fault, $"creating {partition}");
+                if (!DiskFault.IsFull(fault))
+                    break;
+            }
+        }
+
+        return (null, ErrorCode.KafkaStorageError);
     }
 
     /// <summary>

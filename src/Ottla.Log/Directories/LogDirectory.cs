@@ -32,6 +32,7 @@ public sealed class LogDirectory
     /// </summary>
     internal EventLoop? CheckpointLoop;
 
+    // How many reads or writes must be stuck at the same time before their DiskActivity treats the disk as stalled.
     private const int StalledReadsMax = 16;
     private const int StalledWritesMax = 8;
 
@@ -109,10 +110,24 @@ public sealed class LogDirectory
     internal FreeSpace FreeSpace { get; }
 
     /// <summary>The pending disk call that is most overdue relative to its time limit.</summary>
-    internal PendingCall MostOverdueDiskCall =>
-        new PendingCall(_diskCallDescriptions.Write, Writes.OldestPendingMs, PendingCall.RequestLimitMs)
-            .Worse(new(_diskCallDescriptions.Read, Reads.OldestPendingMs, PendingCall.RequestLimitMs))
-            .Worse(new(_diskCallDescriptions.Other, MaintenanceIo.OldestPendingMs, PendingCall.BackgroundLimitMs));
+    internal PendingCall MostOverdueDiskCall
+    {
+        get
+        {
+            var write = new PendingCall(
+                _diskCallDescriptions.Write,
+                Writes.OldestPendingMs,
+                PendingCall.RequestLimitMs
+            );
+            var read = new PendingCall(_diskCallDescriptions.Read, Reads.OldestPendingMs, PendingCall.RequestLimitMs);
+            var other = new PendingCall(
+                _diskCallDescriptions.Other,
+                MaintenanceIo.OldestPendingMs,
+                PendingCall.BackgroundLimitMs
+            );
+            return write.Worse(read).Worse(other);
+        }
+    }
 
     /// <summary>
     /// Whether a disk call has been pending for so long that threads which also serve other directories should avoid

@@ -177,26 +177,46 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             var name = parsed.Value;
             if (name.Partition.Topic == MetadataTopic)
                 continue;
-            if (name.Kind == DirectoryKind.Deleted)
-                directory.Deletions.Add(path, isDirectory: true, 0);
-            else if (name.Kind == DirectoryKind.Stray)
-                DirectoryMessages.StrayFound(directories.Context.Logger, path);
-            else
+            switch (name.Kind)
             {
-                // The checkpoints describe the current log. A future replica is recovered from its beginning.
-                var isCurrent = name.Kind == DirectoryKind.Current;
-                logsToOpen.Add(
-                    new(
-                        directory,
-                        name,
-                        path,
-                        RecoveryPoint: isCurrent ? recoveryPoints.GetValueOrDefault(name.Partition) : Offset.Zero,
-                        LogStart: isCurrent ? logStarts.GetValueOrDefault(name.Partition) : Offset.Zero,
-                        HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
-                        CleanedUpTo: isCurrent ? cleanerOffsets.GetValueOrDefault(name.Partition) : Offset.Zero,
-                        Closed: isCurrent ? closedFolders.GetValueOrDefault(entry.Name) : null
-                    )
-                );
+                case DirectoryKind.Deleted:
+                    directory.Deletions.Add(path, isDirectory: true, 0);
+                    break;
+
+                case DirectoryKind.Stray:
+                    DirectoryMessages.StrayFound(directories.Context.Logger, path);
+                    break;
+
+                case DirectoryKind.Current:
+                    logsToOpen.Add(
+                        new(
+                            directory,
+                            name,
+                            path,
+                            RecoveryPoint: recoveryPoints.GetValueOrDefault(name.Partition),
+                            LogStart: logStarts.GetValueOrDefault(name.Partition),
+                            HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
+                            CleanedUpTo: cleanerOffsets.GetValueOrDefault(name.Partition),
+                            Closed: closedFolders.GetValueOrDefault(entry.Name)
+                        )
+                    );
+                    break;
+
+                default:
+                    // The checkpoints describe the current log, so a future replica is recovered from its beginning.
+                    logsToOpen.Add(
+                        new(
+                            directory,
+                            name,
+                            path,
+                            RecoveryPoint: Offset.Zero,
+                            LogStart: Offset.Zero,
+                            HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
+                            CleanedUpTo: Offset.Zero,
+                            Closed: null
+                        )
+                    );
+                    break;
             }
         }
 
@@ -275,7 +295,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 settings(name.Partition),
                 checkpointed
             );
-            if (log.TopicId.IsZero && log.LogEndOffset == Offset.Zero && TryRemoveIncompleteDirectory(path))
+            var mayBeIncomplete = log.TopicId.IsZero && log.LogEndOffset == Offset.Zero;
+            if (mayBeIncomplete && TryRemoveIncompleteDirectory(path))
                 return null;
             // Have the checkpoint rewritten. Otherwise the old, higher recovery point would declare unflushed records
             // durable once the log has grown past it again.
@@ -363,6 +384,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     {
         var (log, directory) = opened.Place;
         var hostedLog = new HostedLog(log, directory, opened.HighWatermark);
+
+        // The checkpoint of an outdated directory, such as a restored backup, does not show how far the log had got.
         var formerHighWatermark = directory.IsOutdated
             ? LostEnd.Unknown
             : new Offset(opened.Checkpointed.HighWatermark);

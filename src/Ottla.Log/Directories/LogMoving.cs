@@ -73,16 +73,17 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
             || movingLog.Log.State.RemovalsOrNull is not null
             || movingLog.Directory.CleanerOffsets.Find(movingLog.Partition) is not null;
         var mustRestart = mayBeCompacted || copy.Integrity.WasDamaged;
-        if (
-            mustRestart
-            && !HostedDirectories.TryRun(targetDirectory, $"copying {movingLog.Partition}", _ =>
-                RestartCopy(movingLog, copy)
-            )
-        )
+        if (mustRestart)
         {
-            lock (movingLog.Writer)
-                Cancel(movingLog);
-            return;
+            var hasRestarted = HostedDirectories.TryRun(targetDirectory, $"copying {movingLog.Partition}", _ =>
+                RestartCopy(movingLog, copy)
+            );
+            if (!hasRestarted)
+            {
+                lock (movingLog.Writer)
+                    Cancel(movingLog);
+                return;
+            }
         }
 
         _moving[movingLog.Partition] = movingLog;
@@ -196,7 +197,11 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
             // Copy until the future replica has caught up or an error occurs.
             while (CopyChunk(movingLog, future) > 0) { }
 
-            if (future.Log.LogEndOffset != old.Log.LogEndOffset || !PromoteFutureReplica(movingLog, future))
+            if (future.Log.LogEndOffset != old.Log.LogEndOffset)
+                return;
+
+            var isPromoted = PromoteFutureReplica(movingLog, future);
+            if (!isPromoted)
                 return;
             old.Directory.MarkLogRemoved(movingLog.Partition);
             old.Directory.AdjustPartitionCount(-1);
@@ -268,25 +273,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
                     return 0;
             }
 
-            // In a log that should have no offset gaps, a gap means damage, so only the batches before it are copied.
-            // Without another replica to repair the log from, gaps are copied as they are.
-            var mayHaveGaps = source.Log.Integrity.MayHaveOffsetGaps || !source.Log.Integrity.HasOtherReplicas;
-            length = OffsetGaps.TrustedBytes(buffer.AsSpan(0, length), future.Log.LogEndOffset, mayHaveGaps);
-            if (length == 0 || ParseBatches(buffer.AsMemory(0, length)) is not { } batches)
-            {
-                HandleCorruption(source, future, future.Log.LogEndOffset);
-                return 0;
-            }
-
-            var wasAppended = TryStep(movingLog, future, future.Directory, () =>
-                future.Log.AppendAsFollower(batches, source.Log.LatestEpoch)
-            );
-            if (!wasAppended)
-                return 0;
-            _throttle.Spend(length, BytesPerSecondMax);
-            if (Array.Exists(batches, b => b.Error == ErrorCode.CorruptMessage))
-                HandleCorruption(source, future, future.Log.LogEndOffset);
-            return Array.Exists(batches, b => b.Error == ErrorCode.None) ? length : 0;
+            return AppendChunk(movingLog, source, future, buffer.AsMemory(0, length));
         }
         finally
         {
@@ -295,11 +282,43 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
     }
 
     /// <summary>
+    /// Validates the batches that were read from the log, and appends them to the copy. Returns their size in bytes, or
+    /// 0 if none was appended.
+    /// </summary>
+    private int AppendChunk(HostedLog movingLog, LogPlace source, LogPlace future, Memory<byte> chunk)
+    {
+        // In a log that should have no offset gaps, a gap means damage, so only the batches before it are copied.
+        // Without another replica to repair the log from, gaps are copied as they are.
+        var mayHaveGaps = source.Log.Integrity.MayHaveOffsetGaps || !source.Log.Integrity.HasOtherReplicas;
+        var length = OffsetGaps.TrustedBytes(chunk.Span, future.Log.LogEndOffset, mayHaveGaps);
+        if (length == 0 || ParseBatches(chunk[..length]) is not { } batches)
+        {
+            HandleCorruption(source, future, future.Log.LogEndOffset);
+            return 0;
+        }
+
+        var wasAppended = TryStep(movingLog, future, future.Directory, () =>
+            future.Log.AppendAsFollower(batches, source.Log.LatestEpoch)
+        );
+        if (!wasAppended)
+            return 0;
+
+        _throttle.Spend(length, BytesPerSecondMax);
+        if (Array.Exists(batches, batch => batch.Error == ErrorCode.CorruptMessage))
+            HandleCorruption(source, future, future.Log.LogEndOffset);
+
+        var hasAppendedAnyBatch = Array.Exists(batches, batch => batch.Error == ErrorCode.None);
+        return hasAppendedAnyBatch ? length : 0;
+    }
+
+    /// <summary>
     /// Runs a step of a move in one of its two directories. Returns false if the step has failed or the move has ended.
     /// </summary>
     private static bool TryStep(HostedLog movingLog, LogPlace copy, LogDirectory directory, Action step)
     {
-        return HostedDirectories.TryRun(directory, $"copying {movingLog.Partition}", Run) && movingLog.Future == copy;
+        var hasSucceeded = HostedDirectories.TryRun(directory, $"copying {movingLog.Partition}", Run);
+        var isStillMoving = movingLog.Future == copy;
+        return hasSucceeded && isStillMoving;
 
         void Run(LogDirectory _)
         {
@@ -334,9 +353,11 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
         while (previousEndOffset != copy.LogEndOffset && copy.LatestEpoch != LeaderEpoch.None)
         {
             previousEndOffset = copy.LogEndOffset;
-            var (epoch, end) = log.EndOffsetFor(copy.LatestEpoch);
-            var commonEnd =
-                epoch == copy.LatestEpoch ? end : Offset.Min(previousEndOffset, copy.EpochStarts[^1].StartOffset);
+            var (epoch, epochEndOffset) = log.EndOffsetFor(copy.LatestEpoch);
+            var logHasEpoch = epoch == copy.LatestEpoch;
+            var commonEnd = logHasEpoch
+                ? epochEndOffset
+                : Offset.Min(previousEndOffset, copy.EpochStarts[^1].StartOffset);
             if (commonEnd < previousEndOffset)
                 copy.TruncateTo(commonEnd);
         }

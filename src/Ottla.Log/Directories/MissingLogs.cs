@@ -32,9 +32,16 @@ internal static class MissingLogs
             hosted.Options.Loops.Share(folders.Count, hosted.Options.Workers, index =>
             {
                 var (name, folder) = folders[index];
-                var (files, path) = (hosted.Context.Files, directory.PathOf(name));
+                var files = hosted.Context.Files;
+                var path = directory.PathOf(name);
+
+                // The result is kept in the folder's state, for when the log is opened.
                 folder.IsConfirmed = folder.IsUnchanged(files, path);
-                if (!folder.IsConfirmed && files.DirectoryExists(path) && folder.HasLostEnd(files, path))
+                if (folder.IsConfirmed)
+                    return;
+
+                // A folder that is missing entirely is found by Report.
+                if (files.DirectoryExists(path) && folder.HasLostEnd(files, path))
                     hasLostEnds = true;
             });
         }
@@ -67,14 +74,13 @@ internal static class MissingLogs
     /// </summary>
     private static void AddExpected(LogDirectory directory, HashSet<string> expected)
     {
-        foreach (
-            var (partition, end) in directory.ReadCheckpoint(
-                OffsetCheckpoint.RecoveryPointFile,
-                "missing partitions go unnoticed"
-            )
-        )
+        var recoveryPoints = directory.ReadCheckpoint(
+            OffsetCheckpoint.RecoveryPointFile,
+            costOfLoss: "missing partitions go unnoticed"
+        );
+        foreach (var (partition, recoveryPoint) in recoveryPoints)
         {
-            if (end > Offset.Zero)
+            if (recoveryPoint > Offset.Zero)
                 expected.Add(DirectoryName.Current(partition));
         }
     }

@@ -10,12 +10,26 @@ namespace Ottla.Log.Directories;
 /// Writes a busy log to its disk in small steps, and evicts data that no reader needs from the page cache.
 /// </summary>
 /// <remarks>
-/// Otherwise the kernel collects gigabytes and writes them at once, and the fsync of a rolled segment takes seconds.
+/// <para>
+/// Without this class, the kernel collects gigabytes and writes them at once, and the fsync of a rolled segment takes
+/// seconds.
+/// </para>
+/// <para>
+/// Two cursors follow the end of the log. Each step starts the kernel's writeback of the new data, and evicts data
+/// whose writeback an earlier step has started:
+/// </para>
+/// <code>
+/// ... evicted | writeback started, still cached | new data | log end
+///             ^ _evictedUpTo                    ^ _writebackStartedUpTo
+/// </code>
+/// <para>
 /// The steps of all logs of a directory run on one loop, so no writer waits for them. They make nothing durable, and
 /// never advance the recovery point. An I/O error takes the directory offline, as a failed flush does.
+/// </para>
 /// </remarks>
 /// <param name="getFirstNeededOffset">
-/// The first offset that should stay cached, or none to keep everything. It is called on the loop.
+/// Returns the first offset that should stay cached, or <see cref="Offset.None"/> to keep everything. It is called on
+/// the loop.
 /// </param>
 internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> getFirstNeededOffset)
 {
@@ -101,7 +115,16 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         var evictUpTo = Cursor.Min(_writebackStartedUpTo, end);
         _writebackStartedUpTo = end;
         _evictedUpTo = Cursor.Min(_evictedUpTo, evictUpTo);
-        if (!_isWritebackSupported || Locate(segments, getFirstNeededOffset()) is not { } firstNeeded)
+        EvictUnneeded(segments, evictUpTo);
+    }
+
+    /// <summary>
+    /// Evicts the data before <paramref name="evictUpTo"/>, but stops at the first offset that a reader needs.
+    /// </summary>
+    private void EvictUnneeded(Segment[] segments, Cursor evictUpTo)
+    {
+        var firstNeededOffset = _isWritebackSupported ? getFirstNeededOffset() : Offset.None;
+        if (Locate(segments, firstNeededOffset) is not { } firstNeeded)
         {
             // Nothing may be evicted now. Move the cursor past this range anyway, so that the range stays cached even
             // if this broker later becomes a follower, because leadership often returns.
@@ -123,8 +146,12 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
     /// Starts writeback of a range, and clears <see cref="_isWritebackSupported"/> if the file system cannot do that.
     /// It also checks for errors of earlier writebacks, which otherwise only an eviction would report.
     /// </summary>
-    private void StartWriteback(IStorageFile file, int position, int length) =>
-        _isWritebackSupported &= file.TryStartWriteback(position, length) && file.TryCheckWriteback();
+    private void StartWriteback(IStorageFile file, int position, int length)
+    {
+        var isSupported = file.TryStartWriteback(position, length) && file.TryCheckWriteback();
+        if (!isSupported)
+            _isWritebackSupported = false;
+    }
 
     /// <summary>Returns a cursor at or before the offset, or null for <see cref="Offset.None"/>.</summary>
     private static Cursor? Locate(Segment[] segments, Offset offset)

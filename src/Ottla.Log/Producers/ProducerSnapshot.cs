@@ -25,6 +25,15 @@ internal static class ProducerSnapshot
     private const int CrcPosition = 2;
     private const int CountPosition = 6;
 
+    // The positions of the fields in an entry, which begins with the producer id.
+    private const int EpochPosition = 8;
+    private const int LastSequencePosition = 10;
+    private const int LastOffsetPosition = 14;
+    private const int OffsetDeltaPosition = 22;
+    private const int TimestampPosition = 26;
+    private const int CoordinatorEpochPosition = 34;
+    private const int TransactionFirstOffsetPosition = 38;
+
     public static byte[] Format(IReadOnlyCollection<ProducerEntry> entries)
     {
         var bytes = new byte[HeaderBytes + entries.Count * EntryBytes];
@@ -44,18 +53,7 @@ internal static class ProducerSnapshot
     /// <summary>Returns null and the reason if the bytes are not a valid snapshot.</summary>
     public static List<ProducerEntry>? Parse(ReadOnlySpan<byte> bytes, out string? problem)
     {
-        problem = null;
-        if (bytes.Length < HeaderBytes)
-            problem = "it is too short";
-        else if (BinaryPrimitives.ReadInt16BigEndian(bytes) != Version)
-            problem = "its version is unknown";
-        else if (BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcPosition..]) != Crc32C.Compute(bytes[CountPosition..]))
-            problem = "its checksum is wrong";
-        else if (
-            BinaryPrimitives.ReadInt32BigEndian(bytes[CountPosition..]) != (bytes.Length - HeaderBytes) / EntryBytes
-            || (bytes.Length - HeaderBytes) % EntryBytes != 0
-        )
-            problem = "its length does not match its entry count";
+        problem = FindProblem(bytes);
         if (problem is not null)
             return null;
         var entries = new List<ProducerEntry>((bytes.Length - HeaderBytes) / EntryBytes);
@@ -64,34 +62,54 @@ internal static class ProducerSnapshot
         return entries;
     }
 
+    /// <summary>Returns why the bytes are not a valid snapshot, or null if they are.</summary>
+    private static string? FindProblem(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes)
+            return "it is too short";
+        if (BinaryPrimitives.ReadInt16BigEndian(bytes) != Version)
+            return "its version is unknown";
+
+        var storedCrc = BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcPosition..]);
+        if (storedCrc != Crc32C.Compute(bytes[CountPosition..]))
+            return "its checksum is wrong";
+
+        var entryCount = BinaryPrimitives.ReadInt32BigEndian(bytes[CountPosition..]);
+        var expectedLength = HeaderBytes + (long)entryCount * EntryBytes;
+        return bytes.Length == expectedLength ? null : "its length does not match its entry count";
+    }
+
     private static void Write(ProducerEntry entry, Span<byte> entryBytes)
     {
         var last = entry.LastBatch
             ?? new ProducedBatch(LastSequence: -1, OffsetDelta: 0, LastOffset: -1, Timestamp: -1);
         BinaryPrimitives.WriteInt64BigEndian(entryBytes, entry.ProducerId);
-        BinaryPrimitives.WriteInt16BigEndian(entryBytes[8..], entry.Epoch);
-        BinaryPrimitives.WriteInt32BigEndian(entryBytes[10..], last.LastSequence);
-        BinaryPrimitives.WriteInt64BigEndian(entryBytes[14..], last.LastOffset);
-        BinaryPrimitives.WriteInt32BigEndian(entryBytes[22..], last.OffsetDelta);
-        BinaryPrimitives.WriteInt64BigEndian(entryBytes[26..], entry.LastTimestamp);
-        BinaryPrimitives.WriteInt32BigEndian(entryBytes[34..], entry.CoordinatorEpoch);
-        BinaryPrimitives.WriteInt64BigEndian(entryBytes[38..], entry.TransactionFirstOffset);
+        BinaryPrimitives.WriteInt16BigEndian(entryBytes[EpochPosition..], entry.Epoch);
+        BinaryPrimitives.WriteInt32BigEndian(entryBytes[LastSequencePosition..], last.LastSequence);
+        BinaryPrimitives.WriteInt64BigEndian(entryBytes[LastOffsetPosition..], last.LastOffset);
+        BinaryPrimitives.WriteInt32BigEndian(entryBytes[OffsetDeltaPosition..], last.OffsetDelta);
+        BinaryPrimitives.WriteInt64BigEndian(entryBytes[TimestampPosition..], entry.LastTimestamp);
+        BinaryPrimitives.WriteInt32BigEndian(entryBytes[CoordinatorEpochPosition..], entry.CoordinatorEpoch);
+        BinaryPrimitives.WriteInt64BigEndian(
+            entryBytes[TransactionFirstOffsetPosition..],
+            entry.TransactionFirstOffset
+        );
     }
 
     private static ProducerEntry Read(ReadOnlySpan<byte> entryBytes)
     {
         var entry = new ProducerEntry(BinaryPrimitives.ReadInt64BigEndian(entryBytes))
         {
-            LastTimestamp = BinaryPrimitives.ReadInt64BigEndian(entryBytes[26..]),
-            CoordinatorEpoch = BinaryPrimitives.ReadInt32BigEndian(entryBytes[34..]),
-            TransactionFirstOffset = BinaryPrimitives.ReadInt64BigEndian(entryBytes[38..]),
+            LastTimestamp = BinaryPrimitives.ReadInt64BigEndian(entryBytes[TimestampPosition..]),
+            CoordinatorEpoch = BinaryPrimitives.ReadInt32BigEndian(entryBytes[CoordinatorEpochPosition..]),
+            TransactionFirstOffset = BinaryPrimitives.ReadInt64BigEndian(entryBytes[TransactionFirstOffsetPosition..]),
         };
-        entry.UpdateEpoch(BinaryPrimitives.ReadInt16BigEndian(entryBytes[8..]));
-        var lastOffset = BinaryPrimitives.ReadInt64BigEndian(entryBytes[14..]);
+        entry.UpdateEpoch(BinaryPrimitives.ReadInt16BigEndian(entryBytes[EpochPosition..]));
+        var lastOffset = BinaryPrimitives.ReadInt64BigEndian(entryBytes[LastOffsetPosition..]);
         if (lastOffset >= 0)
         {
-            var lastSequence = BinaryPrimitives.ReadInt32BigEndian(entryBytes[10..]);
-            var offsetDelta = BinaryPrimitives.ReadInt32BigEndian(entryBytes[22..]);
+            var lastSequence = BinaryPrimitives.ReadInt32BigEndian(entryBytes[LastSequencePosition..]);
+            var offsetDelta = BinaryPrimitives.ReadInt32BigEndian(entryBytes[OffsetDeltaPosition..]);
             entry.Add(new(lastSequence, offsetDelta, lastOffset, entry.LastTimestamp));
         }
         return entry;

@@ -20,6 +20,9 @@ internal sealed class TransactionVerifications
     /// Registers a verification. Concurrent requests of the same producer and epoch share one, and a newer epoch
     /// replaces it.
     /// </summary>
+    /// <param name="bumpsEpoch">
+    /// Whether the producer uses transaction version 2, in which each transaction has a new epoch.
+    /// </param>
     public TransactionVerification Begin(ProducerId producer, short epoch, int sequence, bool bumpsEpoch)
     {
         if (_verifications.TryGetValue(producer.Value, out var known) && known.Epoch >= epoch)
@@ -41,7 +44,8 @@ internal sealed class TransactionVerifications
     /// <summary>Releases one request's use of a verification, and removes the verification after the last.</summary>
     public void End(TransactionVerification verification)
     {
-        if (--verification.ReferenceCount > 0 || !IsStillRegistered(verification))
+        verification.ReferenceCount--;
+        if (verification.ReferenceCount > 0 || !IsStillRegistered(verification))
             return;
         _verifications.Remove(verification.Producer.Value);
     }
@@ -57,7 +61,8 @@ internal sealed class TransactionVerifications
     {
         if (!_verifications.TryGetValue(producerId, out var known))
             return;
-        if (known.Epoch < markerEpoch || (known.Epoch == markerEpoch && !known.BumpsEpoch))
+        var isForLaterTransaction = known.BumpsEpoch ? known.Epoch >= markerEpoch : known.Epoch > markerEpoch;
+        if (!isForLaterTransaction)
             _verifications.Remove(producerId);
     }
 
@@ -69,7 +74,7 @@ internal sealed class TransactionVerifications
     /// </summary>
     public ErrorCode Check(ProducerEntry? entry, in BatchHeader header, TransactionVerification? verification)
     {
-        var isTransactionOpen = entry is { TransactionFirstOffset: >= 0 } && entry.Epoch == header.ProducerEpoch;
+        var isTransactionOpen = entry is { HasOpenTransaction: true } && entry.Epoch == header.ProducerEpoch;
         if (isTransactionOpen)
             return ErrorCode.None;
         if (verification is null)
@@ -83,9 +88,10 @@ internal sealed class TransactionVerifications
         // none.
         if (entry is { BatchCount: > 0 } || header.BaseSequence == BatchHeader.None)
             return ErrorCode.None;
-        // Without a known sequence, the first batch must have the lowest sequence in flight, or 0 if epochs are bumped.
-        var skipsSequences =
-            header.BaseSequence > verification.LowestSequence || (verification.BumpsEpoch && header.BaseSequence != 0);
-        return skipsSequences ? ErrorCode.OutOfOrderSequenceNumber : ErrorCode.None;
+        // The log has no batch of this producer to compare with. The first batch must not overtake one that still waits
+        // for the same verification. With transaction version 2, it begins a new epoch, and so must have sequence 0.
+        var overtakesWaitingBatch = header.BaseSequence > verification.LowestSequence;
+        var skipsStartOfEpoch = verification.BumpsEpoch && header.BaseSequence != 0;
+        return overtakesWaitingBatch || skipsStartOfEpoch ? ErrorCode.OutOfOrderSequenceNumber : ErrorCode.None;
     }
 }

@@ -9,9 +9,23 @@ namespace Ottla.Log.Reading;
 
 /// <summary>Reads batches by offset. It may run on any thread, concurrently with the writer.</summary>
 /// <remarks>
+/// <para>
+/// A read copies no records. It finds the file positions at which the batches begin and end, and returns that range of
+/// the segment's file.
+/// </para>
+/// <para>
+/// A share fetch also needs the header of each returned batch, so it passes a <see cref="BatchListing"/> (a "listing").
+/// The read then walks through the batches one by one and adds their headers to the listing. Other reads find their end
+/// through the offset index.
+/// </para>
+/// <para>
+/// The log's "hints" are a cache of the file positions of recently used offsets. A hint saves the index lookup.
+/// </para>
+/// <para>
 /// A segment's damaged ranges are offsets that are known to be corrupt or missing on this disk, and are repaired from
 /// another replica. A read that only suspects damage marks the segment for the scrubber, the background task that
 /// verifies segments.
+/// </para>
 /// </remarks>
 internal static class LogReader
 {
@@ -25,7 +39,10 @@ internal static class LogReader
     /// <param name="atLeastOneBatch">
     /// Returns the first batch even if it is larger than <paramref name="maxBytes"/>.
     /// </param>
-    /// <param name="listing">Limits the read by offsets too, and receives the batch headers.</param>
+    /// <param name="listing">
+    /// If it is not null, it receives the headers of the returned batches, and the read ends with the batch that
+    /// contains its <see cref="BatchListing.Through"/> offset.
+    /// </param>
     public static LogSlice Read(
         LogState log,
         Offset from,
@@ -166,21 +183,21 @@ internal static class LogReader
     /// </summary>
     private static LogSlice? ReadClosed(LogState log, Segment segment, in Request request)
     {
-        // Damage is tracked only for logs that have a monitor.
+        // A log without a damage monitor, such as the metadata log, is not scrubbed or repaired.
         if (segment.Bytes > 0 && log.Context.DamageMonitor is not null)
         {
             using var lease = segment.LeaseLogFile();
             if (lease.File.Length < segment.Bytes)
-                return FailUntilChecked(segment);
+                return RequestScrubAndFail(segment);
         }
 
         var slice = ReadSegment(log, segment, segment.End, request);
         var hasRepairableGap = slice is null && !log.Integrity.MayHaveOffsetGaps && log.Integrity.HasOtherReplicas;
-        return hasRepairableGap ? FailUntilChecked(segment) : slice;
+        return hasRepairableGap ? RequestScrubAndFail(segment) : slice;
     }
 
     /// <summary>Schedules the segment for verification by the scrubber, and returns a retriable error.</summary>
-    private static LogSlice FailUntilChecked(Segment segment)
+    private static LogSlice RequestScrubAndFail(Segment segment)
     {
         segment.MarkSuspect();
         return LogSlice.Failed(ErrorCode.KafkaStorageError);
@@ -206,8 +223,10 @@ internal static class LogReader
     }
 
     /// <summary>
-    /// Returns null if the segment has nothing at or after the offset, so that the next segment must be read.
+    /// Returns the requested batches of one segment as a file range. Returns null if the segment has nothing at or
+    /// after the fetch offset, so that the next segment must be read.
     /// </summary>
+    /// <param name="end">Where the readable part of the segment ends.</param>
     private static LogSlice? ReadSegment(LogState log, Segment segment, SegmentEnd end, in Request request)
     {
         if (end.Bytes == 0 || end.NextOffset <= request.From)
@@ -216,7 +235,6 @@ internal static class LogReader
         try
         {
             var firstOffset = request.From;
-            // The hints cache the file positions of recently used offsets, which saves the index lookup.
             if (!log.Hints.TryFind(segment, request.From, out var startPosition))
             {
                 if (!segment.TryLocate(lease.File, request.From, end, out startPosition, out var header))
@@ -226,30 +244,25 @@ internal static class LogReader
                     return SkipGap(request);
             }
 
-            var (endPosition, nextOffset) = request.Listing is null
-                ? FindReadEnd(log, segment, lease.File, startPosition, request.UpTo, end)
-                : ListBatches(segment, lease.File, startPosition, end, request);
-            // Nothing was listed, because the next batch starts at or after the upper bound.
-            var isListingInGap =
-                request.Listing is not null && endPosition == startPosition && nextOffset >= request.UpTo;
-            if (isListingInGap)
-                return SkipGap(request);
-            // Cut the range back to the last batch boundary within MaxBytes. A listing has applied that limit already.
-            if (request.Listing is null && endPosition - startPosition > request.MaxBytes)
+            int endPosition;
+            long nextOffset;
+            if (request.Listing is null)
             {
-                var positionMax = (int)Math.Min(int.MaxValue, startPosition + (long)request.MaxBytes);
-                (endPosition, nextOffset) = segment.LastBoundary(lease.File, startPosition, positionMax, end);
-                // Not even the first batch fits.
-                if (endPosition <= startPosition)
-                {
-                    if (!request.AtLeastOneBatch)
-                        return LogSlice.EmptyAt(new(request.From));
-                    (endPosition, nextOffset) = FirstBatchEnd(segment, lease.File, startPosition, end);
-                }
+                (endPosition, nextOffset) = FindEndWithinLimits(log, segment, lease.File, startPosition, end, request);
+            }
+            else
+            {
+                (endPosition, nextOffset) = CollectHeaders(segment, lease.File, startPosition, end, request);
+
+                var hasNoBatchBelowUpperBound = endPosition == startPosition && nextOffset >= request.UpTo;
+                if (hasNoBatchBelowUpperBound)
+                    return SkipGap(request);
             }
 
             if (endPosition <= startPosition)
                 return LogSlice.EmptyAt(new(request.From));
+
+            // The reader's next fetch probably starts where this one ends.
             if (nextOffset >= 0)
                 log.Hints.AddAfterRead(segment, request.From, nextOffset, endPosition, request.HintsVersion);
             var range = new FileRange(lease, startPosition, endPosition - startPosition);
@@ -265,10 +278,38 @@ internal static class LogReader
     }
 
     /// <summary>
+    /// Returns the end of the last batch that is within both the request's upper bound and its size limit. The position
+    /// is not after <paramref name="startPosition"/> if no batch may be returned.
+    /// </summary>
+    private static (int Position, long NextOffset) FindEndWithinLimits(
+        LogState log,
+        Segment segment,
+        IStorageFile file,
+        int startPosition,
+        SegmentEnd end,
+        in Request request
+    )
+    {
+        var endByOffset = FindEndBelowOffset(log, segment, file, startPosition, request.UpTo, end);
+        if (endByOffset.Position - startPosition <= request.MaxBytes)
+            return endByOffset;
+
+        // Cut the range back to the last batch boundary within MaxBytes.
+        var positionMax = (int)Math.Min(int.MaxValue, startPosition + (long)request.MaxBytes);
+        var (endPosition, nextOffset) = segment.LastBoundary(file, startPosition, positionMax, end);
+
+        var isFirstBatchTooLarge = endPosition <= startPosition;
+        if (isFirstBatchTooLarge && request.AtLeastOneBatch)
+            return FirstBatchEnd(segment, file, startPosition, end);
+
+        return (endPosition, nextOffset);
+    }
+
+    /// <summary>
     /// Returns where the batches below <paramref name="upTo"/> end, or where corrupt data begins if that is earlier.
     /// <paramref name="startPosition"/> must be a batch boundary.
     /// </summary>
-    private static (int Position, long NextOffset) FindReadEnd(
+    private static (int Position, long NextOffset) FindEndBelowOffset(
         LogState log,
         Segment segment,
         IStorageFile file,
@@ -294,10 +335,13 @@ internal static class LogReader
     }
 
     /// <summary>
-    /// Collects the batch headers for a listing, and returns where those batches end. If there are none, the offset is
-    /// that of the batch at <paramref name="startPosition"/>.
+    /// Adds batch headers to the request's listing until a limit of the request or the listing is reached.
     /// </summary>
-    private static (int Position, long NextOffset) ListBatches(
+    /// <returns>
+    /// The position and the offset after the last added batch. If the first batch is already too large or beyond the
+    /// upper bound, they are the position and the base offset of that batch.
+    /// </returns>
+    private static (int Position, long NextOffset) CollectHeaders(
         Segment segment,
         IStorageFile file,
         int startPosition,
@@ -309,24 +353,27 @@ internal static class LogReader
         headers.Clear();
         var (endPosition, nextOffset) = (startPosition, request.From);
         var scanner = new HeaderScanner(file, startPosition, end.Bytes, stackalloc byte[HeaderScanner.BufferBytes]);
-        while (
-            nextOffset <= request.Listing.Through.Value
-            && nextOffset < request.UpTo
-            && headers.Count < BatchListing.HeadersMax
-        )
+        while (headers.Count < BatchListing.HeadersMax)
         {
+            var hasAllRequestedOffsets = nextOffset > request.Listing.Through.Value || nextOffset >= request.UpTo;
+            if (hasAllRequestedOffsets)
+                break;
+
+            var isFirstBatch = headers.Count == 0;
             if (!scanner.Next())
             {
-                if (headers.Count == 0 && scanner.End != BatchesEnd.Whole)
+                // Valid batches before corrupt data are still returned. The read that starts at the corrupt data fails.
+                var isCorrupt = scanner.End != BatchesEnd.Whole;
+                if (isCorrupt && isFirstBatch)
                     throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.End);
                 break;
             }
 
-            var fits =
-                scanner.NextPosition - startPosition <= request.MaxBytes
-                || (headers.Count == 0 && request.AtLeastOneBatch);
-            if (!fits || scanner.Header.BaseOffset.Value >= request.UpTo)
-                return (endPosition, headers.Count == 0 ? scanner.Header.BaseOffset.Value : nextOffset);
+            var baseOffset = scanner.Header.BaseOffset.Value;
+            var isWithinMaxBytes = scanner.NextPosition - startPosition <= request.MaxBytes;
+            var fits = isWithinMaxBytes || (isFirstBatch && request.AtLeastOneBatch);
+            if (!fits || baseOffset >= request.UpTo)
+                return (endPosition, isFirstBatch ? baseOffset : nextOffset);
             headers.Add(scanner.Header);
             (endPosition, nextOffset) = (scanner.NextPosition, scanner.Header.NextOffset.Value);
         }

@@ -47,24 +47,7 @@ internal static class TimeLookup
         while (true)
         {
             var replacementVersion = log.ReplacementVersion;
-            Segment? segmentWithMax = null;
-            var maxTimestamp = LatestTimestamp.None;
-            foreach (var segment in log.Segments)
-            {
-                // Any damaged record could have the largest timestamp, so no segment is too old to matter.
-                ThrowIfDamaged(log, segment, long.MinValue);
-                if (segment.Bytes == 0)
-                    continue;
-
-                // This is null if the segment was deleted meanwhile.
-                var segmentMax = SearchSegment<LatestTimestamp>(segment, static current => current.MaxTimestamp);
-                if (segmentMax is not { } segmentLatest)
-                    continue;
-
-                // If no record has a timestamp, the first record is the result.
-                if (segmentWithMax is null || segmentLatest.Timestamp > maxTimestamp.Timestamp)
-                    (segmentWithMax, maxTimestamp) = (segment, segmentLatest);
-            }
+            var segmentWithMax = FindSegmentWithMaxTimestamp(log, out var maxTimestamp);
 
             // Compaction may have replaced the segments during the search, so the log only seemed empty.
             if (segmentWithMax is null && replacementVersion != log.ReplacementVersion)
@@ -87,18 +70,50 @@ internal static class TimeLookup
         }
     }
 
+    /// <summary>Returns the first segment with the log's largest timestamp; null if no segment has records.</summary>
+    private static Segment? FindSegmentWithMaxTimestamp(LogState log, out LatestTimestamp maxTimestamp)
+    {
+        Segment? segmentWithMax = null;
+        maxTimestamp = LatestTimestamp.None;
+        foreach (var segment in log.Segments)
+        {
+            // Any damaged record could have the largest timestamp, so no segment is too old to matter.
+            ThrowIfDamaged(log, segment, long.MinValue);
+            if (segment.Bytes == 0)
+                continue;
+
+            // This is null if the segment was deleted meanwhile.
+            var segmentMax = SearchSegment<LatestTimestamp>(segment, static current => current.MaxTimestamp);
+            if (segmentMax is null)
+                continue;
+
+            // If no record has a timestamp, the first segment with records is the result.
+            if (segmentWithMax is null || segmentMax.Value.Timestamp > maxTimestamp.Timestamp)
+            {
+                segmentWithMax = segment;
+                maxTimestamp = segmentMax.Value;
+            }
+        }
+
+        return segmentWithMax;
+    }
+
     /// <summary>
     /// Throws if the segment awaits repair, because a damaged record could be the result. It does not throw if the
     /// segment's batches are only corrupt (not missing) and its time index shows that all of them are too old.
     /// </summary>
     private static void ThrowIfDamaged(LogState log, Segment segment, long timestampMs)
     {
-        if (!log.Integrity.AwaitsRepair(segment) || segment.DamagedRanges is not [var first, ..] ranges)
+        if (!log.Integrity.AwaitsRepair(segment))
+            return;
+
+        var ranges = segment.DamagedRanges;
+        if (ranges.Length == 0)
             return;
         var isTooOld =
             ranges.All(range => range.Kind == DamageKind.Corrupt) && segment.MaxTimestamp.Timestamp < timestampMs;
         if (!isTooOld)
-            throw new CorruptBatchException(segment.Path, first.Position, BatchesEnd.Malformed);
+            throw new CorruptBatchException(segment.Path, ranges[0].Position, BatchesEnd.Malformed);
     }
 
     /// <summary>
@@ -141,7 +156,8 @@ internal static class TimeLookup
             throw new CorruptBatchException(segment.Path, position, scanner.StopReason);
         var header = scanner.Header;
         var found = FirstRecord(header, scanner.Bytes, header.MaxTimestamp, long.MinValue, decompressedBytesMax);
-        // A batch that was stored unopened can claim a maximum that none of its records has.
+        // The broker may have stored a compressed batch without decompressing it. Its header can then claim a maximum
+        // timestamp that none of its records has.
         if (found is null && header is { IsCompressed: true, RecordCount: > 0 })
             return new(header.MaxTimestamp, header.BaseOffset, header.PartitionLeaderEpoch);
         return found;

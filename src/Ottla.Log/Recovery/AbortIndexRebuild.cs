@@ -62,10 +62,7 @@ internal static class AbortIndexRebuild
         var firstAffected = LogState.FloorSegmentIndex(segments, unknownAborts.SegmentBase);
         // Replay from the nearest segment that has a producer snapshot.
         var replayStart = firstAffected;
-        while (
-            replayStart > 0
-            && !log.Context.Files.FileExists(segments[replayStart].PathOf(SegmentFiles.ProducerSnapshot))
-        )
+        while (replayStart > 0 && !HasProducerSnapshot(log, segments[replayStart]))
             replayStart--;
         var segmentsToReplay = segments
             .Skip(replayStart)
@@ -80,7 +77,8 @@ internal static class AbortIndexRebuild
             var entries = TransactionIndexRepair.BuildIndexEntries(segment, producers, out var isIntact);
             // The replay has found damage that was not known yet. Wait until it is repaired from another replica.
             // Without one, the index is built from the intact batches.
-            if (!isIntact && segment.DamagedRanges.Length == 0 && log.Integrity.HasOtherReplicas)
+            var hasNewDamage = !isIntact && segment.DamagedRanges.Length == 0;
+            if (hasNewDamage && log.Integrity.HasOtherReplicas)
                 return null;
             // Earlier segments are replayed only for the producer state.
             if (segment.BaseOffset >= segments[firstAffected].BaseOffset)
@@ -90,6 +88,13 @@ internal static class AbortIndexRebuild
         return indexes;
     }
 
+    private static bool HasProducerSnapshot(LogState log, Segment segment) =>
+        log.Context.Files.FileExists(segment.PathOf(SegmentFiles.ProducerSnapshot));
+
+    /// <summary>
+    /// Replaces the segments' transaction indexes, and allows read_committed fetches again. The caller must hold the
+    /// writer lock.
+    /// </summary>
     private static void Install(LogState log, UnknownAborts unknownAborts, Dictionary<Segment, byte[]> indexes)
     {
         foreach (var (segment, entries) in indexes)

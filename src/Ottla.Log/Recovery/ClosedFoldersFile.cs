@@ -43,24 +43,7 @@ internal static class ClosedFoldersFile
             // The caller discards a result that exceeds the limit.
             if (text.WrittenCount > FileBytesMax)
                 break;
-            CheckpointText.WriteText(text, name);
-            WriteField(text, folder.ChangedAt);
-            CheckpointText.WriteByte(text, (byte)' ');
-            CheckpointText.WriteText(text, folder.TopicId.ToString());
-            WriteField(text, folder.Contents.HasEpochFile ? 1 : 0);
-            WriteField(text, folder.Contents.Snapshots.Count);
-            foreach (var offset in folder.Contents.Snapshots)
-                WriteField(text, offset);
-            WriteField(text, folder.Contents.Segments.Count);
-            foreach (var segment in folder.Contents.Segments)
-            {
-                WriteField(text, segment.BaseOffset);
-                WriteField(text, (long)segment.Parts);
-                WriteField(text, segment.LogBytes);
-            }
-
-            WriteOptionalFields(text, folder.Contents);
-            CheckpointText.WriteByte(text, (byte)'\n');
+            WriteFolder(text, name, folder);
         }
 
         CheckpointText.WriteNumber(text, Crc32C.Compute(text.WrittenSpan));
@@ -76,12 +59,13 @@ internal static class ClosedFoldersFile
     {
         // The checksum is the last line.
         var checksumPosition = file.TrimEnd((byte)'\n').LastIndexOf((byte)'\n') + 1;
-        if (
-            !Utf8Parser.TryParse(file[checksumPosition..], out uint checksum, out _)
-            || checksum != Crc32C.Compute(file[..checksumPosition])
-        )
+        var body = file[..checksumPosition];
+        if (!Utf8Parser.TryParse(file[checksumPosition..], out uint checksum, out _))
             return [];
-        if (!CheckpointText.TryOpen(file[..checksumPosition], out var text, out _))
+        if (checksum != Crc32C.Compute(body))
+            return [];
+
+        if (!CheckpointText.TryOpen(body, out var text, out _))
             return [];
 
         var isFromSameEpoch = text.NextEntry() && text.TryReadNumber(out var writerEpoch) && writerEpoch == epoch.Value;
@@ -90,7 +74,11 @@ internal static class ClosedFoldersFile
         var folders = new Dictionary<string, ClosedFolder>(text.Count, StringComparer.Ordinal);
         while (text.NextEntry())
         {
-            if (!text.TryReadWord(out var name) || ParseFolder(ref text) is not { } folder || !text.IsAtLineEnd)
+            if (!text.TryReadWord(out var name))
+                return [];
+
+            var folder = ParseFolder(ref text);
+            if (folder is null || !text.IsAtLineEnd)
                 return [];
             folders[Encoding.UTF8.GetString(name)] = folder;
         }
@@ -106,45 +94,97 @@ internal static class ClosedFoldersFile
             return null;
         if (!text.TryReadNumber(out var hasEpochs))
             return null;
-        if (!text.TryReadNumber(out var snapshotCount) || snapshotCount < 0)
-            return null;
         var contents = new DirectoryContents { HasEpochFile = hasEpochs == 1, HasPartitionMetadata = !topicId.IsZero };
-        for (; snapshotCount > 0; snapshotCount--)
+        if (!TryReadSnapshots(ref text, contents.Snapshots))
+            return null;
+        if (!TryReadSegments(ref text, contents))
+            return null;
+
+        return new(changedAt, topicId, contents);
+    }
+
+    private static bool TryReadSnapshots(ref CheckpointText text, List<long> snapshotOffsets)
+    {
+        if (!text.TryReadNumber(out var snapshotCount) || snapshotCount < 0)
+            return false;
+
+        for (var i = 0L; i < snapshotCount; i++)
         {
             if (!text.TryReadNumber(out var offset))
-                return null;
-            contents.Snapshots.Add(offset);
+                return false;
+            snapshotOffsets.Add(offset);
         }
 
+        return true;
+    }
+
+    private static bool TryReadSegments(ref CheckpointText text, DirectoryContents contents)
+    {
         if (!text.TryReadNumber(out var segmentCount) || segmentCount < 0)
-            return null;
+            return false;
         if (segmentCount == 0)
-            return new(changedAt, topicId, contents);
+            return true;
+
         var segments = new List<SegmentFile>();
-        for (; segmentCount > 0; segmentCount--)
+        for (var i = 0L; i < segmentCount; i++)
         {
             if (!text.TryReadNumber(out var baseOffset) || !text.TryReadNumber(out var parts))
-                return null;
+                return false;
             if (!text.TryReadNumber(out var bytes) || bytes is (< 0 or > int.MaxValue))
-                return null;
+                return false;
             segments.Add(new(baseOffset, (SegmentParts)parts, bytes));
         }
 
         contents.Segments = segments;
-        if (text.IsAtLineEnd)
-            return new(changedAt, topicId, contents);
-        // The optional fields: the expected first base offset (-1 for none), then each transaction index's length.
+        return text.IsAtLineEnd || TryReadOptionalFields(ref text, contents, segments);
+    }
+
+    /// <summary>
+    /// Reads the expected base offset of the first segment (-1 for none), and then the length of each segment's
+    /// transaction index.
+    /// </summary>
+    private static bool TryReadOptionalFields(
+        ref CheckpointText text,
+        DirectoryContents contents,
+        List<SegmentFile> segments
+    )
+    {
         if (!text.TryReadNumber(out var startFileOffset))
-            return null;
+            return false;
         contents.StartFileOffset = startFileOffset < 0 ? null : startFileOffset;
+
         for (var i = 0; i < segments.Count; i++)
         {
             if (!text.TryReadNumber(out var bytes))
-                return null;
+                return false;
             segments[i] = segments[i] with { AbortIndexBytes = (int)bytes };
         }
 
-        return new(changedAt, topicId, contents);
+        return true;
+    }
+
+    private static void WriteFolder(ArrayBufferWriter<byte> text, string name, ClosedFolder folder)
+    {
+        CheckpointText.WriteText(text, name);
+        WriteField(text, folder.ChangedAt);
+        CheckpointText.WriteByte(text, (byte)' ');
+        CheckpointText.WriteText(text, folder.TopicId.ToString());
+        WriteField(text, folder.Contents.HasEpochFile ? 1 : 0);
+
+        WriteField(text, folder.Contents.Snapshots.Count);
+        foreach (var offset in folder.Contents.Snapshots)
+            WriteField(text, offset);
+
+        WriteField(text, folder.Contents.Segments.Count);
+        foreach (var segment in folder.Contents.Segments)
+        {
+            WriteField(text, segment.BaseOffset);
+            WriteField(text, (long)segment.Parts);
+            WriteField(text, segment.LogBytes);
+        }
+
+        WriteOptionalFields(text, folder.Contents);
+        CheckpointText.WriteByte(text, (byte)'\n');
     }
 
     /// <summary>

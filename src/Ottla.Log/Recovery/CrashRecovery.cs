@@ -12,6 +12,17 @@ namespace Ottla.Log.Recovery;
 /// Recovers a log after an unclean shutdown: scans the segments from the recovery point on, and truncates at the first
 /// invalid batch.
 /// </summary>
+/// <remarks>
+/// <para>It differs from Kafka's recovery in two ways.</para>
+/// <para>
+/// A crash cannot tear a batch that was already flushed. So an invalid batch in the flushed part of the log counts as
+/// disk damage. It is marked for repair from another replica, and the batches after it are kept.
+/// </para>
+/// <para>
+/// A power failure can lose the end of one segment but keep the next. For example, segment 0 ends at offset 80, and the
+/// next segment begins at 100. Unless compaction explains that gap, the log is truncated at 80.
+/// </para>
+/// </remarks>
 internal static class CrashRecovery
 {
     /// <summary>
@@ -19,7 +30,8 @@ internal static class CrashRecovery
     /// earlier segments are scanned too.
     /// </summary>
     /// <param name="segmentListEnd">
-    /// The end of the segments in the log's stored segment list. They are known to be flushed, and are not recovered.
+    /// The end offset of the last segment in the log's segment list, a file that names its closed and flushed segments.
+    /// Those segments need no recovery.
     /// </param>
     /// <param name="flushedEnd">
     /// The offset below which the log is known to have been on disk. Invalid batches below it are disk damage, and are
@@ -56,17 +68,28 @@ internal static class CrashRecovery
         }
 
         log.Producers.UpdateNodeProducerCount(log);
+        TruncateEpochsToLog(log, recoveryPoint);
+        return recovery;
+    }
+
+    /// <summary>Removes the leader epochs that are outside the recovered log.</summary>
+    private static void TruncateEpochsToLog(LogState log, long recoveryPoint)
+    {
         log.Epochs.TruncateFromEnd(new(log.LogEndOffset));
         log.Epochs.TruncateFromStart(new(log.ConfirmedLogStartOffset));
 
-        // If epochs of lost records were removed, save that durably: after another crash, they would apply to the
-        // records that reuse those offsets. If not, but the log has changed since its last flush, the epoch file may be
-        // only in the page cache, so the next flush must write it.
         if (log.Epochs.HasStaleFileEntries)
+        {
+            // The removal must be durable. After another crash, the epochs of lost records would otherwise apply to the
+            // new records that reuse their offsets.
             log.Epochs.Save(log.Context, log.Folder, durable: true);
+        }
         else if (log.HasEpochFile && log.LogEndOffset != recoveryPoint)
+        {
+            // The log has changed since its last flush, so the epoch file may be only in the page cache. The next flush
+            // must write it.
             log.Epochs.MarkUnflushed();
-        return recovery;
+        }
     }
 
     /// <summary>
@@ -78,20 +101,7 @@ internal static class CrashRecovery
         var firstToRecover = LogState.FloorSegmentIndex(segments, recoveryPoint);
         foreach (var segment in segments.AsSpan(firstToRecover))
             CheckForWritebackFailure(log.Context, segment);
-        // Let the log end where the scan begins. The loop below extends it again, segment by segment.
-        log.SetRecoveredEnd(segments[..(firstToRecover + 1)], segments[firstToRecover].BaseOffset);
-        log.Producers.RebuildState(log, segments[firstToRecover].BaseOffset);
-
-        // Delete the later snapshots, except those at a segment's base offset. Each of those stays until it is
-        // rewritten, because it shows which producers were evicted.
-        var baseOffsets = segments.Select(segment => segment.BaseOffset).ToHashSet();
-        log.Producers.DeleteSnapshots(log, offset =>
-            offset > segments[firstToRecover].BaseOffset && !baseOffsets.Contains(offset)
-        );
-        var lacksEarlierEpochs =
-            firstToRecover > 0 && log.Epochs.EpochAt(new(log.LocalLogStartOffset)) == LeaderEpoch.None;
-        if (lacksEarlierEpochs)
-            log.Epochs.RebuildFrom(segments.AsSpan(0, firstToRecover), log.LocalLogStartOffset);
+        RewindToSegment(log, segments, firstToRecover);
         var recovery = new LogRecovery();
         // Recovery rebuilds the indexes and the producer state, which a clean shutdown must write unless the log is
         // empty.
@@ -103,7 +113,7 @@ internal static class CrashRecovery
             var outcome = SegmentRecovery.Run(log, segments[i], nextBase, flushedEnd, scanner =>
                 ReplayBatch(log, scanner)
             );
-            recovery = new(recovery.SegmentsRecovered + 1, recovery.BytesRecovered + originalBytes, 0);
+            recovery = new(recovery.SegmentsRecovered + 1, recovery.BytesRecovered + originalBytes, BytesCut: 0);
             log.SetRecoveredEnd(log.Segments, segments[i].End.NextOffset);
             var isIntact = outcome == BatchesEnd.Whole;
             var isLast = i + 1 == segments.Length;
@@ -122,6 +132,27 @@ internal static class CrashRecovery
         }
 
         return recovery;
+    }
+
+    /// <summary>
+    /// Sets the log's end and its producer state back to the start of a segment. The scan then extends them again,
+    /// segment by segment. Missing leader epochs of the earlier segments are rebuilt.
+    /// </summary>
+    private static void RewindToSegment(LogState log, Segment[] segments, int segmentIndex)
+    {
+        var scanStartOffset = segments[segmentIndex].BaseOffset;
+        log.SetRecoveredEnd(segments[..(segmentIndex + 1)], scanStartOffset);
+        log.Producers.RebuildState(log, scanStartOffset);
+
+        // Delete the later producer snapshots, except those at a segment's base offset. Such a snapshot stays until it
+        // is rewritten, because it shows which producers had been evicted to save memory.
+        var baseOffsets = segments.Select(segment => segment.BaseOffset).ToHashSet();
+        log.Producers.DeleteSnapshots(log, offset => offset > scanStartOffset && !baseOffsets.Contains(offset));
+
+        var lacksEarlierEpochs =
+            segmentIndex > 0 && log.Epochs.EpochAt(new(log.LocalLogStartOffset)) == LeaderEpoch.None;
+        if (lacksEarlierEpochs)
+            log.Epochs.RebuildFrom(segments.AsSpan(0, segmentIndex), log.LocalLogStartOffset);
     }
 
     /// <summary>
@@ -198,7 +229,11 @@ internal static class CrashRecovery
             return false;
 
         var isShorterThanRecorded = segment.Bytes < segment.LengthMarkerBytes;
-        return isShorterThanRecorded || (!log.Settings.Compact && !HasBeenCompacted(segments));
+        if (isShorterThanRecorded)
+            return true;
+
+        var canCompactionExplainGap = log.Settings.Compact || HasBeenCompacted(segments);
+        return !canCompactionExplainGap;
     }
 
     /// <summary>
@@ -213,26 +248,32 @@ internal static class CrashRecovery
                 continue;
             using var lease = segment.LeaseLogFile();
             using var scanner = new BatchScanner(lease.File, 0, segment.Bytes);
-            for (
-                var expectedOffset = segment.BaseOffset;
-                scanner.Next(checkCrc: true);
-                expectedOffset = scanner.Header.NextOffset.Value
-            )
+            var expectedOffset = segment.BaseOffset;
+            while (scanner.Next(checkCrc: true))
             {
-                // Legacy messages have only their last offset in the header.
-                if (scanner.Header.Magic < BatchHeader.MagicLatest)
-                    continue;
-                // An empty batch that only fills lost or imported offsets is no sign of compaction.
-                if (scanner.Header.BaseOffset.Value == expectedOffset && GapHeader.Matches(scanner.Header))
-                    continue;
-                var hasGapBefore = scanner.Header.BaseOffset.Value > expectedOffset;
-                var hasFewerRecordsThanOffsets = scanner.Header.RecordCount <= scanner.Header.LastOffsetDelta;
-                if (hasGapBefore || hasFewerRecordsThanOffsets)
+                if (ShowsCompaction(scanner.Header, expectedOffset))
                     return true;
+                expectedOffset = scanner.Header.NextOffset.Value;
             }
         }
 
         return false;
+    }
+
+    private static bool ShowsCompaction(in BatchHeader header, long expectedOffset)
+    {
+        // Legacy messages have only their last offset in the header.
+        if (header.Magic < BatchHeader.MagicLatest)
+            return false;
+
+        // Ottla writes an empty batch in place of offsets that were lost, or that the source of a mirror or restore
+        // lacked. Such a batch is no sign of compaction.
+        if (header.BaseOffset.Value == expectedOffset && GapHeader.Matches(header))
+            return false;
+
+        var hasGapBefore = header.BaseOffset.Value > expectedOffset;
+        var hasFewerRecordsThanOffsets = header.RecordCount <= header.LastOffsetDelta;
+        return hasGapBefore || hasFewerRecordsThanOffsets;
     }
 
     private static CompletedTransaction? ReplayBatch(LogState log, BatchScanner scanner)

@@ -52,30 +52,47 @@ internal sealed class DirectoryContents
             entries = context.Files.List(directory).ToList();
         foreach (var entry in entries)
             contents.RecordOrDeleteEntry(context, directory, entry);
-        // Delete indexes and length markers whose `.log` file is gone.
-        foreach (var (offset, file) in contents._segments.ToArray())
+        contents.DeleteOrphanedFiles(context, directory);
+        contents.Segments = [.. contents._segments.Values];
+        contents.Snapshots.Sort();
+        return contents;
+    }
+
+    /// <summary>
+    /// Deletes the indexes and length markers whose `.log` file is gone. A length marker is a file whose name records
+    /// the size of a rolled segment until that segment is flushed.
+    /// </summary>
+    private void DeleteOrphanedFiles(LogContext context, string directory)
+    {
+        foreach (var (offset, file) in _segments.ToArray())
         {
-            if ((file.Parts & SegmentParts.Log) != 0)
+            var hasLogFile = (file.Parts & SegmentParts.Log) != 0;
+            if (hasLogFile)
                 continue;
+
             foreach (var (part, suffix) in SegmentFiles.Parts)
             {
                 if ((file.Parts & part) != 0)
                     context.Files.DeleteFile(Path.Combine(directory, SegmentFiles.Name(offset, suffix)));
             }
 
-            if (file.RecordedBytes > 0)
+            var hasLengthMarker = file.RecordedBytes > 0;
+            if (hasLengthMarker)
                 context.Files.DeleteFile(Path.Combine(directory, SegmentLengthMarker.Name(offset, file.RecordedBytes)));
-            contents._segments.Remove(offset);
-        }
 
-        contents.Segments = [.. contents._segments.Values];
-        contents.Snapshots.Sort();
-        return contents;
+            _segments.Remove(offset);
+        }
     }
+
+    private static bool IsLeftover(string fileName) =>
+        fileName.EndsWith(SegmentFiles.Deleted, StringComparison.Ordinal)
+        || fileName.EndsWith(".tmp", StringComparison.Ordinal);
 
     /// <summary>Records a file by its kind. Leftover `.deleted` and `.tmp` files are deleted.</summary>
     private void RecordOrDeleteEntry(LogContext context, string directory, FileEntry entry)
     {
+        // An owner file is named like a leftover, so that Apache Kafka deletes it at startup. It must stay here,
+        // because it proves that only Ottla has used the data.
         if (entry.IsDirectory || OwnerFile.Matches(entry.Name))
             return;
         if (entry.Name == LeaderEpochCheckpoint.FileName)
@@ -92,10 +109,7 @@ internal sealed class DirectoryContents
             AddStartFile(context, directory, start);
         else if (SegmentLengthMarker.TryParse(entry.Name, out var markerOffset, out var bytes))
             _segments[markerOffset] = _segments.GetValueOrDefault(markerOffset) with { RecordedBytes = bytes };
-        else if (
-            entry.Name.EndsWith(SegmentFiles.Deleted, StringComparison.Ordinal)
-            || entry.Name.EndsWith(".tmp", StringComparison.Ordinal)
-        )
+        else if (IsLeftover(entry.Name))
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
         else if (SegmentFiles.TryParse(entry.Name, out var offset, out var suffix))
             AddSegmentFile(directory, entry, offset, suffix);

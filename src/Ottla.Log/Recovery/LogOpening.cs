@@ -33,6 +33,12 @@ internal readonly record struct LogCheckpointState(
 }
 
 /// <summary>Creates a log, or loads one from its directory. The log is not shared yet.</summary>
+/// <remarks>
+/// Loading does not blindly trust the checkpointed log start offset, because a wrong one would delete records. For
+/// example, the checkpoint says 500, but the leader epoch checkpoint still begins at 200. The start is then
+/// "unconfirmed", and 200 is the "earlier start". The records from 200 on are kept until the start has been compared
+/// with the other replicas.
+/// </remarks>
 internal static class LogOpening
 {
     public static void Create(LogState log, Uuid topicId)
@@ -76,6 +82,9 @@ internal static class LogOpening
         }
 
         log.Producers.SetExistingSnapshots(contents.Snapshots);
+
+        // The producer fence rejects unknown producers for a while after an eviction. The removal file records which
+        // tombstones and markers compaction has removed.
         if (contents.HasProducerFenceFile)
             log.Producers.Fence = ProducerFence.Load(log);
         if (contents.HasRemovalFile)
@@ -182,14 +191,12 @@ internal static class LogOpening
     {
         var segments = CreateSegments(log, contents);
 
-        // The inventory reads the flushed segments that end after this offset. After a clean shutdown, it reads none
-        // that has its expected size.
+        // After a crash, the inventory also verifies the batches of the flushed segments that end after the recovery
+        // point. After a clean shutdown, it trusts every segment that has its expected size.
         var verifyFrom = checkpointed.IsClean ? long.MaxValue : checkpointed.RecoveryPoint;
         segments = inventory.Reconcile(segments, verifyFrom);
         // The segments that the inventory expects were flushed, even if the checkpoint does not show that yet.
         var recoveryPoint = Math.Max(checkpointed.RecoveryPoint, inventory.ListedEnd);
-        // If the leader epochs begin before the log start offset, that offset may be wrong. It is unconfirmed until it
-        // has been compared with the other replicas, and the records below it are kept.
         var earlierStart = StartEvidence.FindEarlierStart(log, segments, checkpointed) ?? LogState.NoEarlierStart;
         log.SetSuspectedEarlierStart(earlierStart);
         if (!checkpointed.IsClean)
@@ -198,21 +205,7 @@ internal static class LogOpening
             log.SetRemoteLogStartOffset(checkpointed.LogStart);
         log.InitializeSegments(segments, Math.Max(checkpointed.LogStart, segments[0].BaseOffset));
 
-        // Rebuild deleted transaction indexes, except from the recovery point on, where crash recovery rebuilds all
-        // indexes.
-        var segmentsToCheck = checkpointed.IsClean
-            ? segments.Length
-            : LogState.FloorSegmentIndex(segments, recoveryPoint);
-        TransactionIndexRepair.Run(log, segments, segmentsToCheck);
-        var recovery = checkpointed.IsClean
-            ? CleanEnd.Load(log, checkpointed)
-            : CrashRecovery.Run(
-                log,
-                checkpointed.RecoveryPoint,
-                checkpointed.CleanedUpTo,
-                inventory.ListedEnd,
-                checkpointed.FlushedEnd
-            );
+        var recovery = RecoverLogEnd(log, segments, checkpointed, recoveryPoint, inventory.ListedEnd);
 
         // A log start offset beyond the log's end would delete all records below. If it is unconfirmed, fall back to
         // the earlier start instead.
@@ -237,6 +230,34 @@ internal static class LogOpening
         DeleteStraySnapshots(log);
         inventory.Complete();
         return recovery;
+    }
+
+    /// <summary>Rebuilds deleted transaction indexes, and restores the log end offset and the producer state.</summary>
+    /// <param name="flushedSegmentsEnd">The end offset of the closed segments that are known to be flushed.</param>
+    private static LogRecovery RecoverLogEnd(
+        LogState log,
+        Segment[] segments,
+        in LogCheckpointState checkpointed,
+        long recoveryPoint,
+        long flushedSegmentsEnd
+    )
+    {
+        if (checkpointed.IsClean)
+        {
+            TransactionIndexRepair.Run(log, segments, segments.Length);
+            return CleanEnd.Load(log, checkpointed);
+        }
+
+        // From the recovery point on, crash recovery rebuilds all indexes anyway.
+        var segmentsBeforeRecoveryPoint = LogState.FloorSegmentIndex(segments, recoveryPoint);
+        TransactionIndexRepair.Run(log, segments, segmentsBeforeRecoveryPoint);
+        return CrashRecovery.Run(
+            log,
+            checkpointed.RecoveryPoint,
+            checkpointed.CleanedUpTo,
+            flushedSegmentsEnd,
+            checkpointed.FlushedEnd
+        );
     }
 
     /// <summary>

@@ -38,28 +38,17 @@ internal sealed class SegmentInventory
         // Logs without damage monitoring, such as the metadata log, record no segments.
         if (log.Context.DamageMonitor is null)
             return;
-        if (checkpointed.Closed is { } folder && folder.Contents.Segments.Count > 0 && folder.TopicId == log.TopicId)
-        {
-            var segmentsAtShutdown = folder.Contents.Segments;
-            _expectedStart = segmentsAtShutdown[0].BaseOffset;
-            _activeAtClose = segmentsAtShutdown[^1];
-            // Each segment except the active one is expected to end where the next begins.
-            for (var i = 1; i < segmentsAtShutdown.Count; i++)
-            {
-                var file = segmentsAtShutdown[i - 1];
-                _expectedByBaseOffset[file.BaseOffset] = new(
-                    file.BaseOffset,
-                    new(segmentsAtShutdown[i].BaseOffset, (int)file.LogBytes),
-                    file.AbortIndexBytes
-                );
-            }
-        }
+        if (checkpointed.Closed is { } shutdownRecord && shutdownRecord.TopicId == log.TopicId)
+            LoadCleanShutdownRecord(shutdownRecord);
 
+        // The segment list is not current if Apache Kafka has used the directory since, because Kafka does not update
+        // it.
         if (checkpointed.IsSegmentListCurrent && HadStartFile(found))
             LoadSegmentList(found);
         else
             DeleteStaleListAndStartFile(found);
-        log.Integrity.HasOffsetGaps |= checkpointed.CleanedUpTo > 0 || found.HasRemovalFile;
+        var wasCompacted = checkpointed.CleanedUpTo > 0 || found.HasRemovalFile;
+        log.Integrity.HasOffsetGaps |= wasCompacted;
     }
 
     /// <summary>
@@ -85,7 +74,7 @@ internal sealed class SegmentInventory
         {
             ListedEnd = listed.End.NextOffset;
             if (segments.TryGetValue(listed.BaseOffset, out var segment))
-                CompareAndMarkDamage(segment, listed, ListedEnd > verifyFrom);
+                CompareAndMarkDamage(segment, listed, mustVerify: ListedEnd > verifyFrom);
             else if (listed.BaseOffset < found[0].BaseOffset && !_log.Integrity.HasOtherReplicas)
                 ReportLoss(listed);
             else
@@ -109,11 +98,24 @@ internal sealed class SegmentInventory
     public void Complete()
     {
         var integrity = _log.Integrity;
+
+        // "Unknown aborts" are the offsets whose transaction indexes are incomplete. They block read_committed fetches
+        // until the indexes are rebuilt.
         foreach (var segment in _withLostTransactionIndex.Where(segment => !segment.IsDeleted))
             integrity.MarkUnknownAborts(segment, segment.End.NextOffset);
         // The log is not shared yet, so a private lock serves as its writer lock.
-        if (integrity.UnknownAborts is not null && !AbortIndexRebuild.TryRun(_log, new Lock()))
-            _log.Context.DamageMonitor?.RequestRepair();
+        if (integrity.UnknownAborts is not null)
+        {
+            var areIndexesRebuilt = AbortIndexRebuild.TryRun(_log, new Lock());
+            if (!areIndexesRebuilt)
+                _log.Context.DamageMonitor?.RequestRepair();
+        }
+
+        UpdateStartFileAndSegmentList(integrity);
+    }
+
+    private void UpdateStartFileAndSegmentList(LogIntegrity integrity)
+    {
         var needsList =
             integrity.StartFileOffset is not null || integrity.WasDamaged || _log.ActiveSegment.BaseOffset > 0;
         if (!needsList || integrity.SegmentListStore is not { } listStore)
@@ -139,6 +141,26 @@ internal sealed class SegmentInventory
         return found.Segments is [var first, ..] && (found.HasSegmentList || first.BaseOffset > 0);
     }
 
+    /// <summary>Expects the segments that the log had at the clean shutdown.</summary>
+    private void LoadCleanShutdownRecord(ClosedFolder shutdownRecord)
+    {
+        var segments = shutdownRecord.Contents.Segments;
+        if (segments.Count == 0)
+            return;
+
+        _expectedStart = segments[0].BaseOffset;
+        _activeAtClose = segments[^1];
+
+        // Each segment except the active one is expected to end where the next begins.
+        for (var i = 0; i < segments.Count - 1; i++)
+        {
+            var file = segments[i];
+            var end = new SegmentEnd(segments[i + 1].BaseOffset, (int)file.LogBytes);
+            _expectedByBaseOffset[file.BaseOffset] = new(file.BaseOffset, end, file.AbortIndexBytes);
+        }
+    }
+
+    /// <summary>Adds what the segment list and the start file show to the expected segments.</summary>
     private void LoadSegmentList(DirectoryContents found)
     {
         var listStore = _log.Integrity.SegmentListStore!;
@@ -155,11 +177,11 @@ internal sealed class SegmentInventory
 
         // If the folder matches its own list but not the clean shutdown record, it was copied here from another
         // replica, and that record does not apply to it.
-        if (
+        var wasCopiedHere =
             _activeAtClose is not null
             && MatchesOwnSegmentList(segmentList, found)
-            && !MatchesCleanShutdownRecord(found)
-        )
+            && !MatchesCleanShutdownRecord(found);
+        if (wasCopiedHere)
         {
             _expectedByBaseOffset.Clear();
             _activeAtClose = null;
@@ -177,7 +199,11 @@ internal sealed class SegmentInventory
     /// <summary>Whether a folder's own list and start file describe exactly the closed segments that it has.</summary>
     private static bool MatchesOwnSegmentList(SegmentListFile file, DirectoryContents found)
     {
-        if (!found.HasSegmentList || found.Segments is not [var first, ..] || found.StartFileOffset != first.BaseOffset)
+        if (!found.HasSegmentList || found.Segments.Count == 0)
+            return false;
+
+        var first = found.Segments[0];
+        if (found.StartFileOffset != first.BaseOffset)
             return false;
 
         var listed = file.Segments.Where(segment => segment.BaseOffset >= first.BaseOffset);
@@ -185,11 +211,17 @@ internal sealed class SegmentInventory
         return listed.Select(segment => (segment.BaseOffset, (long)segment.End.Bytes)).SequenceEqual(closed);
     }
 
-    private bool MatchesCleanShutdownRecord(DirectoryContents found) =>
-        _expectedByBaseOffset.Count == found.Segments.Count - 1
-        && found
-            .Segments.SkipLast(1)
-            .All(file => _expectedByBaseOffset.GetValueOrDefault(file.BaseOffset)?.End.Bytes == file.LogBytes);
+    /// <summary>
+    /// Whether the folder has the same closed segments, with the same sizes, as at the clean shutdown.
+    /// </summary>
+    private bool MatchesCleanShutdownRecord(DirectoryContents found)
+    {
+        var closedCount = found.Segments.Count - 1;
+        return _expectedByBaseOffset.Count == closedCount && found.Segments.Take(closedCount).All(HasExpectedSize);
+
+        bool HasExpectedSize(SegmentFile file) =>
+            _expectedByBaseOffset.GetValueOrDefault(file.BaseOffset)?.End.Bytes == file.LogBytes;
+    }
 
     /// <summary>
     /// Infers the expected start without a start file; <see cref="long.MaxValue"/> if nothing indicates one. The
@@ -224,9 +256,11 @@ internal sealed class SegmentInventory
         files.FlushDirectory(_log.Folder.Path);
     }
 
-    /// <summary>
-    /// The closed segments that the log should have, in offset order, including those that only a hole reveals.
-    /// </summary>
+    /// <summary>The closed segments that the log should have, in offset order.</summary>
+    /// <remarks>
+    /// They include segments that only a hole reveals. For example, the last listed segment ends at offset 200, and the
+    /// next segment on disk begins at 300. Then a segment with the offsets 200 to 299 is expected too.
+    /// </remarks>
     private List<ListedSegment> ExpectedClosedSegments(Segment[] found)
     {
         var start = Math.Max(_expectedStart!.Value, _logStart);

@@ -74,13 +74,10 @@ internal static class TransactionIndexRepair
     {
         var byMarker = corrections.ToDictionary(entry => entry.LastOffset);
         var entries = log.Context.Files.ReadAll(segment.PathOf(SegmentFiles.TransactionIndex), Array.MaxLength);
-        for (
-            var position = 0;
-            position + TransactionIndex.EntryBytes <= entries.Length;
-            position += TransactionIndex.EntryBytes
-        )
+        var entryCount = entries.Length / TransactionIndex.EntryBytes;
+        for (var i = 0; i < entryCount; i++)
         {
-            var entry = entries.AsSpan(position, TransactionIndex.EntryBytes);
+            var entry = entries.AsSpan(i * TransactionIndex.EntryBytes, TransactionIndex.EntryBytes);
             if (byMarker.TryGetValue(TransactionIndex.Read(entry).LastOffset, out var corrected))
                 TransactionIndex.Write(corrected, entry);
         }
@@ -102,15 +99,23 @@ internal static class TransactionIndexRepair
 
         // At startup, the end offset of the active segment is not known yet.
         var end =
-            segment.End.NextOffset > segment.BaseOffset ? segment.End : segment.End with { NextOffset = long.MaxValue };
+            segment.End.NextOffset > segment.BaseOffset
+                ? segment.End
+                : segment.End with
+                {
+                    NextOffset = VerifyingScanner.UnknownEndOffset,
+                };
         using var verifier = new VerifyingScanner(lease.File, segment.BaseOffset, end);
         // The verifier moves this cursor to the next batch in each iteration.
         var batch = verifier.Batch;
         while (verifier.NextSkippingDamage())
         {
-            if (
-                !batch.Header.IsTransactional || ProducerHistory.Replay(batch, producers, nowMs: 0) is not { } completed
-            )
+            if (!batch.Header.IsTransactional)
+                continue;
+
+            // Replay returns a transaction only for the marker that completes it.
+            var replayResult = ProducerHistory.Replay(batch, producers, nowMs: 0);
+            if (replayResult is not { } completed)
                 continue;
             // Drop the completed transaction, so that the replay does not accumulate them.
             producers.RemoveReplicatedTransactions(batch.Header.NextOffset);

@@ -67,12 +67,21 @@ internal static class LogRetention
         var settings = log.Settings;
         var deleted = log.Segments[..count];
         var newFirstBaseOffset = log.Segments[count].BaseOffset;
-        if (newFirstBaseOffset > log.LocalLogStartOffset && areInRemoteStorage)
-            WithReserve(log, () => AdvanceLocalStartToSegment(log, count));
-        else if (newFirstBaseOffset > log.LocalLogStartOffset)
+        // DeleteRecords may have moved the start offset past these segments already.
+        var mustAdvanceStart = newFirstBaseOffset > log.LocalLogStartOffset;
+        if (areInRemoteStorage)
+        {
+            if (mustAdvanceStart)
+                WithReserve(log, () => AdvanceLocalStartToSegment(log, count));
+        }
+        else if (mustAdvanceStart)
+        {
             AdvanceLogStartOffset(log, newFirstBaseOffset);
-        else if (!areInRemoteStorage)
+        }
+        else
+        {
             ConfirmDeletedBelow(log, newFirstBaseOffset);
+        }
         // The start file records where the first segment should begin. Update it first, so that startup does not
         // mistake the deleted segments for lost ones.
         WithReserve(log, () => log.Integrity.SegmentListStore?.UpdateStartFile(newFirstBaseOffset));
@@ -82,8 +91,8 @@ internal static class LogRetention
         {
             bytes += segment.Bytes;
             segment.Delete(settings.FileDeleteDelayMs);
-            // If an older segment came back after a crash and a newer one did not, readers would skip the records
-            // between them.
+            // Make each deletion durable before the next. If an older segment came back after a crash and a newer one
+            // did not, the local log would have a hole, and readers would skip those records.
             if (areInRemoteStorage)
                 log.Context.Files.FlushDirectory(log.Folder.Path);
         }
@@ -121,16 +130,20 @@ internal static class LogRetention
 
     /// <summary>
     /// Records that the offsets below this one were deleted on purpose. It matters only while the log start offset is
-    /// unconfirmed: startup found signs that it is too high, and kept the records below it.
+    /// unconfirmed.
     /// </summary>
+    /// <remarks>
+    /// For example, startup finds the log start offset 500, but leader epochs that begin at 200. The 500 may be wrong,
+    /// so it is "unconfirmed", and the records from the "earlier start" 200 on are kept. Confirming offset 300 raises
+    /// the earlier start to 300. Confirming 500 or more confirms the log start offset.
+    /// </remarks>
     public static void ConfirmDeletedBelow(LogState log, long offset)
     {
         if (!log.IsStartUnconfirmed || offset <= log.ConfirmedLogStartOffset)
             return;
 
-        // The earlier start is the offset from which records are kept. Once it reaches the log start offset, the doubt
-        // is over.
-        log.SetSuspectedEarlierStart(offset < log.LogStartOffset ? offset : LogState.NoEarlierStart);
+        var isStillUnconfirmed = offset < log.LogStartOffset;
+        log.SetSuspectedEarlierStart(isStillUnconfirmed ? offset : LogState.NoEarlierStart);
         log.Epochs.TruncateFromStart(new(log.ConfirmedLogStartOffset));
         log.HasUnflushedStart = true;
         log.Integrity.SegmentListStore!.UpdateStartFile(log.OffsetForStartFile);

@@ -39,20 +39,11 @@ internal static class RetentionRules
             if (end > highWatermark || (isLast && bytes == 0))
                 break;
             var isBelowLogStart = !isLast && end <= logStartOffset;
-            var isDeletable = isBelowLogStart || excessBytes >= bytes;
-
-            // A damaged segment may have lost its newest timestamps, so it takes the age of the next intact one, if
-            // there is one.
-            var ageSource =
-                segment.DamagedRanges.Length == 0
-                    ? segment
-                    : segments.Skip(count).FirstOrDefault(s => s.DamagedRanges.Length == 0, segment);
-            if (!isDeletable && retentionMs >= 0)
-            {
-                isDeletable =
-                    IsOlderThan(ageSource, retentionMs, nowMs)
-                    || (settings.CopiesToRemote && IsFutureDatedAndOlderThan(segment, retentionMs, nowMs));
-            }
+            var exceedsRetentionBytes = excessBytes >= bytes;
+            var isDeletable =
+                isBelowLogStart
+                || exceedsRetentionBytes
+                || ExceedsRetentionTime(segments, count, settings, retentionMs, nowMs);
             if (!isDeletable)
                 break;
             // A segment that is deleted for any reason reduces the excess size.
@@ -101,6 +92,27 @@ internal static class RetentionRules
     {
         var isOldByIndex = RetentionTimestampMs(segment) is { } indexedMs && nowMs - indexedMs > retentionMs;
         return isOldByIndex && LargestTailTimestampMs(segment) is { } tailMs && nowMs - tailMs > retentionMs;
+    }
+
+    private static bool ExceedsRetentionTime(
+        Segment[] segments,
+        int index,
+        LogSettings settings,
+        long retentionMs,
+        long nowMs
+    )
+    {
+        if (retentionMs < 0)
+            return false;
+
+        // A segment with corrupt or missing batches may have lost its newest timestamps. It takes the age of the next
+        // intact segment, if there is one.
+        var firstIntactIndex = Array.FindIndex(segments, index, static segment => segment.DamagedRanges.Length == 0);
+        var ageSource = firstIntactIndex >= 0 ? segments[firstIntactIndex] : segments[index];
+        if (IsOlderThan(ageSource, retentionMs, nowMs))
+            return true;
+
+        return settings.CopiesToRemote && IsFutureDatedAndOlderThan(segments[index], retentionMs, nowMs);
     }
 
     /// <summary>The retention limits for the local segments; -1 means unlimited.</summary>

@@ -27,7 +27,7 @@ internal static class DamageRecheck
 
     public static RecheckOutcome Run(HostedLog hosted, LogState log, Segment segment)
     {
-        var known = segment.DamagedRanges;
+        var recordedDamage = segment.DamagedRanges;
         using var file = new TolerantFile(log, segment, fromDisk: true);
         using var scan = new VerifyingScanner(file, segment.BaseOffset, segment.End, BufferBytes)
         {
@@ -41,17 +41,20 @@ internal static class DamageRecheck
 
         // An earlier verification marks the whole segment as corrupt if it cannot locate the corruption. That is
         // harmless while another replica has the segment, but would now discard intact batches.
-        var isWholeSegmentMarked =
-            known is [var only] && only == DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt);
-        if (!isWholeSegmentMarked || scan.Damage.SequenceEqual(known))
+        var wholeSegment = DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt);
+        var isWholeSegmentMarked = recordedDamage.Length == 1 && recordedDamage[0] == wholeSegment;
+        if (!isWholeSegmentMarked || scan.Damage.SequenceEqual(recordedDamage))
             return RecheckOutcome.Confirmed;
 
         using var locked = hosted.Writer.EnterScope();
         // The scan ran without the writer lock. If the segment has changed meanwhile, its result is stale.
-        if (log.Folder.IsClosed || segment.IsDeleted || segment.DamagedRanges != known)
+        if (log.Folder.IsClosed || segment.IsDeleted || segment.DamagedRanges != recordedDamage)
             return RecheckOutcome.Narrowed;
 
         segment.DamagedRanges = [.. scan.Damage];
+
+        // Forget the stored checksum over the segment's batches, because a mismatch with it marks the whole segment as
+        // corrupt. Also clear the readers' cached file positions (hints).
         segment.Digest = default;
         log.InvalidateHints();
         if (scan.Damage.Count == 0)

@@ -24,25 +24,8 @@ internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<by
 
     public void CheckBatch(in BatchHeader batch, int position)
     {
-        // An offset entry must point at a batch's start, and the entries' offsets must increase. The offset may be
-        // beyond this batch, because Apache Kafka's followers have indexed several batches at once, with the position
-        // of the first and the offset of the last.
-        for (; !offsets.IsEmpty && NextEntryPosition <= position; offsets = offsets[OffsetIndex.EntryBytes..])
-        {
-            _isWrong |=
-                NextEntryPosition != position
-                || NextEntryOffset < batch.LastOffset.Value
-                || NextEntryOffset <= _lastEntryOffset;
-            _lastEntryOffset = NextEntryOffset;
-        }
-
-        // A time entry must have the largest timestamp of all batches up to its offset.
-        _maxBatchTimestamp = Math.Max(_maxBatchTimestamp, batch.MaxTimestamp);
-        for (; !times.IsEmpty && NextTimeEntryOffset <= batch.LastOffset.Value; times = times[TimeIndex.EntryBytes..])
-        {
-            _lastEntryTimestamp = BinaryPrimitives.ReadInt64BigEndian(times.Span);
-            _isWrong |= _lastEntryTimestamp != _maxBatchTimestamp;
-        }
+        CheckOffsetEntries(batch, position);
+        CheckTimeEntries(batch);
     }
 
     /// <summary>
@@ -51,7 +34,44 @@ internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<by
     /// </summary>
     public bool IsValid(long nextOffset, bool isClosed)
     {
-        var lacksLatest = isClosed && _maxBatchTimestamp > 0 && _lastEntryTimestamp != _maxBatchTimestamp;
-        return !_isWrong && !lacksLatest && offsets.IsEmpty && times.IsEmpty && _lastEntryOffset < nextOffset;
+        var lacksLargestTimestamp = isClosed && _maxBatchTimestamp > 0 && _lastEntryTimestamp != _maxBatchTimestamp;
+        var hasEntriesBeyondEnd = !offsets.IsEmpty || !times.IsEmpty || _lastEntryOffset >= nextOffset;
+        return !_isWrong && !lacksLargestTimestamp && !hasEntriesBeyondEnd;
+    }
+
+    /// <summary>Checks and consumes the offset index entries up to the batch's file position.</summary>
+    private void CheckOffsetEntries(in BatchHeader batch, int position)
+    {
+        while (!offsets.IsEmpty && NextEntryPosition <= position)
+        {
+            var pointsAtBatchStart = NextEntryPosition == position;
+            var isAscending = NextEntryOffset > _lastEntryOffset;
+
+            // The entry's offset may be beyond this batch. Apache Kafka's followers have indexed several batches at
+            // once, with the position of the first and the offset of the last.
+            var coversBatch = NextEntryOffset >= batch.LastOffset.Value;
+            if (!pointsAtBatchStart || !isAscending || !coversBatch)
+                _isWrong = true;
+
+            _lastEntryOffset = NextEntryOffset;
+            offsets = offsets[OffsetIndex.EntryBytes..];
+        }
+    }
+
+    /// <summary>
+    /// Checks and consumes the time index entries up to the batch's last offset. Each must have the largest timestamp
+    /// of all batches so far.
+    /// </summary>
+    private void CheckTimeEntries(in BatchHeader batch)
+    {
+        _maxBatchTimestamp = Math.Max(_maxBatchTimestamp, batch.MaxTimestamp);
+        while (!times.IsEmpty && NextTimeEntryOffset <= batch.LastOffset.Value)
+        {
+            _lastEntryTimestamp = BinaryPrimitives.ReadInt64BigEndian(times.Span);
+            if (_lastEntryTimestamp != _maxBatchTimestamp)
+                _isWrong = true;
+
+            times = times[TimeIndex.EntryBytes..];
+        }
     }
 }

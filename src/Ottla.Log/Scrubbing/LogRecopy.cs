@@ -11,16 +11,26 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Log.Scrubbing;
 
 /// <summary>
-/// Refetches whole closed segments from one healthy replica (the donor), if the damaged ranges cannot be repaired
-/// individually.
+/// Repairs corrupt or missing records by fetching whole closed segments from one healthy replica (the donor). It is
+/// used if the damaged offset ranges cannot be repaired individually.
 /// </summary>
 /// <remarks>
-/// If the log may have been compacted, all of its closed segments are copied, and the donor must not remove tombstones
-/// meanwhile. Replicas compact independently, so mixing their segments could keep an old value but lose its tombstone,
-/// and bring a deleted key back.
-/// The new ("staged") segments are written to temporary files. The log keeps replicating, and keeps its own files until
-/// the whole copy is verified. One thread at a time. The caller must have excluded the log from compaction
+/// <para>
+/// The caller fetches from the donor at <see cref="NextOffset"/> and passes each response to
+/// <see cref="AppendFromDonor"/> until <see cref="IsComplete"/>. Then it calls <see cref="Finish"/>. The new ("staged")
+/// segments are written to temporary files. The log keeps replicating, and keeps its own segments (the "originals")
+/// until the whole copy is verified.
+/// </para>
+/// <para>
+/// If the log may have been compacted, all of its closed segments are copied, because replicas compact independently.
+/// For example, this replica has a key's value in segment 1 and its tombstone in the damaged segment 2, while the donor
+/// has already removed both. Copying only segment 2 would bring the deleted key back. For the same reason, the donor
+/// must not remove tombstones during the copy.
+/// </para>
+/// <para>
+/// One thread at a time may use it. The caller must have excluded the log from compaction
 /// (<see cref="LogCleaner.TryReserve"/>).
+/// </para>
 /// </remarks>
 internal sealed class LogRecopy : IDisposable
 {
@@ -145,7 +155,8 @@ internal sealed class LogRecopy : IDisposable
         var first = Math.Max(header.BaseOffset.Value, NextOffset);
         BeginSegmentsUpTo(first);
         var segmentEnd = CurrentOriginal.End.NextOffset;
-        // An empty batch that only fills a gap can be cut to fit the segment. Other batches must fit as they are.
+        // A gap batch has no records, and stands in for offsets that were lost or never mirrored. It can be cut to fit
+        // the segment. Other batches must fit as they are.
         if (GapBatch.Clip(header, NextOffset, segmentEnd) is { } clippedGapBatch)
         {
             NextOffset = Math.Min(header.NextOffset.Value, segmentEnd);

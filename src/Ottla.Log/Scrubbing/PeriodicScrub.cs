@@ -76,7 +76,9 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         }
 
         // The pass has ended. It counts as completed only if it skipped no segment.
-        _position = new(_position!.StartedMs, _pass.Skipped == 0 ? directory.Context.NowMs : _position.CompletedMs);
+        var lastPosition = _position!;
+        var completedMs = _pass.Skipped == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
+        _position = new(lastPosition.StartedMs, completedMs);
         _pass = null;
         Save();
         return used;
@@ -111,13 +113,14 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         var targets = getLogs()
             .Where(hosted => string.CompareOrdinal(NameOf(hosted), position.Partition) >= 0)
             .OrderBy(NameOf, StringComparer.Ordinal)
-            .Select(hosted =>
-                ScrubTarget.Whole(hosted) with
-                {
-                    From = NameOf(hosted) == position.Partition ? position.Offset : 0,
-                }
-            );
+            .Select(UncheckedPartOf);
         return new(targets, directory, fromDisk: true);
+
+        ScrubTarget UncheckedPartOf(HostedLog hosted)
+        {
+            var wasInterruptedHere = NameOf(hosted) == position.Partition;
+            return ScrubTarget.Whole(hosted) with { From = wasInterruptedHere ? position.Offset : 0 };
+        }
     }
 
     private void Save()

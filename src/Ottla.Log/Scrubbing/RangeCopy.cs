@@ -49,7 +49,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// </summary>
     public bool HasGap { get; private set; }
 
-    public bool IsComplete => NextOffset >= range.To || (HasKnownSize && Bytes >= range.Bytes);
+    public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && Bytes >= range.Bytes);
 
     /// <summary>
     /// Whether the copy is known to equal the lost batches, because it matches their surviving headers or compaction
@@ -62,27 +62,40 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             // The range is below the log start offset, so there is nothing to copy.
             if (range.To <= logStart)
                 return true;
+            // Without compaction on either side, the donor has the same batches as this log had.
             var wasNeverCompacted = _isCopyUncompacted && !log.Integrity.HasOffsetGaps;
-            if (!HasKnownSize)
+            if (!CanCompareSizes)
                 return wasNeverCompacted;
-            // With the same size, it is enough that the headers match, or that the copy has every record of the range.
-            if (Bytes == range.Bytes)
-                return _matchesLocalHeaders || (_isCopyUncompacted && NextOffset == range.To);
 
-            // A smaller copy can be right, because the damage may have added bytes. A larger one suggests that the
-            // local range was compacted.
-            return Bytes < range.Bytes && NextOffset == range.To && (_matchesLocalHeaders || wasNeverCompacted);
+            // A larger copy suggests that local compaction had removed records that the donor still has.
+            if (Bytes > range.Bytes)
+                return false;
+
+            var coversAllOffsets = NextOffset == range.To;
+            if (Bytes == range.Bytes)
+            {
+                var hasEveryRecord = _isCopyUncompacted && coversAllOffsets;
+                return _matchesLocalHeaders || hasEveryRecord;
+            }
+
+            // A smaller copy can be right, because the damage may have added bytes to the local file.
+            return coversAllOffsets && (_matchesLocalHeaders || wasNeverCompacted);
         }
     }
 
-    /// <summary>Whether the byte size of the damaged range can be compared with that of the copy.</summary>
-    private bool HasKnownSize => damagedFile is not null && range.Bytes > 0 && range.From >= logStart && !HasGap;
+    /// <summary>
+    /// Whether the copy should have the byte size of the damaged range. That is not so if the range's size is unknown
+    /// (0), if its first records are below the log start offset and are not copied, or if the copy has filler batches.
+    /// </summary>
+    private bool CanCompareSizes => damagedFile is not null && range.Bytes > 0 && range.From >= logStart && !HasGap;
 
     /// <summary>Appends the batches that continue the range, up to the first invalid one.</summary>
     public void AppendFromDonor(DonorRecords records, IBufferWriter<byte> output)
     {
-        for (var reader = new BatchReader(records.Bytes.Span, checkCrc: true); !IsComplete && reader.Next(); )
+        var reader = new BatchReader(records.Bytes.Span, checkCrc: true);
+        while (!IsComplete && reader.Next())
         {
+            // Only batches that fit this log's leader epochs are copied.
             var header = reader.Header;
             if (!records.BelongsTo(log, header))
                 return;
@@ -114,7 +127,9 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
 
     private void AppendBatch(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
     {
-        _isCopyUncompacted &= !VerifyingScanner.LacksRecords(header) && !FollowsGap(header);
+        var wasCompactedByDonor = VerifyingScanner.LacksRecords(header) || SkipsOffsets(header);
+        if (wasCompactedByDonor)
+            _isCopyUncompacted = false;
         _nextOffset = header.NextOffset.Value;
         var localHeader = LocalHeader();
         // If the local header at this position belongs to a later batch, local compaction had removed the donor's
@@ -129,14 +144,22 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             return;
         }
 
-        _matchesLocalHeaders &= localHeader?.BaseOffset == header.BaseOffset && localHeader?.Crc == header.Crc;
+        var matchesLocalHeader = localHeader?.BaseOffset == header.BaseOffset && localHeader?.Crc == header.Crc;
+        if (!matchesLocalHeader)
+            _matchesLocalHeaders = false;
         // The donor has a filler batch where this log had something else, so the donor has lost those records too.
-        HasGap |= GapHeader.Matches(header) && !_matchesLocalHeaders;
+        var isFillerBatch = GapHeader.Matches(header);
+        if (isFillerBatch && !_matchesLocalHeaders)
+            HasGap = true;
         output.Write(batch);
         Bytes += header.SizeInBytes;
     }
 
-    private bool FollowsGap(in BatchHeader header) =>
+    /// <summary>
+    /// Whether the donor has skipped offsets before this batch. A legacy message has only its last offset, so it cannot
+    /// show that.
+    /// </summary>
+    private bool SkipsOffsets(in BatchHeader header) =>
         header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
 
     /// <summary>
@@ -148,7 +171,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         var overlapsCopied = _nextOffset >= 0 && header.BaseOffset.Value < _nextOffset;
         if (header.LastOffset.Value < NextOffset || overlapsCopied)
             return false;
-        return log.Integrity.MayHaveOffsetGaps || (!FollowsGap(header) && header.LastOffset.Value < range.To);
+        return log.Integrity.MayHaveOffsetGaps || (!SkipsOffsets(header) && header.LastOffset.Value < range.To);
     }
 
     /// <summary>
@@ -157,7 +180,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// </summary>
     private BatchHeader? LocalHeader()
     {
-        if (!HasKnownSize || !_matchesLocalHeaders)
+        if (!CanCompareSizes || !_matchesLocalHeaders)
             return null;
         Span<byte> bytes = stackalloc byte[BatchHeader.Size];
         var read = damagedFile!.ReadFully(range.Position + Bytes, bytes);

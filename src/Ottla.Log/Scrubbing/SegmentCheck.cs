@@ -34,7 +34,7 @@ internal sealed class SegmentCheck : IDisposable
     private readonly bool _isSegmentClosed;
     private readonly bool _areAbortsKnown;
 
-    // Null if the files cannot be read.
+    // Each of these is null if its index files cannot be read, which counts as a wrong index.
     private IndexCheck? _indexCheck;
     private AbortCheck? _transactionIndexCheck;
 
@@ -90,7 +90,8 @@ internal sealed class SegmentCheck : IDisposable
     {
         if (IsStale)
             return true;
-        for (var start = _scanner.Position; _scanner.NextSkippingDamage(); )
+        var start = _scanner.Position;
+        while (_scanner.NextSkippingDamage())
         {
             ref readonly var header = ref _scanner.Batch.Header;
             _digest = _digest.With(header);
@@ -146,9 +147,11 @@ internal sealed class SegmentCheck : IDisposable
         if (_log.Integrity.MayHaveOffsetGaps || _segment.BaseOffset == 0)
             return;
         var producers = ReadOrNull(() => ProducerSnapshot.Parse(Read(SegmentFiles.ProducerSnapshot), out _) ?? []);
-        producers?.ForEach(producer =>
-            _transactionIndexCheck?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset)
-        );
+        if (producers is null)
+            return;
+
+        foreach (var producer in producers)
+            _transactionIndexCheck?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset);
 
         byte[] Read(string suffix) => _log.Context.Files.ReadAll(_segment.PathOf(suffix), Array.MaxLength);
     }
@@ -198,22 +201,36 @@ internal sealed class SegmentCheck : IDisposable
         var integrity = _log.Integrity;
         var ranges = _scanner.Damage;
 
-        // In two cases the damage cannot be located, and the whole segment counts as corrupt. Inserted bytes shift the
-        // later batches, so that the ranges' sizes are not those of the lost batches. And a wrong digest does not show
-        // which batch has changed.
+        // The whole segment counts as corrupt if the damage cannot be located. One such case is a file that has grown:
+        // inserted bytes shift the later batches, so the ranges' sizes are not those of the lost batches.
         var isShifted = ranges.Count > 1 && _isSegmentClosed && _file.Length > _end.Bytes;
+
+        // The other case is a wrong digest, which does not show which batch has changed.
         var hasOnlyWrongDigest = ranges.Count == 0 && _segment.Digest.IsKnown && _segment.Digest != _digest;
         if (isShifted || hasOnlyWrongDigest)
             return [DamagedRange.Covering(_segment.BaseOffset, _end, DamageKind.Corrupt)];
         // Keep a known trailing range of unknown size. It has no bytes in the file, so the scan cannot find it.
-        if (_segment.DamagedRanges is [.., { Bytes: 0 } unmeasured] && unmeasured.From == _scanner.NextOffset)
-            return [.. ranges, unmeasured];
+        if (_segment.DamagedRanges is [.., var lastKnown])
+        {
+            var isMissingTail = lastKnown.Bytes == 0 && lastKnown.From == _scanner.NextOffset;
+            if (isMissingTail)
+                return [.. ranges, lastKnown];
+        }
+        // Offset gaps between valid batches show that the log was compacted.
         if (ranges.Count == 0 && _scanner.HasSeenGaps)
             integrity.HasOffsetGaps = true;
         var reachesEndOffset = Math.Max(_scanner.NextOffset, _log.LocalLogStartOffset) >= _end.NextOffset;
-        if (reachesEndOffset || integrity.MayHaveOffsetGaps || _scanner.HasSeenGaps)
-            return ranges;
-        // The last offsets are missing, and compaction does not explain that.
+        var mayBeCompacted = integrity.MayHaveOffsetGaps || _scanner.HasSeenGaps;
+        return reachesEndOffset || mayBeCompacted ? ranges : HandleMissingTail(ranges);
+    }
+
+    /// <summary>
+    /// Handles a segment whose last offsets are missing although it was not compacted. If another replica can supply
+    /// them, the result includes them as a damaged range. Otherwise they are reported as lost.
+    /// </summary>
+    private List<DamagedRange> HandleMissingTail(List<DamagedRange> ranges)
+    {
+        var integrity = _log.Integrity;
         var gap = new DamagedRange(_scanner.NextOffset, _end.NextOffset, _end.Bytes, _end.Bytes, DamageKind.Gap);
         if (integrity.HasOtherReplicas)
         {

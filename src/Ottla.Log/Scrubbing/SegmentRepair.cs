@@ -27,13 +27,22 @@ internal enum RepairOutcome
 /// swaps it in as compaction does.
 /// </summary>
 /// <remarks>
+/// <para>
+/// For example, the offsets 40 to 59 of a segment with 0 to 99 are corrupt. The caller fetches them from a donor and
+/// passes them to <see cref="AppendFromDonor"/>. If no replica has them, it calls <see cref="FillWithGap"/>, which
+/// writes batches without records in their place (a gap). <see cref="Finish"/> then joins the local 0 to 39, the new 40
+/// to 59 and the local 60 to 99.
+/// </para>
+/// <para>
 /// The fetched batches go to a temporary file (the spool) first, so a repair that cannot complete writes little, and
-/// can continue later. Offsets that no replica has are filled with empty batches (a gap). A crash leaves either the old
-/// segment, still marked as damaged, or the new one.
+/// can continue later. A crash leaves either the old segment, still marked as damaged, or the new one.
+/// </para>
+/// <para>
 /// Replicas compact independently, so a donor's batches can differ from the lost ones. A copy is "proven" equal if
 /// compaction is ruled out, if it matches the surviving batch headers, or if the new segment has the old one's digest
 /// (a checksum over its batches' offsets and CRCs).
-/// One thread at a time, concurrently with the log's writer and readers.
+/// </para>
+/// <para>One thread at a time may use it, concurrently with the log's writer and readers.</para>
 /// </remarks>
 internal sealed class SegmentRepair : IDisposable
 {
@@ -94,13 +103,22 @@ internal sealed class SegmentRepair : IDisposable
     public long CopiedBytes => _copies.Sum(copy => copy.Bytes);
 
     /// <summary>Whether the log has changed in a way that invalidates this repair.</summary>
-    public bool IsStale =>
-        _log.Folder.IsClosed
-        || _damaged.IsDeleted
-        || _log.Durability.TruncationGeneration != _truncationGeneration
-        || _ranges.Length == 0
-        || !_damaged.DamagedRanges.SequenceEqual(_ranges)
-        || _log.LocalLogStartOffset > PendingCopy?.NextOffset;
+    public bool IsStale
+    {
+        get
+        {
+            if (_log.Folder.IsClosed || _damaged.IsDeleted)
+                return true;
+
+            var wasTruncated = _log.Durability.TruncationGeneration != _truncationGeneration;
+            var hasDamageChanged = _ranges.Length == 0 || !_damaged.DamagedRanges.SequenceEqual(_ranges);
+            if (wasTruncated || hasDamageChanged)
+                return true;
+
+            // The log start offset may have passed the next offset to copy.
+            return _log.LocalLogStartOffset > PendingCopy?.NextOffset;
+        }
+    }
 
     private long IntactBytes => _damaged.Bytes - _ranges.Sum(range => (long)range.Bytes);
 
@@ -134,7 +152,7 @@ internal sealed class SegmentRepair : IDisposable
     {
         var copy = PendingCopy!;
         var output = new ArrayBufferWriter<byte>();
-        var loss = new GapFiller(_log, copy.NextOffset, to).Write(ProducersAtPending(), output);
+        var loss = new GapFiller(_log, copy.NextOffset, to).Write(ReplayProducersUpToMissingOffset(), output);
         _losses.Add(loss with { OfflineBrokers = offlineBrokers });
         WriteToSpool(CopiedBytes, output.WrittenSpan);
         copy.RecordGapUpTo(to, output.WrittenCount);
@@ -151,7 +169,6 @@ internal sealed class SegmentRepair : IDisposable
         // After a loss, no replica has the whole segment to compare with.
         var needsProof = _needsProof && _losses.Count == 0;
         var canCompareDigest = needsProof && _damaged.Digest.IsKnown && _copies.All(HasSizeOfOriginal);
-        bool IsCopyProven(RangeCopy copy) => copy.IsProvenEqual && !(copy.HasGap && _log.Integrity.MayHaveOffsetGaps);
 
         // A digest that can be compared counts as proof for now. The comparison follows once the segment is assembled.
         var isProven = canCompareDigest || _copies.All(IsCopyProven);
@@ -186,14 +203,24 @@ internal sealed class SegmentRepair : IDisposable
             _log.Context.Files.DeleteFile(SpoolPath);
     }
 
+    private bool IsCopyProven(RangeCopy copy)
+    {
+        var hasGapInCompactedLog = copy.HasGap && _log.Integrity.MayHaveOffsetGaps;
+        return copy.IsProvenEqual && !hasGapInCompactedLog;
+    }
+
     private bool HasSizeOfOriginal(RangeCopy copy) =>
         copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasGap;
 
     private bool FitsIntoSegment() =>
         IntactBytes + CopiedBytes <= int.MaxValue && !_copies.Any(OverflowsRelativeOffset);
 
-    private bool OverflowsRelativeOffset(RangeCopy copy) =>
-        copy.Bytes > 0 && Math.Min(copy.NextOffset, copy.Range.To) - 1 - _damaged.BaseOffset > int.MaxValue;
+    /// <summary>The indexes store offsets relative to the segment's base offset, in 32 bits.</summary>
+    private bool OverflowsRelativeOffset(RangeCopy copy)
+    {
+        var lastCopiedOffset = Math.Min(copy.NextOffset, copy.Range.To) - 1;
+        return copy.Bytes > 0 && lastCopiedOffset - _damaged.BaseOffset > int.MaxValue;
+    }
 
     /// <summary>
     /// The last write time for the new segment. Gap batches have no timestamp, so retention may go by this time. With a
@@ -245,9 +272,10 @@ internal sealed class SegmentRepair : IDisposable
     }
 
     /// <summary>
-    /// Returns the producer state at the next missing offset, by replaying the pieces that were not replayed yet.
+    /// Returns the producer state at the next missing offset. A gap needs it, because it must replace the lost markers
+    /// of open transactions. Each call replays only the bytes that earlier calls have not.
     /// </summary>
-    private ProducerState ProducersAtPending()
+    private ProducerState ReplayProducersUpToMissingOffset()
     {
         var segments = _log.Segments;
         _producers ??= TransactionIndexRepair.ProducersBefore(

@@ -63,18 +63,13 @@ internal sealed class StartRepair(HostedLog hosted, LogState log)
     public bool TryLeaveToRemoteStorage(Segment segment)
     {
         using var locked = hosted.Writer.EnterScope();
-        if (
-            log.Folder.IsClosed
-            || segment.IsDeleted
-            || segment == log.ActiveSegment
-            || !log.Settings.IsTiered
-            || log.RemoteCopies is null
-        )
+        if (log.Folder.IsClosed || segment.IsDeleted || segment == log.ActiveSegment)
+            return false;
+        if (!log.Settings.IsTiered || log.RemoteCopies is null)
             return false;
 
-        var copiedEnd = Offset
-            .Min(log.RemoteCopies.CopiedEnd(log.Owner, new(log.LocalLogStartOffset)), hosted.HighWatermark)
-            .Value;
+        var remoteEndOffset = log.RemoteCopies.CopiedEnd(log.Owner, new(log.LocalLogStartOffset));
+        var copiedEnd = Offset.Min(remoteEndOffset, hosted.HighWatermark).Value;
         var newLocalStart = Math.Min(copiedEnd, segment.End.NextOffset);
         if (newLocalStart <= log.LocalLogStartOffset)
             return false;
@@ -102,13 +97,18 @@ internal sealed class StartRepair(HostedLog hosted, LogState log)
     /// starts earlier, the start is lowered and missing records are marked for repair.
     /// </summary>
     /// <param name="lowestStart">The lowest start of the other replicas.</param>
+    /// <remarks>
+    /// For example, the log start offset is 500 and the leader epochs begin at 200. Only the deletion of the offsets
+    /// below 200 is "confirmed". If the other replicas start at 500, the start stays. If one starts at 300, the start
+    /// is lowered to 300.
+    /// </remarks>
     public void ResolveUnconfirmedStart(long lowestStart)
     {
         using var locked = hosted.Writer.EnterScope();
         if (log.Folder.IsClosed || !log.IsStartUnconfirmed)
             return;
 
-        var wrongStart = log.LogStartOffset;
+        var previousStart = log.LogStartOffset;
         // No replica has records below the lowest start, so those were deleted on purpose. If that reaches this log's
         // start offset, the offset was right after all.
         LogRetention.ConfirmDeletedBelow(log, lowestStart);
@@ -118,7 +118,7 @@ internal sealed class StartRepair(HostedLog hosted, LogState log)
         var correctedStart = log.ConfirmedLogStartOffset;
         log.Integrity.Report(
             DamageEventKind.Found,
-            $"it started at offset {wrongStart}, although no records were deleted after {correctedStart}"
+            $"it started at offset {previousStart}, although no records were deleted after {correctedStart}"
         );
         LowerLogStart(correctedStart);
         log.SetSuspectedEarlierStart(LogState.NoEarlierStart);
@@ -139,22 +139,21 @@ internal sealed class StartRepair(HostedLog hosted, LogState log)
     {
         using var locked = hosted.Writer.EnterScope();
         var start = log.SuspectedLaterStart;
-        var wrongStart = log.LogStartOffset;
+        var previousStart = log.LogStartOffset;
         // Zero clears the suspicion, whatever the outcome.
         log.SuspectedLaterStart = 0;
-        if (
-            log.Folder.IsClosed
-            || start <= wrongStart
-            || start > hosted.HighWatermark.Value
-            || !otherStarts.Contains(start)
-        )
+        if (log.Folder.IsClosed)
+            return;
+
+        var isValidNewStart = start > previousStart && start <= hosted.HighWatermark.Value;
+        if (!isValidNewStart || !otherStarts.Contains(start))
             return;
 
         log.Owner.DeleteRecords(new(start));
         hosted.Directory.HasNewLogStarts = true;
 
         // This is not reported as damage, because a crash just after DeleteRecords leaves the same files.
-        LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, wrongStart, start);
+        LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, previousStart, start);
     }
 
     /// <summary>
@@ -187,10 +186,10 @@ internal sealed class StartRepair(HostedLog hosted, LogState log)
     private bool TrySplit(Segment segment, long offset)
     {
         var end = segment.End.NextOffset;
-        var isMissingFromThere =
-            segment.DamagedRanges is [.., { Kind: not DamageKind.Corrupt } last]
-            && last.From < offset
-            && last.To == end;
+        if (segment.DamagedRanges is not [.., var last])
+            return false;
+
+        var isMissingFromThere = last.Kind != DamageKind.Corrupt && last.From < offset && last.To == end;
         if (!isMissingFromThere)
             return false;
 

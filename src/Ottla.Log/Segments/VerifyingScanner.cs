@@ -122,7 +122,10 @@ internal sealed class VerifyingScanner(
 
     public void Dispose() => Batch.Dispose();
 
-    /// <summary>Whether compaction has removed records from inside the batch.</summary>
+    /// <summary>
+    /// Whether compaction has removed records from inside the batch. The empty batches that Ottla writes in place of
+    /// lost or unmirrored offsets (<see cref="GapHeader"/>) do not count.
+    /// </summary>
     public static bool LacksRecords(in BatchHeader header) =>
         header.Magic == BatchHeader.MagicLatest
         && header.RecordCount <= header.LastOffsetDelta
@@ -154,8 +157,14 @@ internal sealed class VerifyingScanner(
     }
 
     /// <summary>
-    /// For a batch that follows a gap, the next batch shows whether the gap is real or the base offset is corrupt.
+    /// For a batch that follows an offset gap, decides whether the gap is real or the batch's base offset is corrupt.
+    /// The next batch shows that.
     /// </summary>
+    /// <remarks>
+    /// For example, offset 10 is expected, and the batch claims 50 to 59. If the next batch begins at 60 or later, the
+    /// gap is real. If it begins at 20, this batch was really 10 to 19. If it begins at 5, it fits neither reading, so
+    /// it is itself the corrupt one.
+    /// </remarks>
     private bool IsGapReal(in BatchHeader header)
     {
         if (Batch.Peek() is not { } successor)
@@ -189,9 +198,11 @@ internal sealed class VerifyingScanner(
             return !IsAboveBothNeighbors(epoch, nextEpoch);
 
         // If a neighbor has the same epoch, the checkpoint is wrong and not the batch.
-        var isConfirmed = epoch == _previousEpoch || epoch == nextEpoch;
-        AreEpochsWrong |= isConfirmed;
-        return isConfirmed;
+        var neighborHasSameEpoch = epoch == _previousEpoch || epoch == nextEpoch;
+        if (neighborHasSameEpoch)
+            AreEpochsWrong = true;
+
+        return neighborHasSameEpoch;
     }
 
     /// <summary>Returns the epoch that the checkpoint has for the offset, or null if no entry covers it.</summary>
@@ -207,7 +218,7 @@ internal sealed class VerifyingScanner(
             ? successor.PartitionLeaderEpoch
             : LeaderEpoch.None;
 
-    /// <summary>Epochs never decrease, so one that is above two consistent neighbors is corrupt.</summary>
+    /// <summary>Epochs never decrease, so in a sequence such as 3, 900, 4, the middle one is corrupt.</summary>
     private bool IsAboveBothNeighbors(LeaderEpoch epoch, LeaderEpoch nextEpoch) =>
         nextEpoch != LeaderEpoch.None && nextEpoch < epoch && nextEpoch >= _previousEpoch;
 

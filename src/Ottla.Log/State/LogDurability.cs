@@ -7,13 +7,22 @@ namespace Ottla.Log.State;
 
 /// <summary>Tracks what is durable in one log: its recovery point, and its unflushed directory entries.</summary>
 /// <remarks>
-/// Any thread may flush while the writer appends, rolls and truncates.
-/// A truncation lowers the recovery point, and a flush that began before or during it must not raise it again. The
-/// generation is therefore odd while a truncation runs, and a flush counts only if it begins and ends in the same even
-/// generation.
-/// A failed fsync may lose everything written since the last successful one, even if the next succeeds. After one, all
-/// flushes of this log fail, its directory goes offline, and the next startup recovers from the last good recovery
-/// point.
+/// <para>
+/// Any thread may flush while the writer appends, rolls and truncates. A truncation lowers the recovery point, and a
+/// flush that overlaps the truncation must not raise it again. So a counter, the truncation generation, is incremented
+/// before and after each truncation. A flush counts only if it begins and ends in the same even generation.
+/// </para>
+/// <para>
+/// Flushing the active segment does not flush its indexes. Crash recovery rebuilds them, because it begins with the
+/// segment that contains the recovery point. A roll could break that: if the log is flushed up to offset 100 and then
+/// rolls there, recovery would begin with the new segment. The recovery point is therefore held at 99 until the old
+/// segment's indexes are durable.
+/// </para>
+/// <para>
+/// A failed fsync may lose everything written since the last successful one, even if the next succeeds. After such a
+/// failure, all flushes of this log fail, its directory goes offline, and the next startup recovers from the last good
+/// recovery point.
+/// </para>
 /// </remarks>
 internal sealed class LogDurability(long nowMs)
 {
@@ -201,12 +210,13 @@ internal sealed class LogDurability(long nowMs)
     private static void FlushSegments(LogState log, long from, long upTo, bool @sealed)
     {
         var segments = log.Segments;
-        for (
-            var i = LogState.FloorSegmentIndex(segments, from);
-            i < segments.Length && segments[i].BaseOffset < upTo;
-            i++
-        )
-            segments[i].Flush(isSealed: @sealed || i + 1 < segments.Length);
+        var firstIndex = LogState.FloorSegmentIndex(segments, from);
+        for (var i = firstIndex; i < segments.Length && segments[i].BaseOffset < upTo; i++)
+        {
+            // The indexes are flushed only for a sealed segment, which gets no more appends.
+            var isClosed = i + 1 < segments.Length;
+            segments[i].Flush(isSealed: @sealed || isClosed);
+        }
     }
 
     /// <summary>
@@ -257,7 +267,7 @@ internal sealed class LogDurability(long nowMs)
     {
         lock (_lock)
         {
-            var overlapsTruncation = generationAtStart != _truncationGeneration || (generationAtStart & 1) == 1;
+            var overlapsTruncation = generationAtStart != _truncationGeneration || int.IsOddInteger(generationAtStart);
             if (overlapsTruncation)
                 return;
             Invariant.That(offset <= log.LogEndOffset);

@@ -11,11 +11,18 @@ namespace Ottla.Log.State;
 /// The current state of one partition's log: its segments, offsets, leader epochs, producers and durability.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Only the log's writer changes it, through methods that assert their invariants. Any thread may read it, and sees an
-/// immutable segment array and offsets that are published after their data is written.
-/// The classes that operate on it (<see cref="Appending.LogAppender"/>, <see cref="LogReader"/>,
-/// <see cref="Truncation.LogTruncation"/> and others) are stateless, so an idle partition costs only this object and
-/// two small ones.
+/// immutable segment array and offsets that are published after their data is written. The classes that operate on it
+/// (<see cref="Appending.LogAppender"/>, <see cref="LogReader"/>, <see cref="Truncation.LogTruncation"/> and others)
+/// are stateless, so an idle partition costs only this object and two small ones.
+/// </para>
+/// <para>
+/// Unlike Kafka, Ottla checks the stored log start offset against the leader epoch checkpoint, because deleting records
+/// advances both. Suppose that the log start offset is 500. If the epochs begin at 200, then 200 is a "suspected
+/// earlier start", and the records from 200 on are kept for now. If they begin at 700, then 700 is a "suspected later
+/// start". The start offsets of the other replicas decide both cases.
+/// </para>
 /// </remarks>
 internal sealed class LogState(LogContext context, string directory, TopicPartition partition, LogSettings settings)
 {
@@ -37,6 +44,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     private long _logEndOffset;
     private LeaderEpochCache? _epochs;
     private ReadHints? _hints;
+    private LogIntegrity? _integrity;
     private RemovalHistory? _removals;
     private int _replacementVersion;
 
@@ -66,12 +74,31 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     public ProducerHistory Producers { get; } = new();
 
-    /// <summary>The log's known damage; created on first use by any thread.</summary>
-    public LogIntegrity Integrity => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+    /// <summary>Tracks the log's corrupt and missing records; created on first use by any thread.</summary>
+    public LogIntegrity Integrity
+    {
+        get
+        {
+            if (_integrity is { } existing)
+                return existing;
+
+            Interlocked.CompareExchange(ref _integrity, new LogIntegrity(this), null);
+            return _integrity;
+        }
+    }
 
     /// <summary>The history of tombstone and marker removals; created on first use by any thread.</summary>
-    public RemovalHistory Removals =>
-        RemovalsOrNull ?? Interlocked.CompareExchange(ref _removals, new(this), null) ?? _removals;
+    public RemovalHistory Removals
+    {
+        get
+        {
+            if (RemovalsOrNull is { } existing)
+                return existing;
+
+            Interlocked.CompareExchange(ref _removals, new RemovalHistory(this), null);
+            return _removals;
+        }
+    }
 
     /// <summary>
     /// Like <see cref="Removals"/>, but null if compaction has neither removed nor deferred any tombstone or marker.
@@ -412,7 +439,11 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     private void ReadEpochs(LeaderEpochCache epochs)
     {
-        if (!HasEpochFile || epochs.Load(context, Folder) is not { } problem)
+        if (!HasEpochFile)
+            return;
+
+        var problem = epochs.Load(context, Folder);
+        if (problem is null)
             return;
         LogMessages.FileSetAside(context.Logger, Folder.Path, LeaderEpochCheckpoint.FileName, problem);
     }
@@ -423,11 +454,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     private void SuspectLaterStart(LeaderEpochCache stored)
     {
-        if (
-            stored.Entries is not [var first, ..]
-            || first.StartOffset.Value <= LogStartOffset
-            || !Integrity.HasOtherReplicas
-        )
+        if (stored.Entries is not [var first, ..])
+            return;
+        if (first.StartOffset.Value <= LogStartOffset || !Integrity.HasOtherReplicas)
             return;
 
         SuspectedLaterStart = first.StartOffset.Value;

@@ -1,6 +1,7 @@
 using Ottla.Log.Handles;
 using Ottla.Log.Producers;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Batches;
 using Ottla.Runtime.Capacity;
 
 namespace Ottla.Log.State;
@@ -113,18 +114,22 @@ internal sealed class ProducerHistory
     public void RewriteSnapshotAfterRecovery(LogState log, long offset)
     {
         UpdateNodeProducerCount(log);
-        if (
-            log.Context.ProducerLimit is { IsNearLimit: true }
-            && SnapshotOffsets.Contains(offset)
-            && ReadSnapshotOrDeleteInvalid(log, offset) is { } stored
-        )
-        {
-            var kept = stored.Select(entry => entry.ProducerId).ToHashSet();
-            _state?.RemoveWhere(entry => !kept.Contains(entry.ProducerId));
-            _state?.RemovedSinceRoll = 0;
-        }
+        var isNearProducerLimit = log.Context.ProducerLimit is { IsNearLimit: true };
+        if (isNearProducerLimit && SnapshotOffsets.Contains(offset))
+            RemoveProducersNotInSnapshot(log, offset);
 
         WriteSnapshot(log, offset);
+    }
+
+    private void RemoveProducersNotInSnapshot(LogState log, long offset)
+    {
+        var stored = ReadSnapshotOrDeleteInvalid(log, offset);
+        if (stored is null)
+            return;
+
+        var kept = stored.Select(entry => entry.ProducerId).ToHashSet();
+        _state?.RemoveWhere(entry => !kept.Contains(entry.ProducerId));
+        _state?.RemovedSinceRoll = 0;
     }
 
     private void WriteSnapshot(LogState log, long offset)
@@ -300,29 +305,30 @@ internal sealed class ProducerHistory
         if (from >= upTo)
             return;
         var segments = log.Segments;
-        for (
-            var i = LogState.FloorSegmentIndex(segments, from);
-            i < segments.Length && segments[i].BaseOffset < upTo;
-            i++
-        )
-        {
-            var end = segments[i].End;
-            // A damaged segment is replayed only up to its first damaged range.
-            if (log.Integrity.AwaitsRepair(segments[i]))
-                end = end with { Bytes = segments[i].DamagedRanges[0].Position };
-            if (end.Bytes == 0)
-                continue;
-            using var lease = segments[i].LeaseLogFile();
-            var start = from <= segments[i].BaseOffset ? 0 : segments[i].PositionBefore(from);
-            using var scanner = new BatchScanner(lease.File, start, end.Bytes);
-            while (scanner.Next() && scanner.Header.BaseOffset.Value < upTo)
-            {
-                if (scanner.Header.LastOffset.Value >= from && scanner.Header.HasProducerId)
-                    Replay(scanner, into, log.Context.NowMs);
-            }
+        var firstIndex = LogState.FloorSegmentIndex(segments, from);
+        for (var i = firstIndex; i < segments.Length && segments[i].BaseOffset < upTo; i++)
+            ReplaySegment(log, segments[i], from, upTo, into);
+    }
 
-            if (scanner.StopReason != Ottla.Protocol.Batches.BatchesEnd.Whole)
-                segments[i].ReportCorruption(new(segments[i].Path, scanner.NextPosition, scanner.StopReason));
+    private static void ReplaySegment(LogState log, Segment segment, long from, long upTo, ProducerState into)
+    {
+        // A segment with corrupt or missing batches is replayed only up to the first of them.
+        var endPosition = segment.Bytes;
+        if (log.Integrity.AwaitsRepair(segment))
+            endPosition = segment.DamagedRanges[0].Position;
+        if (endPosition == 0)
+            return;
+
+        using var lease = segment.LeaseLogFile();
+        var startPosition = from <= segment.BaseOffset ? 0 : segment.PositionBefore(from);
+        using var scanner = new BatchScanner(lease.File, startPosition, endPosition);
+        while (scanner.Next() && scanner.Header.BaseOffset.Value < upTo)
+        {
+            if (scanner.Header.LastOffset.Value >= from && scanner.Header.HasProducerId)
+                Replay(scanner, into, log.Context.NowMs);
         }
+
+        if (scanner.StopReason != BatchesEnd.Whole)
+            segment.ReportCorruption(new(segment.Path, scanner.NextPosition, scanner.StopReason));
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Log.Importing;
+using Ottla.Log.Producers;
 using Ottla.Runtime.Capacity;
 
 namespace Ottla.Log.State;
@@ -38,32 +39,48 @@ internal static class ProducerShedding
     /// </summary>
     public static bool EvictIfOverThreshold(LogState log)
     {
-        if (
-            log.Producers.StateOrNull is not { Count: > 2 * KeptMin } producers
-            || log.Context.ProducerLimit is not { } limit
-        )
+        var producers = log.Producers.StateOrNull;
+        if (producers is null || producers.Count <= 2 * KeptMin)
+            return false;
+        if (log.Context.ProducerLimit is not { } limit)
             return false;
 
         var excess = limit.UsedItems - Threshold(limit);
-        if (excess <= 0 || producers.Count <= log.Producers.LoadedCount * LoadedPercent / 100)
+        var startupAllowance = log.Producers.LoadedCount * LoadedPercent / 100;
+        if (excess <= 0 || producers.Count <= startupAllowance)
             return false;
 
         // Evict at least half of the partition's producers, because each eviction costs a segment roll.
         var count = (int)Math.Clamp(excess, producers.Count / 2, producers.Count - KeptMin);
         // A producer with an open transaction is never evicted.
-        var evictable = producers.Entries.Where(entry => entry.TransactionFirstOffset < 0);
+        var evictable = producers.Entries.Where(entry => !entry.HasOpenTransaction);
         var oldest = evictable.OrderBy(entry => entry.LastBatch?.LastOffset ?? -1).Take(count).ToHashSet();
         if (oldest.Count < KeptMin)
             return false;
 
-        // IDs imported from another cluster have no producer that could retry here.
-        var mayRetry = oldest.Select(entry => entry.ProducerId).Where(id => id < ImportBatches.FirstProducerId);
-        var highestId = Math.Max(mayRetry.DefaultIfEmpty(-1).Max(), log.Producers.Fence?.HighestId ?? -1);
-        log.Producers.Fence = ProducerFence.Store(log, highestId);
+        FenceProducers(log, oldest);
         // The allowance for the producers loaded at startup ends with the first eviction.
         log.Producers.LoadedCount = 0;
         producers.RemoveWhere(oldest.Contains);
         log.Producers.UpdateNodeProducerCount(log);
         return true;
+    }
+
+    /// <summary>
+    /// Makes the log refuse unknown producers up to the highest evicted ID for a while, including those that an earlier
+    /// fence covers.
+    /// </summary>
+    private static void FenceProducers(LogState log, HashSet<ProducerEntry> evicted)
+    {
+        var highestId = log.Producers.Fence?.HighestId ?? -1;
+        foreach (var entry in evicted)
+        {
+            // An ID that was imported from another cluster has no producer that could retry here.
+            var isImported = entry.ProducerId >= ImportBatches.FirstProducerId;
+            if (!isImported)
+                highestId = Math.Max(highestId, entry.ProducerId);
+        }
+
+        log.Producers.Fence = ProducerFence.Store(log, highestId);
     }
 }

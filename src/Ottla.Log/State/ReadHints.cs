@@ -14,21 +14,19 @@ internal sealed class ReadHints
     /// <summary>
     /// The number of readers of one partition that get a hint. Further readers only pay for an index lookup.
     /// </summary>
-    private const int HintsMax = 6;
+    private const int ReadSlotCount = 6;
 
     /// <summary>Followers and consumers at the tail are a few appends behind at most.</summary>
-    private const int AppendsMax = 8;
+    private const int AppendSlotCount = 8;
 
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// Two rings: <see cref="HintsMax"/> hints from reads, followed by <see cref="AppendsMax"/> from appends.
+    /// Two rings: <see cref="ReadSlotCount"/> hints from reads, followed by <see cref="AppendSlotCount"/> from appends.
     /// </summary>
-    private readonly (Segment? Segment, long Offset, int Position)[] _hints = new (Segment?, long, int)[
-        HintsMax + AppendsMax
-    ];
-    private int _nextAppend;
-    private int _next;
+    private readonly Hint[] _hints = new Hint[ReadSlotCount + AppendSlotCount];
+    private int _nextAppendSlot;
+    private int _nextReadSlot;
     private int _version;
 
     /// <summary>
@@ -66,8 +64,8 @@ internal sealed class ReadHints
                 return;
             // Reuse the slot of the hint at which this read began. If there is none, overwrite the next slot of the
             // ring.
-            var slot = _next;
-            for (var i = 0; i < HintsMax; i++)
+            var slot = _nextReadSlot;
+            for (var i = 0; i < ReadSlotCount; i++)
             {
                 if (_hints[i].Segment == segment && _hints[i].Offset == offset)
                     return;
@@ -75,9 +73,9 @@ internal sealed class ReadHints
                     slot = i;
             }
 
-            _hints[slot] = (segment, offset, position);
-            if (slot == _next)
-                _next = (_next + 1) % HintsMax;
+            _hints[slot] = new Hint(segment, offset, position);
+            if (slot == _nextReadSlot)
+                _nextReadSlot = (_nextReadSlot + 1) % ReadSlotCount;
         }
     }
 
@@ -86,8 +84,8 @@ internal sealed class ReadHints
     {
         lock (_lock)
         {
-            _hints[HintsMax + _nextAppend] = (segment, baseOffset, position);
-            _nextAppend = (_nextAppend + 1) % AppendsMax;
+            _hints[ReadSlotCount + _nextAppendSlot] = new Hint(segment, baseOffset, position);
+            _nextAppendSlot = (_nextAppendSlot + 1) % AppendSlotCount;
         }
     }
 
@@ -99,4 +97,7 @@ internal sealed class ReadHints
             Array.Clear(_hints);
         }
     }
+
+    /// <summary>The file position of the batch with an offset. The segment is null in an unused slot.</summary>
+    private readonly record struct Hint(Segment? Segment, long Offset, int Position);
 }

@@ -50,8 +50,9 @@ internal sealed class RemovalHistory(LogState log)
         get
         {
             var stored = _stored;
-            // After a truncation, the offsets below the stored one can be reused by a later epoch, whose records are
-            // complete. So the result is capped at the end of the stored epoch.
+            // The result is capped at the end of the leader epoch in which the removal was stored. For example, offset
+            // 80 is stored in epoch 3. The log is then truncated to 50, and epoch 4 writes new records from there.
+            // Nothing was removed from those, so the result is 50.
             var epochEnd = log.Epochs.EndOffsetFor(stored.Epoch, new(log.LogEndOffset)).StartOffset;
             return Math.Min(stored.UpTo, epochEnd == Offset.None ? log.LogEndOffset : epochEnd.Value);
         }
@@ -65,10 +66,8 @@ internal sealed class RemovalHistory(LogState log)
 
     public void Load()
     {
-        if (
-            RemovalFile.Parse(log.Context.Files.ReadAll(log.Folder.File(RemovalFile.Name), RemovalFile.BytesMax)) is
-            { } file
-        )
+        var bytes = log.Context.Files.ReadAll(log.Folder.File(RemovalFile.Name), RemovalFile.BytesMax);
+        if (RemovalFile.Parse(bytes) is { } file)
             _stored = file;
         else
             LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, RemovalFile.Name, "it is too short");

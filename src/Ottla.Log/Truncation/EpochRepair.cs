@@ -18,17 +18,22 @@ internal static class EpochRepair
     /// </summary>
     public static bool VerifyAllEpochs(LogState log)
     {
-        // A boundary is checked on both sides: the last offset of one epoch and the first of the next.
-        IEnumerable<long> boundaries = log.Epochs.AreVerified
-            ? []
-            :
-            [
-                log.LocalLogStartOffset,
-                .. log.Epochs.Entries.SelectMany(static entry =>
-                    new[] { entry.StartOffset.Value - 1, entry.StartOffset.Value }
-                ),
-            ];
-        var isRepaired = RepairIfMismatched(log, boundaries.Append(log.LogEndOffset - 1));
+        List<long> offsetsToCheck = [];
+        if (!log.Epochs.AreVerified)
+        {
+            offsetsToCheck.Add(log.LocalLogStartOffset);
+
+            // A boundary is checked on both sides: the last offset of one epoch and the first of the next.
+            foreach (var entry in log.Epochs.Entries)
+            {
+                offsetsToCheck.Add(entry.StartOffset.Value - 1);
+                offsetsToCheck.Add(entry.StartOffset.Value);
+            }
+        }
+
+        offsetsToCheck.Add(log.LogEndOffset - 1);
+
+        var isRepaired = RepairIfMismatched(log, offsetsToCheck);
         log.Epochs.AreVerified = true;
         return isRepaired;
     }
@@ -108,10 +113,13 @@ internal static class EpochRepair
             if (!segment.TryLocate(lease.File, offset, segment.End, out _, out var header))
                 return null;
             var checkedOffset = Math.Max(offset, header.BaseOffset.Value);
-            var (batchEpoch, checkpointEpoch) = (header.PartitionLeaderEpoch, log.Epochs.EpochAt(new(checkedOffset)));
-            return batchEpoch.Value < 0 || batchEpoch == checkpointEpoch
-                ? null
-                : $"it has epoch {checkpointEpoch} for offset {checkedOffset}, but the log has {batchEpoch}";
+            var batchEpoch = header.PartitionLeaderEpoch;
+            var checkpointEpoch = log.Epochs.EpochAt(new(checkedOffset));
+            var batchHasNoEpoch = batchEpoch.Value < 0;
+            if (batchHasNoEpoch || batchEpoch == checkpointEpoch)
+                return null;
+
+            return $"it has epoch {checkpointEpoch} for offset {checkedOffset}, but the log has {batchEpoch}";
         }
         catch (CorruptBatchException)
         {
