@@ -57,14 +57,8 @@ public static class LegacyMessages
         if (value is null)
             throw new MalformedMessageException($"The compressed message at offset {wrapper.LastOffset} is empty.");
         using var inner = new PooledBytes(value.Length);
-        // With magic 0, LZ4 frames have a wrong header checksum (KAFKA-3160). Zstandard requires magic 2.
-        var codec = wrapper is { Magic: 0, Compression: CompressionType.Lz4 }
-            ? s_lz4WithoutHeaderChecksum
-            : Codec.For(wrapper.Compression);
-        var outcome =
-            codec is null || wrapper.Compression == CompressionType.Zstd
-                ? CodecOutcome.Malformed
-                : Codec.Decompress(codec, value, inner, bytesMax);
+        var codec = CodecOf(wrapper);
+        var outcome = codec is null ? CodecOutcome.Malformed : Codec.Decompress(codec, value, inner, bytesMax);
         if (outcome != CodecOutcome.Done)
         {
             var reason = BatchRecords.DescribeFailure(wrapper, outcome, bytesMax);
@@ -90,6 +84,20 @@ public static class LegacyMessages
                 $"The compressed message at offset {wrapper.LastOffset} contains an incomplete message."
             );
         return ResolveOffsetsAndTimestamps(wrapper, records);
+    }
+
+    /// <summary>Returns null if the wrapper's codec is unknown or is not allowed in a legacy message.</summary>
+    private static ICodec? CodecOf(in BatchHeader wrapper)
+    {
+        // Zstandard requires magic 2.
+        if (wrapper.Compression == CompressionType.Zstd)
+            return null;
+
+        // With magic 0, LZ4 frames have a wrong header checksum (KAFKA-3160).
+        if (wrapper is { Magic: 0, Compression: CompressionType.Lz4 })
+            return s_lz4WithoutHeaderChecksum;
+
+        return Codec.For(wrapper.Compression);
     }
 
     private static List<LegacyRecord> ResolveOffsetsAndTimestamps(in BatchHeader wrapper, List<LegacyRecord> records)

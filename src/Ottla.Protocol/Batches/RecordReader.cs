@@ -103,10 +103,12 @@ public ref struct RecordReader
         };
     }
 
-    /// <summary>
-    /// A compressed batch may have been stored unopened. If its records claimed the offsets of other batches,
-    /// compaction would remove the wrong records, and consumers would skip some.
-    /// </summary>
+    /// <summary>Checks that the offsets in a compressed batch increase and stay within the batch.</summary>
+    /// <remarks>
+    /// A topic can be configured to store compressed batches without decompressing them, so their records may never
+    /// have been validated. If such records claimed the offsets of other batches, compaction would remove the wrong
+    /// records, and consumers would skip some.
+    /// </remarks>
     private void CheckOffsetDelta(int offsetDelta)
     {
         var isInOrder = offsetDelta > _previousOffsetDelta && offsetDelta <= _header.LastOffsetDelta;

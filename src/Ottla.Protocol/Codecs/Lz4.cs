@@ -156,8 +156,12 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         var checksumAt = hasContentSize ? 14 : 6;
         if (source.Length <= checksumAt)
             return false;
-        if (!ignoreHeaderChecksum && (byte)(XxHash32.HashToUInt32(source[4..checksumAt]) >> 8) != source[checksumAt])
-            return false;
+        if (!ignoreHeaderChecksum)
+        {
+            var descriptorHash = XxHash32.HashToUInt32(source[4..checksumAt]);
+            if (source[checksumAt] != (byte)(descriptorHash >> 8))
+                return false;
+        }
         frame = new Frame
         {
             Position = checksumAt + 1,
@@ -235,27 +239,23 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         private protected override int NextBlock(ref byte[] block)
         {
             var input = new ReadOnlySpan<byte>(source, sourceBytes);
-            if (_hasReadHeader || codec.TryReadHeader(input, out _frame))
+            if (!_hasReadHeader)
             {
+                if (!codec.TryReadHeader(input, out _frame))
+                    return FailAsMalformed();
                 _hasReadHeader = true;
-                if (TryReadBlock(input, ref _frame, out var compressed, out var isUncompressed))
-                {
-                    Grow(ref block, _frame.BlockBytesMax);
-                    var length = codec.DecompressBlock(
-                        compressed,
-                        isUncompressed,
-                        block.AsSpan(0, _frame.BlockBytesMax)
-                    );
-                    if (length >= 0)
-                        return length;
-                }
-                else if (_frame.HasValidEnd)
-                {
-                    return NoMoreBlocks;
-                }
             }
 
-            // The frame header, a block or the end of the frame is invalid.
+            if (!TryReadBlock(input, ref _frame, out var compressed, out var isUncompressed))
+                return _frame.HasValidEnd ? NoMoreBlocks : FailAsMalformed();
+
+            Grow(ref block, _frame.BlockBytesMax);
+            var length = codec.DecompressBlock(compressed, isUncompressed, block.AsSpan(0, _frame.BlockBytesMax));
+            return length >= 0 ? length : FailAsMalformed();
+        }
+
+        private int FailAsMalformed()
+        {
             Fail(CodecOutcome.Malformed);
             return NoMoreBlocks;
         }

@@ -2,6 +2,8 @@ namespace Ottla.Protocol.Codecs;
 
 /// <summary>Checks the framing of zstd data (RFC 8878) without decompressing it.</summary>
 /// <remarks>
+/// A frame is a header followed by blocks. The header declares the window, which is how much earlier output a decoder
+/// must keep.
 /// Kafka's consumers decode as a stream, which limits the size of the window and of each block. Decoding in one call
 /// applies neither limit, so without this check a broker would store batches that those consumers cannot read.
 /// </remarks>
@@ -64,7 +66,8 @@ internal static class ZstdFrames
         var isSingleSegment = (flags & 0x20) != 0;
 
         // The dictionary ID has 0, 1, 2 or 4 bytes, and the content size 0, 1, 2, 4 or 8.
-        var dictionaryIdBytes = (1 << (int)(flags & 3)) >> 1;
+        var dictionaryIdFlag = (int)(flags & 3);
+        var dictionaryIdBytes = dictionaryIdFlag == 3 ? 4 : dictionaryIdFlag;
         var contentSizeFlag = (int)(flags >> 6);
         var hasContentSize = contentSizeFlag != 0 || isSingleSegment;
         var contentSizeBytes = hasContentSize ? 1 << contentSizeFlag : 0;
@@ -84,34 +87,55 @@ internal static class ZstdFrames
         var exponent = (int)(windowDescriptor >> 3);
         var mantissa = windowDescriptor & 7;
         var windowBytes = isSingleSegment ? contentSize : (8 + mantissa) << (7 + exponent);
-        var needsWindow = !isFirst || contentSizeBytes == 0 || contentSize > FirstReadBytes;
-        if (needsWindow && windowBytes > WindowBytesMax)
+        var fitsIntoFirstRead = isFirst && hasContentSize && contentSize <= FirstReadBytes;
+        if (!fitsIntoFirstRead && windowBytes > WindowBytesMax)
             return -1;
 
-        var blockBytesMax = Math.Min(windowBytes, BlockBytesMax);
-        ulong bound = 0;
-        for (var isLast = false; !isLast; )
-        {
-            // A block header has 1 bit that marks the last block, 2 bits of type and 21 bits of size.
-            if (!TryReadLittleEndian(ref source, 3, out var blockHeader))
-                return -1;
-            isLast = (blockHeader & 1) != 0;
-            var (type, size) = ((blockHeader >> 1) & 3, blockHeader >> 3);
-            // A block must not exceed the window. A single-segment frame declares no window and uses its content size
-            // instead, but a compressed block may be longer than a tiny content, so only the fixed maximum applies.
-            var sizeMax = isSingleSegment ? BlockBytesMax : blockBytesMax;
-            var encodedBytes = type == RunLengthBlock ? 1 : size;
-            if (size > sizeMax || !TrySkip(ref source, encodedBytes))
-                return -1;
-            // Only raw and run-length blocks declare their decompressed size.
-            bound += type == CompressedBlock ? blockBytesMax : size;
-        }
+        if (!TrySkipBlocks(ref source, windowBytes, isSingleSegment, out var bound))
+            return -1;
 
         var hasChecksum = (flags & 4) != 0;
         var checksumBytes = hasChecksum ? 4UL : 0UL;
         if (!TrySkip(ref source, checksumBytes))
             return -1;
-        return (long)(contentSizeBytes > 0 ? Math.Min(bound, contentSize) : bound);
+
+        return (long)(hasContentSize ? Math.Min(bound, contentSize) : bound);
+    }
+
+    /// <summary>Consumes the blocks of a frame. Returns false if a block is truncated or too large.</summary>
+    /// <param name="bound">An upper bound of the blocks' decompressed size.</param>
+    private static bool TrySkipBlocks(
+        ref ReadOnlySpan<byte> source,
+        ulong windowBytes,
+        bool isSingleSegment,
+        out ulong bound
+    )
+    {
+        var decompressedBlockBytesMax = Math.Min(windowBytes, BlockBytesMax);
+
+        // A block must not exceed the window. A single-segment frame declares no window and uses its content size
+        // instead. A compressed block may be longer than a tiny content, so only the fixed maximum applies there.
+        var sizeMax = isSingleSegment ? BlockBytesMax : decompressedBlockBytesMax;
+
+        bound = 0;
+        while (true)
+        {
+            // A block header has 1 bit that marks the last block, 2 bits of type and 21 bits of size.
+            if (!TryReadLittleEndian(ref source, 3, out var blockHeader))
+                return false;
+            var isLast = (blockHeader & 1) != 0;
+            var type = (blockHeader >> 1) & 3;
+            var size = blockHeader >> 3;
+
+            var encodedBytes = type == RunLengthBlock ? 1 : size;
+            if (size > sizeMax || !TrySkip(ref source, encodedBytes))
+                return false;
+
+            // Only raw and run-length blocks declare their decompressed size.
+            bound += type == CompressedBlock ? decompressedBlockBytesMax : size;
+            if (isLast)
+                return true;
+        }
     }
 
     /// <summary>Reads a little-endian number of up to eight bytes.</summary>

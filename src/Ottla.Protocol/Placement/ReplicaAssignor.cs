@@ -189,8 +189,14 @@ public sealed class ReplicaAssignor
         {
             var maxLoad = active.Max(broker => _replicaCounts[broker]);
             var underloaded = active.Where(to => _replicaCounts[to] < maxLoad - 1).OrderBy(to => _replicaCounts[to]);
-            // Any stops at the first successful move, after which the loads are compared again.
-            hasMoved = underloaded.Any(to => TryMoveReplicaTo(to, partitions, firstMovablePosition, maxLoad));
+            // Each move changes the loads, so they are compared again after it.
+            hasMoved = false;
+            foreach (var to in underloaded)
+            {
+                hasMoved = TryMoveReplicaTo(to, partitions, firstMovablePosition, maxLoad);
+                if (hasMoved)
+                    break;
+            }
         } while (hasMoved);
     }
 
@@ -236,7 +242,13 @@ public sealed class ReplicaAssignor
         do
         {
             var busiestFirst = leaderCounts.Keys.OrderByDescending(broker => leaderCounts[broker]).ToList();
-            hasImproved = busiestFirst.Exists(broker => TryTransferLeadership(broker, leaderCounts));
+            hasImproved = false;
+            foreach (var busyBroker in busiestFirst)
+            {
+                hasImproved = TryTransferLeadership(busyBroker, leaderCounts);
+                if (hasImproved)
+                    break;
+            }
         } while (hasImproved);
     }
 
@@ -244,6 +256,10 @@ public sealed class ReplicaAssignor
     /// Transfers one leadership to a broker that leads at least two fewer partitions. A breadth-first search finds a
     /// chain of transfers if no direct one exists.
     /// </summary>
+    /// <remarks>
+    /// For example, A leads too many partitions and C too few, but they share none. If A leads [A, B] and B leads [B,
+    /// C], these become [B, A] and [C, B]. No replica moves, and B leads as many partitions as before.
+    /// </remarks>
     private bool TryTransferLeadership(int from, Dictionary<int, int> leaderCounts)
     {
         // For each reached broker: the leader that would hand it a partition, and that partition's replicas.

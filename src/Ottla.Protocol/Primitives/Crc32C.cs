@@ -8,13 +8,25 @@ using ArmCrc = System.Runtime.Intrinsics.Arm.Crc32;
 
 namespace Ottla.Protocol.Primitives;
 
-/// <summary>CRC-32C (Castagnoli), the checksum of record batches.</summary>
+/// <summary>CRC-32C (Castagnoli), the checksum of record batches. Stateless and thread-safe.</summary>
 /// <remarks>
-/// Selects one of three implementations by CPU support: folding 256 bytes at a time with 512-bit carry-less
-/// multiplication; three interleaved streams of the hardware CRC instruction, which hide its three-cycle latency and
-/// are combined by multiplication (x86 and ARM); or one stream with <see cref="BitOperations"/>, which has a software
-/// fallback. Every produced byte is checksummed, so the single stream, at a third of the speed, is not enough.
-/// Stateless and thread-safe.
+/// <para>
+/// Every produced byte is checksummed, so the fastest of three implementations is selected by CPU support and input
+/// size. All give the same result.
+/// </para>
+/// <para>
+/// "One stream" passes eight bytes at a time to <see cref="BitOperations"/>, which uses the CPU's CRC instruction or a
+/// software fallback. Each instruction waits three cycles for the previous result.
+/// </para>
+/// <para>
+/// "Three streams" (x86 and ARM) hides that wait by checksumming three adjacent blocks at once, which is three times as
+/// fast. The results can be combined because a CRC is linear: the CRC state of A followed by B is that of A, multiplied
+/// by a constant that depends only on B's length, XOR that of B.
+/// </para>
+/// <para>
+/// "Folding" (AVX-512) uses the same rule on 256 bytes at a time. It multiplies the bytes accumulated so far by such a
+/// constant, and XORs them into the next 256 bytes. All these multiplications are carry-less.
+/// </para>
 /// </remarks>
 public static class Crc32C
 {

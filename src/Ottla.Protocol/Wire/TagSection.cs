@@ -10,9 +10,9 @@ namespace Ottla.Protocol.Wire;
 internal ref struct TagSection
 {
     private readonly MessageWriter _writer;
-    private readonly List<UnknownTag>? _unknown;
-    private readonly int _start;
-    private int _nextUnknown;
+    private readonly List<UnknownTag>? _unknownTags;
+    private readonly int _fieldsStart;
+    private int _nextUnknownIndex;
     private int _valueStart;
 
     /// <summary>
@@ -25,9 +25,9 @@ internal ref struct TagSection
     public TagSection(MessageWriter writer, List<UnknownTag>? unknown)
     {
         _writer = writer;
-        _unknown = unknown;
+        _unknownTags = unknown;
         writer.WriteUInt8(0);
-        _start = writer.Length;
+        _fieldsStart = writer.Length;
     }
 
     /// <summary>Starts a known tagged field. The caller writes its value, and then calls <see cref="End"/>.</summary>
@@ -36,8 +36,12 @@ internal ref struct TagSection
         WriteUnknownBelow(tag);
         // The unknown tags may contain this tag, if the message was read in an older version that lacks the field. Skip
         // that entry, so that the field's own value is written instead.
-        if (_unknown is not null && _nextUnknown < _unknown.Count && _unknown[_nextUnknown].Tag == tag)
-            _nextUnknown++;
+        if (
+            _unknownTags is not null
+            && _nextUnknownIndex < _unknownTags.Count
+            && _unknownTags[_nextUnknownIndex].Tag == tag
+        )
+            _nextUnknownIndex++;
         _writer.WriteUnsignedVarint((uint)tag);
         _writer.WriteUInt8(0);
         _valueStart = _writer.Length;
@@ -45,13 +49,14 @@ internal ref struct TagSection
         _count++;
     }
 
+    /// <summary>Ends the current tagged field, and fills in its length.</summary>
     public readonly void End() => _writer.InsertVarint(_valueStart, (uint)(_writer.TotalLength - _valueTotalStart));
 
     /// <summary>Ends the section: writes the remaining unknown tags, and fills in the count.</summary>
     public void Complete()
     {
         WriteUnknownBelow(int.MaxValue);
-        _writer.InsertVarint(_start, _count);
+        _writer.InsertVarint(_fieldsStart, _count);
     }
 
     /// <summary>
@@ -59,15 +64,14 @@ internal ref struct TagSection
     /// </summary>
     private void WriteUnknownBelow(int tag)
     {
-        if (_unknown is null)
+        if (_unknownTags is null)
             return;
-        for (
-            ;
-            _nextUnknown < _unknown.Count && (_unknown[_nextUnknown].Tag < tag || tag == int.MaxValue);
-            _nextUnknown++
-        )
+        var writesAll = tag == int.MaxValue;
+        for (; _nextUnknownIndex < _unknownTags.Count; _nextUnknownIndex++)
         {
-            var unknown = _unknown[_nextUnknown];
+            var unknown = _unknownTags[_nextUnknownIndex];
+            if (!writesAll && unknown.Tag >= tag)
+                return;
             _writer.WriteUnsignedVarint((uint)unknown.Tag);
             _writer.WriteUnsignedVarint((uint)unknown.Data.Length);
             _writer.WriteRaw(unknown.Data.Span);
