@@ -10,8 +10,12 @@ namespace Ottla.Raft.Elections;
 /// nodes.
 /// </summary>
 /// <remarks>
-/// Owned by the node's event loop, like every class that shares the <see cref="QuorumCore"/>. The leader is "gone" once
-/// this node knows that it is dead or has resigned.
+/// <para>
+/// A "campaign" is a pre-vote (KIP-996) followed by an election. The leader is "gone" once this node knows that it is
+/// dead or has resigned. To avoid split votes, the voters then begin their campaigns one after another,
+/// <c>RankDelayMs</c> apart.
+/// </para>
+/// <para>Owned by the node's event loop, like every class that shares the <see cref="QuorumCore"/>.</para>
 /// </remarks>
 internal sealed class ElectionManager(QuorumCore core)
 {
@@ -47,22 +51,24 @@ internal sealed class ElectionManager(QuorumCore core)
         // A candidate that has lost sends no more requests and waits out its backoff.
         if (tally.IsLost)
             return;
+
         foreach (var voter in tally.PendingVoters)
         {
-            if (
-                voter.EndpointOf(core.Local.Listener) is { } endpoint
-                && core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voter.Id))
-            )
-                core.Send(
-                    new QuorumPeer(voter.Id, endpoint),
-                    new QuorumRequest.Vote(
-                        core.Local.Key,
-                        voter.Key,
-                        core.Epoch,
-                        core.Log.EndOffsetAndEpoch,
-                        tally.IsPreVote
-                    )
-                );
+            if (voter.EndpointOf(core.Local.Listener) is not { } endpoint)
+                continue;
+
+            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voter.Id));
+            if (!isSendDue)
+                continue;
+
+            var request = new QuorumRequest.Vote(
+                core.Local.Key,
+                voter.Key,
+                core.Epoch,
+                core.Log.EndOffsetAndEpoch,
+                tally.IsPreVote
+            );
+            core.Send(new QuorumPeer(voter.Id, endpoint), request);
         }
     }
 

@@ -24,24 +24,33 @@ internal sealed class EpochManager(QuorumCore core)
             core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidRequest));
         else
         {
-            var endpoint = SelectEndpoint(begin.Endpoints)
-                ?? core.Voters.Find(begin.Leader)?.EndpointOf(core.Local.Listener);
-            var hasNewEndpoint = endpoint is not null && endpoint != core.LeaderEndpoint;
-            var needsTransition =
-                begin.Epoch > core.Epoch || core.Role != QuorumRole.Follower || core.LeaderIsGone || hasNewEndpoint;
-            if (!needsTransition)
-            {
-                // This node already follows that leader. The leader repeats BeginQuorumEpoch only if it has received no
-                // recent fetch, so a fetch that has been in flight for longer than its wait time was lost.
-                core.InFlight.AbandonFetch(core.NowMs - core.Settings.FetchWaitMs);
-            }
-            else if (endpoint is not null)
-                core.BecomeFollower(begin.Epoch, begin.Leader, endpoint);
-            else
-                core.BecomeUnattached(begin.Epoch);
+            AcceptLeader(begin);
             core.NeedsRepoll = true;
             core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
         }
+    }
+
+    /// <summary>
+    /// Follows the leader that sent a valid BeginQuorumEpoch. If its endpoint is unknown, this node adopts only the
+    /// epoch.
+    /// </summary>
+    private void AcceptLeader(QuorumRequest.BeginEpoch begin)
+    {
+        var endpoint = SelectEndpoint(begin.Endpoints)
+            ?? core.Voters.Find(begin.Leader)?.EndpointOf(core.Local.Listener);
+        var hasNewEndpoint = endpoint is not null && endpoint != core.LeaderEndpoint;
+        var needsTransition =
+            begin.Epoch > core.Epoch || core.Role != QuorumRole.Follower || core.LeaderIsGone || hasNewEndpoint;
+        if (!needsTransition)
+        {
+            // This node already follows that leader. The leader repeats BeginQuorumEpoch only if it has received no
+            // recent fetch, so a fetch that has been in flight for longer than its wait time was lost.
+            core.InFlight.AbandonFetch(core.NowMs - core.Settings.FetchWaitMs);
+        }
+        else if (endpoint is not null)
+            core.BecomeFollower(begin.Epoch, begin.Leader, endpoint);
+        else
+            core.BecomeUnattached(begin.Epoch);
     }
 
     public void HandleEndEpoch(long requestId, QuorumRequest.EndEpoch end)
@@ -102,9 +111,9 @@ internal sealed class EpochManager(QuorumCore core)
         if (core.Role is QuorumRole.Leader or QuorumRole.Follower or QuorumRole.Resigned)
             return;
 
-        // This node already considers that leader unreachable. A hint from a node that has not noticed the failure must
-        // not end its campaign.
-        if (isKnownLeader && (core.Role == QuorumRole.Prospective || core.LeaderIsGone))
+        // A hint from a node that has not noticed the leader's failure yet must not end this node's campaign.
+        var considersLeaderUnreachable = core.Role == QuorumRole.Prospective || core.LeaderIsGone;
+        if (isKnownLeader && considersLeaderUnreachable)
             return;
         var endpoint = hint.Endpoint ?? core.Voters.Find(hint.Id)?.EndpointOf(core.Local.Listener);
         if (endpoint is not null)
@@ -138,15 +147,29 @@ internal sealed class EpochManager(QuorumCore core)
             return;
         }
 
+        SendDueEndEpochRequests();
+    }
+
+    private void SendDueEndEpochRequests()
+    {
         foreach (var id in core.UnacknowledgedVoters)
         {
             var voterId = new BrokerId(id);
             var endpoint = core.Voters.Find(voterId)?.EndpointOf(core.Local.Listener);
-            if (endpoint is not null && core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voterId)))
-                core.Send(
-                    new QuorumPeer(voterId, endpoint),
-                    new QuorumRequest.EndEpoch(core.Local.Key.Id, core.Epoch, core.Successors, core.Local.Endpoints)
-                );
+            if (endpoint is null)
+                continue;
+
+            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voterId));
+            if (!isSendDue)
+                continue;
+
+            var request = new QuorumRequest.EndEpoch(
+                core.Local.Key.Id,
+                core.Epoch,
+                core.Successors,
+                core.Local.Endpoints
+            );
+            core.Send(new QuorumPeer(voterId, endpoint), request);
         }
     }
 }

@@ -87,7 +87,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
             return;
         }
 
-        if (core.SnapshotDownload is not null || core.InFlight.Fetch is not { } fetch || !WasSentToLeader(fetch))
+        var isFetchingFromLeader = core.InFlight.Fetch is { } fetch && WasSentToLeader(fetch);
+        if (core.SnapshotDownload is not null || !isFetchingFromLeader)
             return;
         // Abandon the fetch regardless of when it was sent.
         core.InFlight.AbandonFetch(long.MaxValue);
@@ -101,7 +102,11 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         // change.
         var hasToFlush = core.Local.IsController && core.Log.FlushedOffset < core.Log.EndOffset;
         var isBusy = core.SnapshotDownload is { IsStoring: true } || core.InFlight.Fetch is not null;
-        if (core.IsStopping || hasToFlush || isBusy || !core.IsDueOrScheduleWakeup(core.FetchNotBefore))
+        if (core.IsStopping || hasToFlush || isBusy)
+            return;
+
+        var hasBackoffEnded = core.IsDueOrScheduleWakeup(core.FetchNotBefore);
+        if (!hasBackoffEnded)
             return;
 
         var fetchFromLeader = core.Role == QuorumRole.Follower && !core.LeaderIsGone && IsLeadersTurn;
@@ -109,29 +114,23 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         if (target is not { } peer)
             return;
         if (fetchFromLeader && core.SnapshotDownload is { } snapshot)
-            core.Send(
-                peer,
-                new QuorumRequest.FetchSnapshot(
-                    core.Local.Key,
-                    core.Epoch,
-                    snapshot.Id,
-                    snapshot.Position,
-                    core.Settings.SnapshotBytesMax
-                )
-            );
+            core.Send(peer, BuildFetchSnapshotRequest(snapshot));
         else
-            core.Send(
-                peer,
-                new QuorumRequest.Fetch(
-                    core.Local.Key,
-                    core.Epoch,
-                    core.Log.EndOffsetAndEpoch,
-                    core.HighWatermark,
-                    core.Settings.FetchWaitMs,
-                    core.Settings.FetchBytesMax
-                )
-            );
+            core.Send(peer, BuildFetchRequest());
     }
+
+    private QuorumRequest.Fetch BuildFetchRequest() =>
+        new(
+            core.Local.Key,
+            core.Epoch,
+            core.Log.EndOffsetAndEpoch,
+            core.HighWatermark,
+            core.Settings.FetchWaitMs,
+            core.Settings.FetchBytesMax
+        );
+
+    private QuorumRequest.FetchSnapshot BuildFetchSnapshotRequest(SnapshotFetch snapshot) =>
+        new(core.Local.Key, core.Epoch, snapshot.Id, snapshot.Position, core.Settings.SnapshotBytesMax);
 
     /// <summary>
     /// Picks voters and bootstrap servers round-robin, since any of them can report the current leader.
@@ -149,10 +148,11 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         foreach (var server in core.Local.Bootstrap)
         {
             var isLocal = core.Local.Endpoints.Any(own => own.Host == server.Host && own.Port == server.Port);
-            if (
-                !isLocal
-                && !peers.Exists(peer => peer.Endpoint.Host == server.Host && peer.Endpoint.Port == server.Port)
-            )
+            if (isLocal)
+                continue;
+
+            var isListed = peers.Exists(peer => peer.Endpoint.Host == server.Host && peer.Endpoint.Port == server.Port);
+            if (!isListed)
                 peers.Add(new QuorumPeer(BrokerId.None, server));
         }
 
@@ -179,12 +179,9 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         // A newer fetch is already in flight.
         if (core.InFlight.Fetch is not null)
             return;
-        if (
-            failure == RequestFailure.Disconnected
-            && core.FetchFailures == 0
-            && core.HasFetchedFromLeader
-            && WasSentToLeader(sent)
-        )
+        var hasLostContactWithLeader = core.HasFetchedFromLeader && WasSentToLeader(sent);
+        var isFirstDisconnect = failure == RequestFailure.Disconnected && core.FetchFailures == 0;
+        if (hasLostContactWithLeader && isFirstDisconnect)
         {
             // A process that exits breaks its connections. Retry the leader once, immediately, to see whether it is
             // still running.
@@ -195,7 +192,7 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
 
         // A refused connection proves that the leader is dead only if this endpoint has responded before. Otherwise the
         // endpoint may be wrong.
-        if (failure == RequestFailure.Refused && core.IsVoter && core.HasFetchedFromLeader && WasSentToLeader(sent))
+        if (failure == RequestFailure.Refused && core.IsVoter && hasLostContactWithLeader)
             core.OnNodeConfirmedDead(core.Leader);
         ScheduleFetchRetry();
     }
@@ -217,9 +214,14 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
             BeginSnapshotFetch(snapshot);
         else
         {
-            var matchesLeader = response.Batches is not { } batches || TryAppend(batches);
-            if (matchesLeader)
-                UpdateHighWatermark(response.HighWatermark);
+            if (response.Batches is { } batches)
+            {
+                var wasAppended = TryAppend(batches);
+                if (!wasAppended)
+                    return;
+            }
+
+            UpdateHighWatermark(response.HighWatermark);
         }
     }
 
@@ -267,11 +269,9 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
             localEpochEnd.Epoch == divergingEpoch.Epoch
                 ? Offset.Min(localEpochEnd.End, divergingEpoch.End)
                 : localEpochEnd.End;
-        if (
-            truncationOffset >= core.Log.EndOffset
-            || truncationOffset < core.Log.StartOffset
-            || truncationOffset < core.HighWatermark
-        )
+        var isOutsideLog = truncationOffset >= core.Log.EndOffset || truncationOffset < core.Log.StartOffset;
+        var wouldRemoveCommittedRecords = truncationOffset < core.HighWatermark;
+        if (isOutsideLog || wouldRemoveCommittedRecords)
         {
             RejectLeaderResponse(
                 $"requests truncation to {truncationOffset}, but the metadata log ends at {core.Log.EndOffset} and is committed up to {core.HighWatermark}"
@@ -291,18 +291,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
     /// </summary>
     private bool TryAppend(FetchedBatches batches)
     {
-        var first = batches.Epochs.Count > 0 ? batches.Epochs[0] : new EpochStart(LeaderEpoch.None, Offset.None);
-        var previousEpoch = first.Epoch;
-        var isOrdered = first.At == batches.Base && first.Epoch >= core.Log.LastEpoch;
-        foreach (var epoch in batches.Epochs)
-        {
-            var isEpochInOrder = epoch.Epoch >= previousEpoch && epoch.Epoch <= core.Epoch;
-            var startsInsideBatches = epoch.At >= batches.Base && epoch.At < batches.End;
-            isOrdered &= isEpochInOrder && startsInsideBatches;
-            previousEpoch = epoch.Epoch;
-        }
-
-        if (!isOrdered || batches.Base != core.Log.EndOffset || batches.End <= batches.Base)
+        var continuesLog = batches.Base == core.Log.EndOffset && batches.End > batches.Base;
+        if (!continuesLog || !HasValidEpochs(batches))
         {
             RejectLeaderResponse(
                 $"sent records from {batches.Base} to {batches.End} of epochs {string.Join(",", batches.Epochs.Select(e => e.Epoch))}, "
@@ -317,6 +307,29 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         core.Outbox.Add(new QuorumOutput.AppendFetched(batches));
         if (batches.Changes.Count > 0)
             core.OnVotersChanged();
+        return true;
+    }
+
+    /// <summary>
+    /// Whether the epochs cover the batches from their first offset, never decrease, and lie between the local log's
+    /// last epoch and the current epoch.
+    /// </summary>
+    private bool HasValidEpochs(FetchedBatches batches)
+    {
+        if (batches.Epochs.Count == 0 || batches.Epochs[0].At != batches.Base)
+            return false;
+
+        var previousEpoch = core.Log.LastEpoch;
+        foreach (var epoch in batches.Epochs)
+        {
+            var isEpochInOrder = epoch.Epoch >= previousEpoch && epoch.Epoch <= core.Epoch;
+            var startsInsideBatches = epoch.At >= batches.Base && epoch.At < batches.End;
+            if (!isEpochInOrder || !startsInsideBatches)
+                return false;
+
+            previousEpoch = epoch.Epoch;
+        }
+
         return true;
     }
 

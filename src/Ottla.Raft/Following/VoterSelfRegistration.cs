@@ -10,6 +10,7 @@ namespace Ottla.Raft.Following;
 /// </summary>
 internal sealed class VoterSelfRegistration(QuorumCore core)
 {
+    /// <summary>The last epoch whose leader needs no further UpdateRaftVoter request from this node.</summary>
     private LeaderEpoch _reportedEpoch = LeaderEpoch.None;
     private bool _hasBeenVoter;
 
@@ -17,7 +18,12 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
     {
         if (!core.Local.IsController || core.IsStopping || core.InFlight.VoterChangeRequest is not null)
             return;
-        if (BuildNextRequest() is not { } request || !core.IsDueOrScheduleWakeup(core.NextSelfRegistrationMs))
+        var request = BuildNextRequest();
+        if (request is null)
+            return;
+
+        var isDue = core.IsDueOrScheduleWakeup(core.NextSelfRegistrationMs);
+        if (!isDue)
             return;
         core.NextSelfRegistrationMs = core.NowMs + core.Settings.FetchTimeoutMs;
         core.Send(new QuorumPeer(core.Leader, core.LeaderEndpoint!), request);
@@ -35,7 +41,8 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
             _hasBeenVoter = true;
 
             // With static voters (kraft.version 0) the leader keeps reports in memory, so each epoch needs a new one.
-            // Otherwise the entry in the log must have the same details as this node, which Says checks.
+            // With dynamic voters, a report is needed only if this node's entry in the log is outdated. Voter.Says
+            // returns true if two entries have the same details.
             var isUpToDate =
                 core.Voters.KRaftVersion == 0
                     ? _reportedEpoch == core.Epoch

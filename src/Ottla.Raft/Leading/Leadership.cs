@@ -58,12 +58,19 @@ internal sealed class Leadership(QuorumCore core, VoterChangeHandler voterChange
         var isVoterSetCommitted = core.VoterHistory.LatestOffset < leader.HighWatermark;
         var isRemoved = !core.Voters.IsVoter(core.Local.Key) && isVoterSetCommitted;
         var checkQuorumDeadline = leader.CheckQuorumDeadline();
-        if (isRemoved || checkQuorumDeadline <= core.NowMs)
+        if (isRemoved)
         {
             core.LogNotice(
-                isRemoved
-                    ? $"Node {core.Local.Key.Id} is no longer a voter of the metadata quorum and resigns as leader of epoch {core.Epoch}."
-                    : $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} resigns in epoch {core.Epoch}."
+                $"Node {core.Local.Key.Id} is no longer a voter of the metadata quorum and resigns as leader of epoch {core.Epoch}."
+            );
+            core.Resign();
+            return;
+        }
+
+        if (checkQuorumDeadline <= core.NowMs)
+        {
+            core.LogNotice(
+                $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} resigns in epoch {core.Epoch}."
             );
             core.Resign();
             return;
@@ -99,14 +106,9 @@ internal sealed class Leadership(QuorumCore core, VoterChangeHandler voterChange
         {
             if (voter.Key.MayBe(core.Local.Key) || voter.EndpointOf(core.Local.Listener) is not { } endpoint)
                 continue;
-            var lastFetchMs = leader.Find(voter)?.LastFetchMs ?? -1;
-            var resendIntervalMs = core.Settings.FetchTimeoutMs / 2;
-            // A voter that has neither acknowledged nor fetched (time -1) is sent the request immediately.
-            var isNew = !leader.AcknowledgedVoters.Contains(voter.Id.Value) && lastFetchMs < 0;
-            var resendAtMs = isNew
-                ? 0
-                : Math.Max(lastFetchMs, leader.BeginEpochSentMs.GetValueOrDefault(voter.Id.Value)) + resendIntervalMs;
-            if (!core.IsDueOrScheduleWakeup(Math.Max(resendAtMs, core.InFlight.NextSendTimeMs(voter.Id))))
+            var sendAtMs = Math.Max(NextBeginEpochMs(leader, voter), core.InFlight.NextSendTimeMs(voter.Id));
+            var isSendDue = core.IsDueOrScheduleWakeup(sendAtMs);
+            if (!isSendDue)
                 continue;
             leader.BeginEpochSentMs[voter.Id.Value] = core.NowMs;
             core.Send(
@@ -114,6 +116,21 @@ internal sealed class Leadership(QuorumCore core, VoterChangeHandler voterChange
                 new QuorumRequest.BeginEpoch(core.Local.Key.Id, voter.Key, core.Epoch, core.Local.Endpoints)
             );
         }
+    }
+
+    /// <summary>
+    /// When the voter is due for BeginQuorumEpoch: at once if it has shown no sign of knowing this leader, and
+    /// otherwise after half a fetch timeout without contact.
+    /// </summary>
+    private long NextBeginEpochMs(LeaderState leader, Voter voter)
+    {
+        var lastFetchMs = leader.Find(voter)?.LastFetchMs ?? -1;
+        var hasFetched = lastFetchMs >= 0;
+        if (!hasFetched && !leader.AcknowledgedVoters.Contains(voter.Id.Value))
+            return 0;
+
+        var lastSentMs = leader.BeginEpochSentMs.GetValueOrDefault(voter.Id.Value);
+        return Math.Max(lastFetchMs, lastSentMs) + core.Settings.FetchTimeoutMs / 2;
     }
 
     public void HandleBeginEpochResponse(BrokerId voter, LeaderEpoch epoch, ErrorCode error)
@@ -138,28 +155,13 @@ internal sealed class Leadership(QuorumCore core, VoterChangeHandler voterChange
 
         if (isReplica)
         {
-            var leader = core.LeaderState!;
-            var isDuplicateVoter = leader.RecordContact(fetch.Replica, core.NowMs) is null;
-            if (isDuplicateVoter)
+            var earlyResponse = UpdateReplicaProgress(fetch);
+            if (earlyResponse is not null)
             {
-                core.Respond(requestId, new QuorumAnswer.Fetched(RejectDuplicateVoter(fetch.Replica)));
+                core.Respond(requestId, earlyResponse);
                 return;
             }
 
-            var validation = core.Log.ValidateFetchPosition(fetch.LogEnd);
-            if (validation.Status == FetchPositionStatus.Diverges)
-            {
-                core.Respond(requestId, EmptyFetchResponse() with { Diverging = validation.Point });
-                return;
-            }
-
-            if (validation.Status == FetchPositionStatus.NeedsSnapshot)
-            {
-                core.Respond(requestId, EmptyFetchResponse() with { Snapshot = validation.Point });
-                return;
-            }
-
-            leader.Find(fetch.Replica)!.RecordFetch(fetch.LogEnd.End, core.Log.EndOffset, core.NowMs);
             AdvanceHighWatermark();
         }
 
@@ -173,6 +175,27 @@ internal sealed class Leadership(QuorumCore core, VoterChangeHandler voterChange
         var waiting = new WaitingFetch(requestId, fetch, core.NowMs + fetch.MaxWaitMs);
         if (core.WaitingFetches.Add(waiting) is { } replaced)
             core.Respond(replaced.Id, BuildFetchResponse(replaced.Request));
+    }
+
+    /// <summary>
+    /// Records that a replica has fetched, and how far its log reaches. Returns null if the replica can be served
+    /// records. Otherwise it returns the response: an error, the diverging epoch, or the snapshot to fetch.
+    /// </summary>
+    private QuorumAnswer.Fetched? UpdateReplicaProgress(QuorumRequest.Fetch fetch)
+    {
+        var leader = core.LeaderState!;
+        var isDuplicateVoter = leader.RecordContact(fetch.Replica, core.NowMs) is null;
+        if (isDuplicateVoter)
+            return new QuorumAnswer.Fetched(RejectDuplicateVoter(fetch.Replica));
+
+        var validation = core.Log.ValidateFetchPosition(fetch.LogEnd);
+        if (validation.Status == FetchPositionStatus.Diverges)
+            return EmptyFetchResponse() with { Diverging = validation.Point };
+        if (validation.Status == FetchPositionStatus.NeedsSnapshot)
+            return EmptyFetchResponse() with { Snapshot = validation.Point };
+
+        leader.Find(fetch.Replica)!.RecordFetch(fetch.LogEnd.End, core.Log.EndOffset, core.NowMs);
+        return null;
     }
 
     private ErrorCode ValidateFetch(QuorumRequest.Fetch fetch, bool isReplica)

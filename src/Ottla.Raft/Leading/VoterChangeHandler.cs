@@ -29,24 +29,27 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         else if (CheckCanBeginChange(request) is { } rejection)
             core.Respond(requestId, rejection);
         else
+            Dispatch(requestId, request);
+    }
+
+    private void Dispatch(long requestId, QuorumRequest request)
+    {
+        switch (request)
         {
-            switch (request)
-            {
-                case QuorumRequest.AddVoter add:
-                    HandleAddVoter(requestId, add);
-                    break;
-                case QuorumRequest.RemoveVoter remove:
-                    HandleRemoveVoter(requestId, remove);
-                    break;
-                case QuorumRequest.UpdateVoter changed:
-                    HandleUpdateVoter(requestId, changed);
-                    break;
-                case QuorumRequest.RaiseKRaftVersion raise:
-                    HandleRaiseKRaftVersion(requestId, raise);
-                    break;
-                default:
-                    throw new InvariantException($"The quorum does not know {request.GetType()}");
-            }
+            case QuorumRequest.AddVoter add:
+                HandleAddVoter(requestId, add);
+                break;
+            case QuorumRequest.RemoveVoter remove:
+                HandleRemoveVoter(requestId, remove);
+                break;
+            case QuorumRequest.UpdateVoter changed:
+                HandleUpdateVoter(requestId, changed);
+                break;
+            case QuorumRequest.RaiseKRaftVersion raise:
+                HandleRaiseKRaftVersion(requestId, raise);
+                break;
+            default:
+                throw new InvariantException($"The quorum does not know {request.GetType()}");
         }
     }
 
@@ -89,38 +92,37 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
     private static QuorumAnswer.Done ErrorResponse(ErrorCode error, string message) => new(error) { Message = message };
 
+    private void Reject(long requestId, ErrorCode error, string message) =>
+        core.Respond(requestId, ErrorResponse(error, message));
+
     private void HandleAddVoter(long requestId, QuorumRequest.AddVoter add)
     {
         var hasValidKey = add.Voter.Id.Value >= 0 && !add.Voter.DirectoryId.IsZero;
-        if (
-            !hasValidKey
-            || add.Voter.EndpointOf(core.Local.Listener) is not { } endpoint
-            || !HasLocalListener(add.Voter)
-        )
-            core.Respond(
-                requestId,
-                ErrorResponse(
-                    ErrorCode.InvalidRequest,
-                    $"Add voter request didn't include the default listener: {core.Local.Listener}"
-                )
-            );
-        else if (core.Voters.Find(add.Voter.Id) is not null)
-            core.Respond(
-                requestId,
-                ErrorResponse(
-                    ErrorCode.DuplicateVoter,
-                    $"The voter id for {add.Voter.Key} is already part of the set of voters {core.Voters.Keys()}."
-                )
-            );
-        else
+        var endpoint = add.Voter.EndpointOf(core.Local.Listener);
+        if (!hasValidKey || endpoint is null || !HasLocalListener(add.Voter))
         {
-            core.PendingVoterChange = new PendingVoterChange(
+            Reject(
                 requestId,
-                add,
-                core.NowMs + Math.Max(add.TimeoutMs, core.Settings.RequestTimeoutMs)
+                ErrorCode.InvalidRequest,
+                $"Add voter request didn't include the default listener: {core.Local.Listener}"
             );
-            core.Send(new QuorumPeer(add.Voter.Id, endpoint), new QuorumRequest.AskVersions());
+            return;
         }
+
+        if (core.Voters.Find(add.Voter.Id) is not null)
+        {
+            Reject(
+                requestId,
+                ErrorCode.DuplicateVoter,
+                $"The voter id for {add.Voter.Key} is already part of the set of voters {core.Voters.Keys()}."
+            );
+            return;
+        }
+
+        // The change continues in HandleApiVersionsResponse.
+        var deadlineMs = core.NowMs + Math.Max(add.TimeoutMs, core.Settings.RequestTimeoutMs);
+        core.PendingVoterChange = new PendingVoterChange(requestId, add, deadlineMs);
+        core.Send(new QuorumPeer(add.Voter.Id, endpoint), new QuorumRequest.AskVersions());
     }
 
     /// <summary>Whether the voter has an endpoint with exactly the listener name that this node uses.</summary>
@@ -134,8 +136,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
             || sent.To.Id != add.Voter.Id
         )
             return;
-        const long oneHourMs = 3_600_000;
-        var progress = core.LeaderState!.Find(add.Voter.Key);
+
         if (versions.Error != ErrorCode.None)
             core.CompletePendingVoterChange(
                 ErrorCode.RequestTimedOut,
@@ -150,15 +151,28 @@ internal sealed class VoterChangeHandler(QuorumCore core)
                     + $"doesn't support the finalized version {core.Voters.KRaftVersion}"
             );
         }
-        // A lagging voter would hold back the high watermark. It must have caught up once and fetched within the last
-        // hour.
-        else if (progress is null || progress.LastCaughtUpMs < 0 || progress.LastFetchMs < core.NowMs - oneHourMs)
+        else if (IsLagging(add.Voter))
             core.CompletePendingVoterChange(
                 ErrorCode.RequestTimedOut,
                 $"Aborted add voter operation for {add.Voter.Key} since it is lagging behind"
             );
         else
             AppendVoters(core.PendingVoterChange, core.Voters.With(add.Voter with { KRaftVersions = versions.KRaft }));
+    }
+
+    /// <summary>
+    /// A lagging voter would hold back the high watermark. So a new voter must have caught up once, and must have
+    /// fetched within the last hour.
+    /// </summary>
+    private bool IsLagging(Voter voter)
+    {
+        const long oneHourMs = 3_600_000;
+        var progress = core.LeaderState!.Find(voter.Key);
+        if (progress is null)
+            return true;
+
+        var hasNeverCaughtUp = progress.LastCaughtUpMs < 0;
+        return hasNeverCaughtUp || progress.LastFetchMs < core.NowMs - oneHourMs;
     }
 
     public void HandleApiVersionsFailure(RequestFailure failure)
@@ -172,21 +186,27 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
     private void HandleRemoveVoter(long requestId, QuorumRequest.RemoveVoter remove)
     {
-        if (!core.Voters.Voters.Any(voter => voter.Key == remove.Voter) || core.Voters.Count == 1)
-            core.Respond(
+        var isVoter = core.Voters.Voters.Any(voter => voter.Key == remove.Voter);
+        if (!isVoter || core.Voters.Count == 1)
+        {
+            Reject(
                 requestId,
-                ErrorResponse(
-                    ErrorCode.VoterNotFound,
-                    $"Cannot remove voter {remove.Voter} from the set of voters {core.Voters.Keys()}"
-                )
+                ErrorCode.VoterNotFound,
+                $"Cannot remove voter {remove.Voter} from the set of voters {core.Voters.Keys()}"
             );
-        else if (CheckMajorityWithout(remove.Voter.Id) is { } rejection)
-            core.Respond(requestId, ErrorResponse(ErrorCode.RequestTimedOut, rejection));
-        else
-            AppendVoters(
-                new PendingVoterChange(requestId, remove, core.NowMs + core.Settings.RequestTimeoutMs),
-                core.Voters.Without(remove.Voter.Id)
-            );
+            return;
+        }
+
+        if (CheckMajorityWithout(remove.Voter.Id) is { } rejection)
+        {
+            Reject(requestId, ErrorCode.RequestTimedOut, rejection);
+            return;
+        }
+
+        AppendVoters(
+            new PendingVoterChange(requestId, remove, core.NowMs + core.Settings.RequestTimeoutMs),
+            core.Voters.Without(remove.Voter.Id)
+        );
     }
 
     /// <summary>
@@ -215,86 +235,101 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         var voter = update.Voter;
 
         // A static voter has no directory ID, so any directory matches it.
-        if (
-            core.Voters.Find(voter.Id) is not { } known
-            || (!known.DirectoryId.IsZero && known.DirectoryId != voter.DirectoryId)
-        )
-            core.Respond(
-                requestId,
-                ErrorResponse(ErrorCode.VoterNotFound, $"{voter.Key} is not one of the voters {core.Voters.Keys()}")
-            );
-        else if (
-            voter.DirectoryId.IsZero
-            || !HasLocalListener(voter)
-            || !voter.KRaftVersions.Contains(core.Voters.KRaftVersion)
-        )
+        if (!core.Voters.IsVoter(voter.Key))
+        {
+            Reject(requestId, ErrorCode.VoterNotFound, $"{voter.Key} is not one of the voters {core.Voters.Keys()}");
+            return;
+        }
+
+        var supportsCurrentVersion = voter.KRaftVersions.Contains(core.Voters.KRaftVersion);
+        if (voter.DirectoryId.IsZero || !HasLocalListener(voter) || !supportsCurrentVersion)
+        {
             core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidRequest));
-        else if (core.Voters.KRaftVersion == 0)
+            return;
+        }
+
+        if (core.Voters.KRaftVersion == 0)
         {
             // The static configuration defines the voters. The report is used when kraft.version is upgraded.
             core.LeaderState!.ReportedVoters[voter.Id.Value] = voter;
             core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            return;
         }
-        // The voter set already has these details.
-        else if (known.Says(voter))
+
+        var isUnchanged = core.Voters.Find(voter.Id)!.Says(voter);
+        if (isUnchanged)
+        {
             core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
-        else
-            AppendVoters(
-                new PendingVoterChange(requestId, update, core.NowMs + core.Settings.RequestTimeoutMs),
-                core.Voters.With(voter)
-            );
+            return;
+        }
+
+        var change = new PendingVoterChange(requestId, update, core.NowMs + core.Settings.RequestTimeoutMs);
+        AppendVoters(change, core.Voters.With(voter));
     }
 
     private void HandleRaiseKRaftVersion(long requestId, QuorumRequest.RaiseKRaftVersion raise)
     {
         var currentLevel = core.Voters.KRaftVersion;
         if (raise.Level == currentLevel)
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
-        else if (raise.Level < currentLevel || !VoterSet.SupportedKRaftVersions.Contains(raise.Level))
-            core.Respond(
-                requestId,
-                ErrorResponse(
-                    ErrorCode.InvalidUpdateVersion,
-                    $"Invalid update version {raise.Level} for feature kraft.version. "
-                        + "Can't downgrade the version of this feature."
-                )
-            );
-        else
         {
-            // The upgrade writes the first voter set to the log. It needs each voter's details from its UpdateRaftVoter
-            // request.
-            var reported = new List<Voter>(core.Voters.Count);
-            foreach (var voter in core.Voters.Voters)
-            {
-                var report =
-                    voter.Id == core.Local.Key.Id
-                        ? core.Local.ToVoter()
-                        : core.LeaderState!.ReportedVoters.GetValueOrDefault(voter.Id.Value);
-                if (report is not null && report.KRaftVersions.Contains(raise.Level))
-                    reported.Add(report);
-            }
-
-            if (reported.Count < core.Voters.Count)
-            {
-                var unreported = core.Voters.Voters.Where(voter => !reported.Exists(other => other.Id == voter.Id));
-                var missing = (core.Voters with { Voters = [.. unreported] }).Ids();
-                core.Respond(
-                    requestId,
-                    ErrorResponse(
-                        ErrorCode.InvalidUpdateVersion,
-                        $"Invalid update version {raise.Level} for feature kraft.version. "
-                            + $"The voters {missing} have not reported support for it."
-                    )
-                );
-            }
-            else if (raise.IsDryRun)
-                core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
-            else
-                AppendVoters(
-                    new PendingVoterChange(requestId, raise, core.NowMs + core.Settings.RequestTimeoutMs),
-                    new VoterSet(raise.Level, reported)
-                );
+            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            return;
         }
+
+        if (raise.Level < currentLevel || !VoterSet.SupportedKRaftVersions.Contains(raise.Level))
+        {
+            Reject(
+                requestId,
+                ErrorCode.InvalidUpdateVersion,
+                $"Invalid update version {raise.Level} for feature kraft.version. "
+                    + "Can't downgrade the version of this feature."
+            );
+            return;
+        }
+
+        // The upgrade writes the first voter set to the log, so it needs the details of every voter.
+        var reported = FindVotersSupporting(raise.Level);
+        if (reported.Count < core.Voters.Count)
+        {
+            var unreported = core.Voters.Voters.Where(voter => !reported.Exists(other => other.Id == voter.Id));
+            var missing = (core.Voters with { Voters = [.. unreported] }).Ids();
+            Reject(
+                requestId,
+                ErrorCode.InvalidUpdateVersion,
+                $"Invalid update version {raise.Level} for feature kraft.version. "
+                    + $"The voters {missing} have not reported support for it."
+            );
+            return;
+        }
+
+        if (raise.IsDryRun)
+        {
+            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            return;
+        }
+
+        var change = new PendingVoterChange(requestId, raise, core.NowMs + core.Settings.RequestTimeoutMs);
+        AppendVoters(change, new VoterSet(raise.Level, reported));
+    }
+
+    /// <summary>
+    /// Returns the voters that support a <c>kraft.version</c> level, with the details from their UpdateRaftVoter
+    /// requests.
+    /// </summary>
+    private List<Voter> FindVotersSupporting(short level)
+    {
+        var supporting = new List<Voter>(core.Voters.Count);
+        foreach (var voter in core.Voters.Voters)
+        {
+            var report =
+                voter.Id == core.Local.Key.Id
+                    ? core.Local.ToVoter()
+                    : core.LeaderState!.ReportedVoters.GetValueOrDefault(voter.Id.Value);
+            if (report is not null && report.KRaftVersions.Contains(level))
+                supporting.Add(report);
+        }
+
+        return supporting;
     }
 
     private void AppendVoters(PendingVoterChange change, VoterSet voters)
@@ -302,7 +337,11 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         Invariant.That(voters.Count > 0 && Math.Abs(voters.Count - core.Voters.Count) <= 1);
         core.PendingVoterChange = change with { Voters = voters };
         core.Outbox.Add(
-            new QuorumOutput.AppendVoters(core.Epoch, voters, change.Request is QuorumRequest.RaiseKRaftVersion)
+            new QuorumOutput.AppendVoters(
+                core.Epoch,
+                voters,
+                WithLevel: change.Request is QuorumRequest.RaiseKRaftVersion
+            )
         );
     }
 

@@ -76,12 +76,15 @@ internal sealed class OutageReporter(QuorumOptions settings)
         _wasReported = true;
         _backoffAttempt++;
         NextReportMs = now + ExponentialDelay.After(_backoffAttempt, FirstReportDelayMs, ReportIntervalMsMax);
-        var voterIds = string.Join(", ", voters.Voters.Select(voter => voter.Id));
-        var reasons =
-            _lastFailureByPeer.Count == 0
-                ? ""
-                : $" Last heard: {string.Join("; ", _lastFailureByPeer.Select(failure => $"{failure.Key} {failure.Value}"))}.";
-        return $"No leader of the metadata quorum for {FormatSeconds(now - _outageStartMs)}: a majority of the voters {(voterIds.Length == 0 ? "(none known)" : voterIds)} must be running and "
+        return DescribeOutage(now, voters);
+    }
+
+    private string DescribeOutage(long now, VoterSet voters)
+    {
+        var voterIds = voters.Count == 0 ? "(none known)" : voters.Ids();
+        var failures = string.Join("; ", _lastFailureByPeer.Select(failure => $"{failure.Key} {failure.Value}"));
+        var reasons = _lastFailureByPeer.Count == 0 ? "" : $" Last heard: {failures}.";
+        return $"No leader of the metadata quorum for {FormatSeconds(now - _outageStartMs)}: a majority of the voters {voterIds} must be running and "
             + $"reachable.{reasons} Check these nodes, and their ports in controller.quorum.voters or controller.quorum.bootstrap.servers. Retrying.";
     }
 

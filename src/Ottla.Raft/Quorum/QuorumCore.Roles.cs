@@ -5,7 +5,18 @@ using Ottla.Raft.Voters;
 
 namespace Ottla.Raft.Quorum;
 
-/// <summary>The role transitions.</summary>
+/// <summary>The role transitions of a KRaft node (KIP-595, KIP-996), and the timers of each role.</summary>
+/// <remarks>
+/// <para>
+/// A "campaign" takes a voter through the prospective role (pre-vote) and the candidate role (election). The leader is
+/// "gone" once this node knows that it is dead or has resigned. The voters then campaign without waiting for the fetch
+/// timeout, one after another in the order of their IDs (their "rank").
+/// </para>
+/// <para>
+/// A transition does no I/O. It queues actions in <see cref="Outbox"/>, and sets <see cref="NeedsRepoll"/> so that the
+/// new role runs at once. All times are milliseconds on a monotonic clock.
+/// </para>
+/// </remarks>
 internal sealed partial class QuorumCore
 {
     /// <summary>Elections that this node lost in a row.</summary>
@@ -54,15 +65,12 @@ internal sealed partial class QuorumCore
     public void Start()
     {
         var wasLeader = Leader == Local.Key.Id;
+        var knowsOtherLeader = Leader != BrokerId.None && !wasLeader;
         if (IsSoleVoter)
             BecomeLeader([Local.ToVoter()]);
         else if (wasLeader && MayCampaign)
             Resign();
-        else if (
-            Leader != BrokerId.None
-            && !wasLeader
-            && Voters.Find(Leader)?.EndpointOf(Local.Listener) is { } endpoint
-        )
+        else if (knowsOtherLeader && Voters.Find(Leader)?.EndpointOf(Local.Listener) is { } endpoint)
             BecomeFollower(Epoch, Leader, endpoint);
         else
         {
@@ -188,6 +196,8 @@ internal sealed partial class QuorumCore
     public void Resign()
     {
         Invariant.That(Leader == Local.Key.Id);
+
+        // After a restart there is no LeaderState, so the voters' progress is unknown and cannot order them.
         Successors = LeaderState?.PreferredSuccessors()
             ?? [.. Voters.Voters.Where(voter => voter.Id != Local.Key.Id).Select(voter => voter.Key)];
         LeaveRole();
@@ -300,7 +310,10 @@ internal sealed partial class QuorumCore
         return leader.Value < 0 || leader == Local.Key.Id || epochHasOtherLeader;
     }
 
-    /// <summary>Whether a request is meant for this node. A request that names no voter is accepted.</summary>
+    /// <summary>
+    /// Whether a request is meant for this node. A request that names no voter is accepted, and an unknown directory ID
+    /// matches any.
+    /// </summary>
     public bool IsAddressedToLocal(ReplicaKey voter) => voter.Id == BrokerId.None || voter.MayBe(Local.Key);
 
     /// <summary>
