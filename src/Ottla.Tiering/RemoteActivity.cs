@@ -21,6 +21,9 @@ public sealed class RemoteCounters
 {
     private const int Operations = 4;
 
+    /// <summary>
+    /// A table with one row for each of the three <see cref="Kind"/> values, and one column for each operation.
+    /// </summary>
     private readonly long[] _counts = new long[3 * Operations];
 
     internal enum Kind
@@ -49,16 +52,19 @@ public sealed class RemoteActivity
 
     private readonly SharedTable<string, RemoteCounters> _byTopic = new(StringComparer.Ordinal);
     private readonly ILogger _log;
-    private readonly SparseLog[] _failures;
-    private readonly SparseLog _metadataFailures;
-    private readonly SparseLog _missingMetadata;
+
+    // Each limiter allows one message per _logPause. Its MaySay returns whether to log now, and how many messages were
+    // suppressed since the last. The array has one limiter for each RemoteOperation.
+    private readonly SparseLog[] _failureLogLimiters;
+    private readonly SparseLog _metadataFailureLogLimiter;
+    private readonly SparseLog _missingMetadataLogLimiter;
 
     internal RemoteActivity(TimeProvider time, ILogger log)
     {
         _log = log;
-        _failures = [new(time, _logPause), new(time, _logPause), new(time, _logPause), new(time, _logPause)];
-        _metadataFailures = new(time, _logPause);
-        _missingMetadata = new(time, _logPause);
+        _failureLogLimiters = [new(time, _logPause), new(time, _logPause), new(time, _logPause), new(time, _logPause)];
+        _metadataFailureLogLimiter = new(time, _logPause);
+        _missingMetadataLogLimiter = new(time, _logPause);
     }
 
     public RemoteCounters Total { get; } = new();
@@ -78,7 +84,7 @@ public sealed class RemoteActivity
     internal void Failed(TopicPartition partition, RemoteOperation operation, Exception failure)
     {
         Add(partition.Topic, RemoteCounters.Kind.Errors, operation, 1);
-        if (!_failures[(int)operation].MaySay(out var suppressed))
+        if (!_failureLogLimiters[(int)operation].MaySay(out var suppressed))
             return;
         var (action, consequence) = operation switch
         {
@@ -105,7 +111,7 @@ public sealed class RemoteActivity
 
     internal void MetadataFailed(string action, string why)
     {
-        if (_metadataFailures.MaySay(out var suppressed))
+        if (_metadataFailureLogLimiter.MaySay(out var suppressed))
             TieringMessages.Failed(
                 _log,
                 TieringHost.MetadataTopicName,
@@ -118,7 +124,7 @@ public sealed class RemoteActivity
 
     internal void MetadataMissing(TopicPartition partition, long offset)
     {
-        if (_missingMetadata.MaySay(out var suppressed))
+        if (_missingMetadataLogLimiter.MaySay(out var suppressed))
             TieringMessages.MetadataMissing(_log, partition, offset, suppressed);
     }
 

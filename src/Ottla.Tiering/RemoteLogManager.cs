@@ -104,7 +104,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         Unawaited.Watch(CheckStore(), _host.Fault);
-        for (var consecutiveFailures = 0; ; )
+        var consecutiveFailures = 0;
+        while (true)
         {
             var isComplete = await RunPass([.. partitions()], suppressesErrorLog: consecutiveFailures < 2)
                 .ConfigureAwait(false);
@@ -167,11 +168,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
         var isComplete = true;
         // The result tells for each partition whether its metadata was read to the end.
         var isSynced = await _metadata.SyncAll(topic, OnSyncFailure, _stopping.Token).ConfigureAwait(false);
-        foreach (var tasks in (ReadOnlySpan<Dictionary<PartitionKey, Task>>)[_copyTasks, _deleteTasks])
-        {
-            foreach (var done in tasks.Where(static task => task.Value.IsCompleted).ToArray())
-                tasks.Remove(done.Key);
-        }
+        RemoveCompleted(_copyTasks);
+        RemoveCompleted(_deleteTasks);
 
         for (var i = 0; i < partitions.Length; i++)
         {
@@ -210,6 +208,12 @@ public sealed class RemoteLogManager : IAsyncDisposable
         }
 
         _deletedTopics.Expire(partitions, _host.NowMs);
+    }
+
+    private static void RemoveCompleted(Dictionary<PartitionKey, Task> tasks)
+    {
+        foreach (var done in tasks.Where(static task => task.Value.IsCompleted).ToArray())
+            tasks.Remove(done.Key);
     }
 
     private void StartIfIdle(Dictionary<PartitionKey, Task> tasks, PartitionKey key, Func<Task> start)

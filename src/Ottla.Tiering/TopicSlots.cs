@@ -22,16 +22,12 @@ internal sealed class TopicSlots(int count)
     /// <summary>Waits for a slot, which the caller disposes.</summary>
     public async Task<IDisposable> Take(string topic, CancellationToken cancellation)
     {
-        Share share;
-        lock (_shares)
-        {
-            share = _shares.GetValueOrDefault(topic) ?? (_shares[topic] = new(topic, new((int)ShareOf(count))));
-            share.Users++;
-        }
+        var share = JoinShare(topic);
 
         var slot = new Slot(this, share);
         try
         {
+            // The topic's limit comes first, so that an operation that waits for it holds none of the common slots.
             await slot.Acquire(share.Slots, cancellation).ConfigureAwait(false);
             await slot.Acquire(_all, cancellation).ConfigureAwait(false);
             return slot;
@@ -43,8 +39,25 @@ internal sealed class TopicSlots(int count)
         }
     }
 
+    private Share JoinShare(string topic)
+    {
+        lock (_shares)
+        {
+            if (!_shares.TryGetValue(topic, out var share))
+            {
+                share = new(topic, new((int)ShareOf(count)));
+                _shares[topic] = share;
+            }
+
+            share.Users++;
+            return share;
+        }
+    }
+
+    /// <summary>Limits the slots that one topic holds at once.</summary>
     private sealed record Share(string Topic, SemaphoreSlim Slots)
     {
+        /// <summary>The topic's running and waiting operations. The share is removed when the last one ends.</summary>
         public int Users { get; set; }
     }
 

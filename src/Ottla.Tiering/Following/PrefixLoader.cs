@@ -10,12 +10,20 @@ using Ottla.Tiering.Stores;
 namespace Ottla.Tiering.Following;
 
 /// <summary>
-/// Finds the start offset for a follower whose next records are no longer on its leader's disk, and loads the leader
-/// epochs and producer state for that offset.
+/// Finds the start offset for a follower whose next records are no longer on its leader's disk
+/// (OFFSET_MOVED_TO_TIERED_STORAGE), and loads the leader epochs and producer state for that offset. That state stands
+/// for the "prefix" of the log, which the follower never fetches.
 /// </summary>
 /// <remarks>
+/// <para>
+/// Remote storage has a producer snapshot for the end of each segment, so the follower starts at such an end if it can.
+/// For example, the leader's local log starts at 250, and remote segments end at 200, 300 and 400. The follower starts
+/// at 300, or at 400 if it skips all tiered records (KIP-1023).
+/// </para>
+/// <para>
 /// Each instance is used once. The leader can be Ottla or Apache Kafka. Every failure is a
 /// <see cref="RemoteStorageException"/>.
+/// </para>
 /// </remarks>
 internal sealed class PrefixLoader(
     ReadContext context,
@@ -93,7 +101,10 @@ internal sealed class PrefixLoader(
         // The leader epoch of the last record below that offset.
         var lastEpoch = Lineage.At(segment.Epochs, upTo - 1).Epoch;
         if (!_leaderEpochEndOffsets.TryGetValue(lastEpoch, out var end))
-            _leaderEpochEndOffsets[lastEpoch] = end = await FetchEpochEndOffset(lastEpoch).ConfigureAwait(false);
+        {
+            end = await FetchEpochEndOffset(lastEpoch).ConfigureAwait(false);
+            _leaderEpochEndOffsets[lastEpoch] = end;
+        }
         return end >= upTo;
     }
 

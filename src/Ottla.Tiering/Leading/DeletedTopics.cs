@@ -45,9 +45,8 @@ internal sealed class DeletedTopics(LeaderContext context)
         int[]? led;
         lock (_deleted)
             led = _deleted.TryGetValue(key.TopicId, out var deletion) ? deletion.Led : null;
-        var leadsMetadata =
-            metadataTopic.Partition(SegmentRecords.MetadataPartition(key, metadataTopic.PartitionCount))?.Leader
-            == Self;
+        var metadataPartition = SegmentRecords.MetadataPartition(key, metadataTopic.PartitionCount);
+        var leadsMetadata = metadataTopic.Partition(metadataPartition)?.Leader == Self;
         var sawDeletion = led is not null;
         var wasLastLeader = led is not null && led.Contains(key.Partition);
         if (!leadsMetadata && !wasLastLeader)
@@ -74,10 +73,15 @@ internal sealed class DeletedTopics(LeaderContext context)
     /// Confirms a deletion that this broker did not see: a live segment is older than the margin, and the topic is
     /// still absent after the image has caught up with the controller.
     /// </summary>
-    private async Task<bool> IsDeletionConfirmed(PartitionKey key, SegmentList segments) =>
-        segments.All.Any(segment =>
+    private async Task<bool> IsDeletionConfirmed(PartitionKey key, SegmentList segments)
+    {
+        var hasOldSegment = segments.All.Any(segment =>
             segment.State != SegmentState.DeleteStarted && segment.StartedMs < context.Host.NowMs - MarginMs
-        )
-        && await context.CatchUpWithController().ConfigureAwait(false)
-        && context.Host.Image().Topics.Find(key.TopicId) is null;
+        );
+        if (!hasOldSegment)
+            return false;
+
+        var isCaughtUp = await context.CatchUpWithController().ConfigureAwait(false);
+        return isCaughtUp && context.Host.Image().Topics.Find(key.TopicId) is null;
+    }
 }

@@ -4,14 +4,19 @@ using Ottla.Tiering.Segments;
 
 namespace Ottla.Tiering.Leading;
 
-/// <summary>Decides what a leader deletes from remote storage. No I/O.</summary>
+/// <summary>Decides what a partition's leader deletes from remote storage (KIP-405). It does no I/O.</summary>
 /// <remarks>
-/// Retention only raises the log start offset. Segments are deleted once they are below that offset, so a consumer
-/// never finds offsets missing in the middle of the log.
-/// A copy is a segment in remote storage. A lineage is a replica's leader epoch history; a copy counts only as far as
-/// its epochs match. A copy is "listed" if `__remote_log_metadata` still has its record, and "fenced" if tiering was
-/// disabled after its upload began, so that it may be deleted. A finished copy that is listed and not fenced is
-/// "reliable": replicas may delete their local segment in its favor.
+/// <para>
+/// Retention has two steps. <see cref="LogStartAfterRetention"/> only computes a new log start offset.
+/// <see cref="FindObsoleteSegments"/> later selects the segments below that offset. So a consumer never finds offsets
+/// missing in the middle of the log.
+/// </para>
+/// <para>
+/// A "copy" is a segment in remote storage. A <see cref="Lineage"/> is the leader's epoch history, with its local log
+/// start offset and its log end offset. A copy belongs to the log only as far as its epochs match that history. For
+/// example, a copy has the offsets 100 to 199 in epoch 3. If epoch 4 begins at 150 after an unclean election, only 100
+/// to 149 of the copy count.
+/// </para>
 /// </remarks>
 internal static class RemoteRetention
 {
@@ -61,26 +66,33 @@ internal static class RemoteRetention
             settings.RetentionBytes < 0
                 ? -1
                 : uncopiedBytes + remote.CopiedBytes(logStartOffset, lineage) - settings.RetentionBytes;
-        foreach (var (segment, _, end) in remote.ConsecutiveParts(logStartOffset, lineage))
+        // A part is the offset range of one copy that belongs to the leader's log. The oldest comes first.
+        foreach (var part in remote.ConsecutiveParts(logStartOffset, lineage))
         {
+            var segment = part.Segment;
             // As in Kafka, a segment is deleted for its size only if the log stays at or above the limit without it.
             var breachesSizeLimit = bytesOverLimit >= segment.Bytes;
             if (!breachesSizeLimit && !HasExpired(segment, settings, nowMs))
                 break;
             bytesOverLimit -= segment.Bytes;
-            logStartOffset = end;
+            logStartOffset = part.End;
         }
 
         return logStartOffset;
     }
 
-    /// <summary>
-    /// Returns the remote segments to delete: those below the log start offset, those whose deletion was interrupted,
-    /// copies that others have replaced, and expired copies of records that an unclean election discarded.
-    /// </summary>
+    /// <summary>Returns the remote segments to delete.</summary>
     /// <remarks>
-    /// An unfinished or fenced copy is deleted only when reliable copies cover its offsets, because a replica may
-    /// depend on it.
+    /// A copy is obsolete in four cases:
+    /// <list type="number">
+    /// <item>Its deletion has started, but was interrupted.</item>
+    /// <item>It is entirely below the log start offset.</item>
+    /// <item>An unclean election has discarded its records, and it has expired or is older than the log's first
+    /// epoch.</item>
+    /// <item>It is unfinished or "fenced", and other copies cover its offsets. A copy is fenced if tiering was disabled
+    /// with `remote.log.delete.on.disable` after its upload began. Until it is replaced, a replica may depend on
+    /// it.</item>
+    /// </list>
     /// </remarks>
     public static List<RemoteSegment> FindObsoleteSegments(
         SegmentList remote,
@@ -94,8 +106,9 @@ internal static class RemoteRetention
         var epochAtLogStart = Lineage.At(lineage.Epochs, logStartOffset).Epoch;
         var finished = remote.Finished;
         var obsolete = new List<RemoteSegment>();
-        // A run is a series of adjacent segments with the same epoch and flags. If an unfenced segment of the leader's
-        // log is needed, so is the rest of its run, and the loop jumps over it instead of checking each segment.
+        // A partition can have very many segments, so the loop skips whole runs. A run is a series of adjacent segments
+        // of the same epoch that are all fenced or all unfenced. If a segment is needed, is not fenced and matches the
+        // leader's log, the same holds for the rest of its run, up to the end of that epoch.
         for (var i = 0; i < finished.Count; i++)
         {
             if (IsObsolete(finished[i]))
@@ -112,16 +125,24 @@ internal static class RemoteRetention
             // A later epoch means that this broker has been replaced as leader.
             if (segment.LastEpoch > leaderEpoch)
                 return false;
+
+            // Cases 1 and 2: an interrupted deletion, or a copy below the log start offset.
             if (segment.State == SegmentState.DeleteStarted || segment.NextOffset <= logStartOffset)
                 return true;
+
+            // Case 3: discarded records that retention would have deleted by now.
             if (
                 WasDiscardedByElection(segment)
                 && (segment.LastEpoch < epochAtLogStart || HasExpired(segment, settings, nowMs))
             )
                 return true;
+
+            // Case 4: an unfinished or fenced copy that other copies have replaced.
             var isReplaceable = segment.State == SegmentState.CopyStarted || segment.IsFenced;
 
-            // No replica relies on a copy that was fenced before it finished, so another fenced copy can replace it.
+            // The replacements must normally be Reliable: finished, recorded in `__remote_log_metadata` and not fenced.
+            // But no replica depends on a copy that was fenced before it finished. Its replacements need only be
+            // Listed, which includes fenced copies.
             var requiredReplacementKind = segment is { State: SegmentState.CopyStarted, IsFenced: true }
                 ? CopyKind.Listed
                 : CopyKind.Reliable;
@@ -139,10 +160,12 @@ internal static class RemoteRetention
                 || remote.Find(FirstRetainedOffset(segment), lineage) is not null
             );
 
-        // Whether the segment has the leader's epoch at least for its first retained record.
+        // Whether at least the segment's first retained record is in the leader's log. SharedEnd returns the offset up
+        // to which the segment's epochs agree with the leader's.
         bool MatchesLeaderLog(RemoteSegment segment) =>
             lineage.SharedEnd(segment, FirstRetainedOffset(segment)) > FirstRetainedOffset(segment);
 
+        // Where the epoch of the segment's first retained record ends in the leader's log.
         long EpochEnd(RemoteSegment segment) =>
             Math.Min(lineage.End, Lineage.At(lineage.Epochs, FirstRetainedOffset(segment)).Next);
 
@@ -151,6 +174,7 @@ internal static class RemoteRetention
 
     private static bool HasExpired(RemoteSegment segment, LogSettings settings, long nowMs)
     {
+        // If no record has a timestamp, the age counts from the start of the upload.
         var newestMs = segment.MaxTimestampMs >= 0 ? segment.MaxTimestampMs : segment.StartedMs;
         return settings is { Delete: true, RetentionMs: >= 0 } && nowMs - newestMs > settings.RetentionMs;
     }

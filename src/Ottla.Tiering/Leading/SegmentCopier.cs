@@ -50,8 +50,13 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     {
         try
         {
-            while (replica.LeadingEpoch == epoch && replica.Log is { } log && TryFindSegmentToCopy(log, out _, out _))
+            while (replica.LeadingEpoch == epoch && replica.Log is { } log)
             {
+                var isCopyDue = TryFindSegmentToCopy(log, out _, out _);
+                if (!isCopyDue)
+                    return;
+
+                // The broker limits the number of concurrent copies.
                 using var slot = await context.Copies.Take(name.Topic, context.Stopping).ConfigureAwait(false);
                 await CopyNext(log, epoch).ConfigureAwait(false);
             }
@@ -121,8 +126,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         return ageMs < 0 || ageMs >= lagMs;
     }
 
-    /// <summary>Waits for the copy quota, and then copies one segment.</summary>
-    private async Task CopyNext(PartitionLog log, LeaderEpoch epoch)
+    private async Task WaitForCopyQuota()
     {
         while (true)
         {
@@ -134,7 +138,14 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(throttleMs, 1000)), context.Host.Time, context.Stopping)
                 .ConfigureAwait(false);
         }
+    }
 
+    /// <summary>Waits for the copy quota, and then copies one segment.</summary>
+    private async Task CopyNext(PartitionLog log, LeaderEpoch epoch)
+    {
+        await WaitForCopyQuota().ConfigureAwait(false);
+
+        // The leadership or the log may have changed during the wait.
         if (replica.LeadingEpoch != epoch || !TryFindSegmentToCopy(log, out var segments, out var index))
             return;
         context.CopyQuota.Spend(segments[index].Bytes, context.Host.Settings().CopyBytesPerSecond);
@@ -143,18 +154,26 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             .Disk.Run(() => FlushAndOpen(log, segments, index), context.Stopping)
             .ConfigureAwait(false);
         var attempt = await BeginOrResumeAttempt(log, local, epoch).ConfigureAwait(false);
-        if (!attempt.IsUploaded && !await Upload(attempt, local).ConfigureAwait(false))
-            return;
-        var segment = attempt.Segment;
-        await CommitMetadata(
-                SegmentRecords.EncodeStateChange(
-                    segment,
-                    SegmentState.CopyFinished,
-                    context.Host.Self,
-                    context.Host.NowMs
-                )
-            )
-            .ConfigureAwait(false);
+        if (!attempt.IsUploaded)
+        {
+            var isStillLeader = await Upload(attempt, local).ConfigureAwait(false);
+            if (!isStillLeader)
+                return;
+        }
+
+        await FinishCopy(log, attempt.Segment).ConfigureAwait(false);
+    }
+
+    /// <summary>Commits COPY_SEGMENT_FINISHED for an uploaded segment, and checks that the copy is usable.</summary>
+    private async Task FinishCopy(PartitionLog log, RemoteSegment segment)
+    {
+        var finishedRecord = SegmentRecords.EncodeStateChange(
+            segment,
+            SegmentState.CopyFinished,
+            context.Host.Self,
+            context.Host.NowMs
+        );
+        await CommitMetadata(finishedRecord).ConfigureAwait(false);
         _attempt = null;
         if (StateOf(segment) is null or SegmentState.DeleteStarted)
         {
@@ -196,21 +215,23 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     /// </summary>
     private async Task<CopyAttempt> BeginOrResumeAttempt(PartitionLog log, ClosedSegment local, LeaderEpoch epoch)
     {
-        if (
-            _attempt is { } earlier
-            && earlier.Epoch == epoch
-            && earlier.Segment.BaseOffset == local.BaseOffset
-            && StateOf(earlier.Segment) == SegmentState.CopyStarted
-        )
-            return earlier;
+        if (_attempt is { } earlier)
+        {
+            var isSameCopy = earlier.Epoch == epoch && earlier.Segment.BaseOffset == local.BaseOffset;
+            if (isSameCopy && StateOf(earlier.Segment) == SegmentState.CopyStarted)
+                return earlier;
+        }
 
         // Check that the store has the previous segment. If not, it is assumed to be misconfigured (an empty mount
         // point, for example), and a copy there would be lost.
-        if (
-            local.BaseOffset > log.LogStartOffset.Value
-            && context.Metadata.Catalog.Of(key).Find(local.BaseOffset - 1, Lineage.Of(log)) is { } previous
-        )
-            await context.Objects.RequireManifest(previous.Segment, context.Stopping).ConfigureAwait(false);
+        if (local.BaseOffset > log.LogStartOffset.Value)
+        {
+            var remoteSegments = context.Metadata.Catalog.Of(key);
+            if (remoteSegments.Find(local.BaseOffset - 1, Lineage.Of(log)) is { } previous)
+                await context.Objects.RequireManifest(previous.Segment, context.Stopping).ConfigureAwait(false);
+        }
+
+        // A block is a range of whole batches that a reader later downloads with one request.
         var blocks = await context
             .Disk.Run(() => SegmentBlocks.SplitLocalSegment(local, context.Stopping), context.Stopping)
             .ConfigureAwait(false);

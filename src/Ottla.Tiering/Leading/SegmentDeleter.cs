@@ -16,6 +16,7 @@ internal static class SegmentDeleter
     /// <summary>The most metadata records in one batch: about 350 KB with the longest topic name.</summary>
     private const int MarkedAtOnce = 1_000;
 
+    /// <summary>DELETE_SEGMENT_FINISHED is committed after at most this many segments have been deleted.</summary>
     private const int DeletedAtOnce = 50;
 
     /// <summary>
@@ -34,11 +35,8 @@ internal static class SegmentDeleter
             return;
         try
         {
-            foreach (
-                var chunk in segments
-                    .Where(static segment => segment.State != SegmentState.DeleteStarted)
-                    .Chunk(MarkedAtOnce)
-            )
+            var notStarted = segments.Where(static segment => segment.State != SegmentState.DeleteStarted);
+            foreach (var chunk in notStarted.Chunk(MarkedAtOnce))
                 await Commit(context, chunk, SegmentState.DeleteStarted).ConfigureAwait(false);
             await DeleteMarked(context, segments).ConfigureAwait(false);
         }

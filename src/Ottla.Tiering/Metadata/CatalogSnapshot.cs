@@ -40,10 +40,11 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
     /// <summary>Null if the bytes are damaged or of a later version.</summary>
     public static CatalogSnapshot? Parse(byte[] bytes)
     {
-        if (
-            bytes.Length < sizeof(uint)
-            || BinaryPrimitives.ReadUInt32BigEndian(bytes) != Crc32C.Compute(bytes.AsSpan(sizeof(uint)))
-        )
+        if (bytes.Length < sizeof(uint))
+            return null;
+
+        var storedCrc = BinaryPrimitives.ReadUInt32BigEndian(bytes);
+        if (storedCrc != Crc32C.Compute(bytes.AsSpan(sizeof(uint))))
             return null;
         try
         {
@@ -52,30 +53,10 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
             if (version is < 1 or > Version)
                 return null;
             var snapshot = Empty(reader.ReadUuid());
-            for (var count = reader.ReadInt32(); count > 0; count--)
-            {
-                var partition = reader.ReadInt32();
-                var offset = reader.ReadInt64();
-                var lastEpoch = version == 1 ? LeaderEpoch.None : new LeaderEpoch(reader.ReadInt32());
-                snapshot.Positions[partition] = new(offset, lastEpoch);
-            }
-
-            var deletedEndCount = version == 1 ? 0 : reader.ReadInt32();
-            for (var count = deletedEndCount; count > 0; count--)
-            {
-                var key = new PartitionKey(reader.ReadUuid(), reader.ReadInt32());
-                snapshot.Catalog.SetDeletedEnd(key, reader.ReadInt64());
-            }
-
-            while (reader.Remaining > 0)
-            {
-                var segment = SegmentRecords.Read(reader.ReadBytes(flexible: true));
-                if (version != 1)
-                    segment = segment with { IsFenced = reader.ReadBool(), IsUnlisted = reader.ReadBool() };
-
-                snapshot.Catalog.Add(segment);
-            }
-
+            snapshot.ReadPositions(ref reader, version);
+            if (version >= 2)
+                snapshot.ReadDeletedEndOffsets(ref reader);
+            snapshot.ReadSegments(ref reader, version);
             return snapshot;
         }
         catch (Exception damage) when (damage is MalformedMessageException or UnsupportedVersionException)
@@ -121,5 +102,43 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
 
         writer.PatchInt32(0, unchecked((int)Crc32C.Compute(writer.WrittenSpan[sizeof(uint)..])));
         return writer.WrittenSpan.ToArray();
+    }
+
+    private void ReadPositions(ref MessageReader reader, short version)
+    {
+        var count = reader.ReadInt32();
+        for (var i = 0; i < count; i++)
+        {
+            var partition = reader.ReadInt32();
+            var offset = reader.ReadInt64();
+            var lastEpoch = version >= 2 ? new LeaderEpoch(reader.ReadInt32()) : LeaderEpoch.None;
+            Positions[partition] = new(offset, lastEpoch);
+        }
+    }
+
+    /// <summary>Reads the highest end offset of the deleted segments of each tiered partition.</summary>
+    private void ReadDeletedEndOffsets(ref MessageReader reader)
+    {
+        var count = reader.ReadInt32();
+        for (var i = 0; i < count; i++)
+        {
+            var key = new PartitionKey(reader.ReadUuid(), reader.ReadInt32());
+            Catalog.SetDeletedEnd(key, reader.ReadInt64());
+        }
+    }
+
+    /// <summary>
+    /// Reads each segment's record and its two flags. A segment is "fenced" if it may be deleted because tiering was
+    /// disabled, and "unlisted" if the metadata topic has lost its record.
+    /// </summary>
+    private void ReadSegments(ref MessageReader reader, short version)
+    {
+        while (reader.Remaining > 0)
+        {
+            var segment = SegmentRecords.Read(reader.ReadBytes(flexible: true));
+            if (version >= 2)
+                segment = segment with { IsFenced = reader.ReadBool(), IsUnlisted = reader.ReadBool() };
+            Catalog.Add(segment);
+        }
     }
 }

@@ -100,19 +100,15 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
                 .ConfigureAwait(false);
             foreach (var partition in partitions)
             {
-                await RunAndReportFailure(async () =>
-                    {
-                        MetadataTopic.ThrowIfError(partition, ends[partition].Error);
-                        lossCountAtSync[partition] = await CatchUp(
-                                topic,
-                                partition,
-                                ends[partition].Offset,
-                                cancellation
-                            )
-                            .ConfigureAwait(false);
-                    })
+                await RunAndReportFailure(() => SyncPartition(partition, ends[partition].Error, ends[partition].Offset))
                     .ConfigureAwait(false);
             }
+        }
+
+        async Task SyncPartition(int partition, ErrorCode listOffsetsError, long endOffset)
+        {
+            MetadataTopic.ThrowIfError(partition, listOffsetsError);
+            lossCountAtSync[partition] = await CatchUp(topic, partition, endOffset, cancellation).ConfigureAwait(false);
         }
 
         async Task RunAndReportFailure(Func<Task> step)
@@ -144,33 +140,32 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// Saves the catalog to the local disk if it has changed, so that a restart need not replay the whole topic. A
     /// failure is only logged.
     /// </summary>
-    public Task SaveSnapshot() =>
-        disk.Run(
-            () =>
-            {
-                byte[] bytes;
-                lock (_gate)
-                {
-                    if (_unsavedRecords == 0 && _lossCount == _savedLossCount)
-                        return false;
-                    bytes = _state.Format();
-                    _unsavedRecords = 0;
-                    _savedLossCount = _lossCount;
-                }
+    public Task SaveSnapshot() => disk.Run(WriteSnapshotIfChanged, CancellationToken.None);
 
-                try
-                {
-                    host.Files.Replace(_snapshotPath, bytes, flush: false);
-                }
-                catch (IOException fault)
-                {
-                    TieringMessages.SnapshotNotSaved(host.Log, _snapshotPath, fault.Message);
-                }
+    /// <summary>Returns false if the catalog has not changed since the last snapshot.</summary>
+    private bool WriteSnapshotIfChanged()
+    {
+        byte[] bytes;
+        lock (_gate)
+        {
+            if (_unsavedRecords == 0 && _lossCount == _savedLossCount)
+                return false;
+            bytes = _state.Format();
+            _unsavedRecords = 0;
+            _savedLossCount = _lossCount;
+        }
 
-                return true;
-            },
-            CancellationToken.None
-        );
+        try
+        {
+            host.Files.Replace(_snapshotPath, bytes, flush: false);
+        }
+        catch (IOException fault)
+        {
+            TieringMessages.SnapshotNotSaved(host.Log, _snapshotPath, fault.Message);
+        }
+
+        return true;
+    }
 
     private static RemoteStorageException TopicMissingError() =>
         new($"the topic {TieringHost.MetadataTopicName} does not exist yet");
@@ -193,6 +188,8 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         while (position.Offset < end || mustVerifyPosition)
         {
             var batches = await _topicClient.Fetch(topic, partition, position, cancellation).ConfigureAwait(false);
+
+            // Null means that the log no longer has the position: it is out of range, or the log has diverged.
             if (batches is null)
                 await RestartReplay(topic, partition, position, cancellation).ConfigureAwait(false);
             else

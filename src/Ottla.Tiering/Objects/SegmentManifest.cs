@@ -174,6 +174,20 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
 
     private static SegmentManifest Read(JsonElement root, RemoteSegment segment)
     {
+        ThrowIfCompressedOrEncrypted(root, segment);
+        if (root.GetProperty("version").GetString() != "1")
+            throw new FormatException("Its version is unknown.");
+        if (root.GetProperty("chunkIndex").GetProperty("originalFileSize").GetInt32() != segment.Bytes)
+            throw new FormatException("It has another size.");
+
+        var checksums = VerifyIdAndFindChecksums(root, segment);
+        var indexes = ReadIndexRanges(root, checksums);
+        var blocks = checksums is null ? null : ReadBlocks(checksums.Value.GetProperty("blocks"), segment);
+        return new(indexes, blocks);
+    }
+
+    private static void ThrowIfCompressedOrEncrypted(JsonElement root, RemoteSegment segment)
+    {
         var isEncrypted =
             root.TryGetProperty("encryption", out var encryption) && encryption.ValueKind != JsonValueKind.Null;
         string? transformation = null;
@@ -185,25 +199,28 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
             throw new RemoteStorageException(
                 $"segment {segment} was {transformation} by Aiven's plugin, and Ottla cannot read it. Let Apache Kafka lead this partition"
             );
-        if (root.GetProperty("version").GetString() != "1")
-            throw new FormatException("Its version is unknown.");
-        if (root.GetProperty("chunkIndex").GetProperty("originalFileSize").GetInt32() != segment.Bytes)
-            throw new FormatException("It has another size.");
-        JsonElement? checksums = null;
-        if (
-            root.TryGetProperty("remoteLogSegmentMetadata", out var metadata)
-            && metadata.ValueKind == JsonValueKind.Object
-        )
-        {
-            if (
-                metadata.TryGetProperty("remoteLogSegmentId", out var id)
-                && id.GetProperty("id").GetString() != segment.Id.ToString()
-            )
-                throw new FormatException("It belongs to another segment.");
-            if (metadata.TryGetProperty(ChecksumsMember, out var found))
-                checksums = found;
-        }
+    }
 
+    /// <summary>
+    /// Throws if the manifest names another segment. Returns the checksums that Ottla has added, or null if Apache
+    /// Kafka copied the segment.
+    /// </summary>
+    private static JsonElement? VerifyIdAndFindChecksums(JsonElement root, RemoteSegment segment)
+    {
+        if (!root.TryGetProperty("remoteLogSegmentMetadata", out var metadata))
+            return null;
+        if (metadata.ValueKind != JsonValueKind.Object)
+            return null;
+
+        var hasId = metadata.TryGetProperty("remoteLogSegmentId", out var id);
+        if (hasId && id.GetProperty("id").GetString() != segment.Id.ToString())
+            throw new FormatException("It belongs to another segment.");
+
+        return metadata.TryGetProperty(ChecksumsMember, out var checksums) ? checksums : null;
+    }
+
+    private static IndexRange[] ReadIndexRanges(JsonElement root, JsonElement? checksums)
+    {
         var indexes = new IndexRange[_indexNames.Length];
         for (var kind = 0; kind < indexes.Length; kind++)
         {
@@ -217,10 +234,7 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
             indexes[kind] = new(position, length, checksums?.GetProperty("indexes")[kind].GetUInt32());
         }
 
-        return new(
-            indexes,
-            checksums is { } ottlaChecksums ? ReadBlocks(ottlaChecksums.GetProperty("blocks"), segment) : null
-        );
+        return indexes;
     }
 
     /// <summary>

@@ -11,19 +11,31 @@ namespace Ottla.Tiering.Reading;
 /// 4 MiB. Thread-safe. No call waits: a miss schedules a load, and the reader fetches again later.
 /// </summary>
 /// <remarks>
-/// A block is first waiting (it has no buffer), then loading (it has no contents yet), and then loaded. It is
-/// "requested" if a reader has tried to fetch it; otherwise it is read-ahead, which gets at most half of the memory. It
-/// is "needed" until it is consumed (read to its end) or abandoned (its reader seems to have left).
-/// A requested block is not evicted for another block while it is needed. So when more partitions are read than fit,
-/// they take turns in the order of their requests, instead of evicting each other's blocks before they are used.
-/// Elapsed time alone does not distinguish a slow reader from one that has left. A block therefore counts as abandoned
-/// only if, since its last use, a reader that waits for memory has fetched three times.
+/// <para>
+/// A plain LRU cache would fail when more partitions are read than fit: their blocks would evict each other before they
+/// are used. So a block that a reader has requested stays until that reader is done with it, and the other readers wait
+/// in the order of their requests.
+/// </para>
+/// <para>
+/// A block is first waiting (it has no buffer), then loading (it has no contents yet), and then loaded. These terms
+/// decide its eviction:
+/// </para>
+/// <list type="bullet">
+/// <item>Requested: a reader has tried to fetch it. Other blocks are read-ahead, and get at most half of the
+/// memory.</item>
+/// <item>Consumed: its reader has read it to the end.</item>
+/// <item>Abandoned: its reader seems to have left. Time alone cannot distinguish that from a slow reader. So the block
+/// must also have stayed unused while a reader that waits for memory has fetched three times.</item>
+/// <item>Needed: neither consumed nor abandoned.</item>
+/// </list>
+/// <para>
 /// Each topic gets only a share of the memory and of the concurrent loads, so that its slow readers do not block other
 /// topics.
+/// </para>
 /// </remarks>
-/// <param name="capacity">In bytes. A larger block is loaded when the cache is empty.</param>
+/// <param name="capacity">The memory limit in bytes. A larger block is loaded only when the cache is empty.</param>
 /// <param name="loadsMax">How many blocks are loaded at once.</param>
-/// <param name="time">For eviction.</param>
+/// <param name="time">The clock for eviction.</param>
 /// <param name="fault">Receives unexpected exceptions.</param>
 internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider time, Action<Exception> fault)
 {
@@ -74,7 +86,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         {
             if (!_blocks.TryGetValue((source.SegmentId, range), out var block))
             {
-                _blocks.Add((source.SegmentId, range), block = new(source, range));
+                block = new CachedBlock(source, range);
+                _blocks.Add((source.SegmentId, range), block);
                 _waiting.Add(block);
             }
 
@@ -220,8 +233,14 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             if (!HasActiveReader(block) || topicsOverShare?.Contains(block.Source.Topic) == true)
                 continue;
             if (!IsWithinTopicShare(block))
-                (topicsOverShare ??= []).Add(block.Source.Topic);
-            else if (!TryStartLoad(block))
+            {
+                topicsOverShare ??= [];
+                topicsOverShare.Add(block.Source.Topic);
+                continue;
+            }
+
+            var hasStarted = TryStartLoad(block);
+            if (!hasStarted)
                 break;
         }
 

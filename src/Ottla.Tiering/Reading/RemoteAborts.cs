@@ -25,16 +25,14 @@ internal static class RemoteAborts
         var found = new List<AbortedTransaction>();
         // Walk the transaction indexes from this segment onwards, until the local log takes over. A part is the offset
         // range of a remote segment that matches this replica's leader epoch history (its lineage).
-        SegmentPart? part = new(segment, segment.FirstOffset, end);
-        for (var nextOffsetToSearch = segment.FirstOffset; ; )
+        var part = new SegmentPart(segment, segment.FirstOffset, end);
+        while (true)
         {
-            if (part is { } remote)
-            {
-                var hasFoundAll = await CollectFrom(context, remote, end, found).ConfigureAwait(false);
-                if (hasFoundAll)
-                    return [.. found];
-                nextOffsetToSearch = remote.End;
-            }
+            var hasFoundAll = await CollectFrom(context, part, end, found).ConfigureAwait(false);
+            if (hasFoundAll)
+                return [.. found];
+
+            var nextOffsetToSearch = part.End;
 
             if (nextOffsetToSearch >= log.LocalLogStartOffset.Value)
             {
@@ -46,15 +44,24 @@ internal static class RemoteAborts
                     return [.. found, .. local];
             }
 
-            part = context.Metadata.Catalog.Of(segment.Partition).Find(nextOffsetToSearch, Lineage.Of(log));
-            if (part is null)
-            {
-                // This broker's copy of the segment metadata may lag.
-                var synced = await context.Metadata.Sync(segment.Partition, context.Stopping).ConfigureAwait(false);
-                part = synced.Find(nextOffsetToSearch, Lineage.Of(log))
-                    ?? throw new RemoteStorageException($"no remote segment has offset {nextOffsetToSearch}");
-            }
+            part = await FindPart(context, log, segment.Partition, nextOffsetToSearch).ConfigureAwait(false);
         }
+    }
+
+    private static async ValueTask<SegmentPart> FindPart(
+        ReadContext context,
+        PartitionLog log,
+        PartitionKey key,
+        long offset
+    )
+    {
+        if (context.Metadata.Catalog.Of(key).Find(offset, Lineage.Of(log)) is { } part)
+            return part;
+
+        // This broker's view of `__remote_log_metadata` may lag, so read that topic to its end and search again.
+        var synced = await context.Metadata.Sync(key, context.Stopping).ConfigureAwait(false);
+        return synced.Find(offset, Lineage.Of(log))
+            ?? throw new RemoteStorageException($"no remote segment has offset {offset}");
     }
 
     /// <summary>

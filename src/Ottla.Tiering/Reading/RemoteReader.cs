@@ -44,10 +44,20 @@ public readonly record struct RemoteSlice(
 
 /// <summary>Reads one partition's remote segments. Thread-safe.</summary>
 /// <remarks>
+/// <para>
 /// A read never waits and never fails: it returns what is cached, and starts to load what is not. While the store is
 /// slow or broken, a consumer of old records gets empty responses, and no thread or other partition waits with it.
-/// A block is a run of whole batches, the unit of loading and caching. A part is the range of a segment that matches
-/// this replica's leader epoch history (its lineage).
+/// </para>
+/// <para>
+/// A segment is loaded and cached in "blocks", which are runs of whole batches of about 4 MiB. A read needs the
+/// segment's metadata, the segment's table of blocks, and the block itself. If one of these is missing, the read starts
+/// its load and returns a "pending" slice. The waiting fetch is woken after the load, and reads again. A block is
+/// "pinned" while it is in use, so that the cache does not evict it.
+/// </para>
+/// <para>
+/// A "part" is the offset range of a segment that matches this replica's leader epoch history (its "lineage"). A part
+/// normally reaches the segment's end. It ends earlier if an unclean election has discarded the segment's last records.
+/// </para>
 /// </remarks>
 internal sealed class RemoteReader
 {
@@ -108,45 +118,51 @@ internal sealed class RemoteReader
         var isThrottled =
             !request.IsLookup && _context.Quota.HeldForMs(_context.Host.Settings().FetchBytesPerSecond) > 0;
         if (isThrottled)
-            return EmptySlice(from, isPending: false);
+            return EmptySlice(from);
+
+        // The loop repeats only to skip offsets that have no records, as after compaction.
         while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
         {
             if (segments.Find(from, lineage) is not { } part)
                 return StartMetadataRefresh(log, from);
             var open = Open(part.Segment);
-            open.RecordRequest(from);
-            // The segment's block table, like the block below, is null until it has been loaded in the background.
-            if (open.Blocks is not { } blockTable)
-                return EmptySlice(from);
-            var index = blockTable.Find(from);
-            if (index < blockTable.Ranges.Length)
-            {
-                var block = _context.Cache.Pin(open, blockTable.Ranges[index]);
-                if (block is null)
-                    return EmptySlice(from);
-                if (!request.IsLookup)
-                    ReadAhead(log, segments, lineage, part, index);
-                blockTable.RecordEnd(index, block.Contents!.Batches[^1].NextOffset);
-                var slice = Slice(log, open, part, block, request);
-                if (slice is { } found)
-                {
-                    // Returned records keep the block pinned until they are disposed.
-                    if (found.Records is null)
-                        _context.Cache.Unpin(block, isConsumed: null);
-                    return found;
-                }
 
-                // The block has no record to return. Now that its end is known, a later block may turn out to have one.
-                _context.Cache.Unpin(block, isConsumed: true);
-                if (blockTable.Find(from) > index)
-                    continue;
+            // The cache uses the pauses between requests to keep a slow consumer's blocks longer.
+            open.RecordRequest(from);
+            var blockTable = open.Blocks;
+            if (blockTable is null)
+                return PendingSlice(from);
+
+            var blockIndex = blockTable.Find(from);
+            var isAfterLastBlock = blockIndex >= blockTable.Ranges.Length;
+            if (isAfterLastBlock)
+            {
+                from = part.End;
+                continue;
             }
 
-            // The part has no further record, as after compaction, so continue with the next one.
-            from = part.End;
+            var block = _context.Cache.Pin(open, blockTable.Ranges[blockIndex]);
+            if (block is null)
+                return PendingSlice(from);
+
+            if (!request.IsLookup)
+                ReadAhead(log, segments, lineage, part, nextBlockIndex: blockIndex + 1);
+
+            // The table learns where a block ends only once that block is loaded.
+            blockTable.RecordEnd(blockIndex, block.Contents!.Batches[^1].NextOffset);
+
+            var slice = ReadPinnedBlock(log, open, part, block, request);
+            if (slice is not null)
+                return slice.Value;
+
+            // The block has nothing to return. If it ends before the offset, the next iteration finds the following
+            // block. Otherwise the part has no more records.
+            var endsBeforeOffset = blockTable.Find(from) > blockIndex;
+            if (!endsBeforeOffset)
+                from = part.End;
         }
 
-        return EmptySlice(from, isPending: false);
+        return EmptySlice(from);
     }
 
     /// <summary>Closes segments that have not been read for a while.</summary>
@@ -160,14 +176,46 @@ internal sealed class RemoteReader
         }
     }
 
-    private static RemoteSlice EmptySlice(long from, bool isPending = true) =>
-        new(Records: null, new Offset(from), Aborted: [], isPending);
+    /// <summary>No records can be returned now, and no load is awaited.</summary>
+    private static RemoteSlice EmptySlice(long from) =>
+        new(Records: null, new Offset(from), Aborted: [], IsPending: false);
+
+    /// <summary>No records can be returned until a background load has completed.</summary>
+    private static RemoteSlice PendingSlice(long from) =>
+        new(Records: null, new Offset(from), Aborted: [], IsPending: true);
+
+    /// <summary>
+    /// Returns the result of <see cref="SelectBatches"/>, and unpins the block unless records are returned. Returned
+    /// records keep the block pinned until they are disposed.
+    /// </summary>
+    private RemoteSlice? ReadPinnedBlock(
+        PartitionLog log,
+        OpenSegment open,
+        SegmentPart part,
+        CachedBlock block,
+        in RemoteRequest request
+    )
+    {
+        var slice = SelectBatches(log, open, part, block, request);
+        if (slice is null)
+        {
+            // The reader is done with this block, so the cache may evict it.
+            _context.Cache.Unpin(block, isConsumed: true);
+        }
+        else if (slice.Value.Records is null)
+        {
+            // The reader will come back for this block. Null leaves its state in the cache unchanged.
+            _context.Cache.Unpin(block, isConsumed: null);
+        }
+
+        return slice;
+    }
 
     /// <summary>
     /// Selects the batches to return from a block. Returns null if the block has no record of the part, and an empty
     /// slice if it has some that cannot be returned yet.
     /// </summary>
-    private RemoteSlice? Slice(
+    private RemoteSlice? SelectBatches(
         PartitionLog log,
         OpenSegment open,
         SegmentPart part,
@@ -182,18 +230,18 @@ internal sealed class RemoteReader
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
             return null;
         var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].Position;
-        var readableCount = Search.FirstAbove(batches, Math.Min(part.End, request.UpTo.Value), static batch =>
-            batch.NextOffset
-        );
-        var fittingCount = Search.FirstAbove(batches, (long)startPosition + request.MaxBytes, static batch =>
-            batch.Position
-        );
-        var endIndexExclusive = Math.Min(
-            readableCount,
-            request.AtLeastOneBatch ? Math.Max(fittingCount, firstIndex + 1) : fittingCount
-        );
+        // The selection ends at the offset limit or at the size limit, whichever comes first.
+        var offsetLimit = Math.Min(part.End, request.UpTo.Value);
+        var endIndexByOffset = Search.FirstAbove(batches, offsetLimit, static batch => batch.NextOffset);
+
+        var positionLimit = (long)startPosition + request.MaxBytes;
+        var endIndexBySize = Search.FirstAbove(batches, positionLimit, static batch => batch.Position);
+        if (request.AtLeastOneBatch)
+            endIndexBySize = Math.Max(endIndexBySize, firstIndex + 1);
+
+        var endIndexExclusive = Math.Min(endIndexByOffset, endIndexBySize);
         if (endIndexExclusive <= firstIndex)
-            return EmptySlice(part.From, isPending: false);
+            return EmptySlice(part.From);
         var last = batches[endIndexExclusive - 1];
         AbortedTransaction[] aborted = [];
         if (request.IsCommitted && block.Contents.HasTransactions)
@@ -201,9 +249,11 @@ internal sealed class RemoteReader
             // The aborted transactions are collected once for the whole segment, so the last stable offset must have
             // passed its end.
             if (request.UpTo.Value < part.End)
-                return EmptySlice(part.From, isPending: false);
-            if (open.Aborted(log, part.End) is not { } abortedInSegment)
                 return EmptySlice(part.From);
+
+            var abortedInSegment = open.Aborted(log, part.End);
+            if (abortedInSegment is null)
+                return PendingSlice(part.From);
             var hasHeader = BatchHeader.TryRead(
                 block.Buffer.AsSpan(startPosition, last.Position - startPosition),
                 out var header
@@ -220,25 +270,40 @@ internal sealed class RemoteReader
     }
 
     /// <summary>
-    /// Starts loading the blocks after the given one, and continues in the following remote segments if necessary.
+    /// Starts loading up to <see cref="BlocksAhead"/> blocks from the given one on, and continues in the following
+    /// remote segments if necessary.
     /// </summary>
-    private void ReadAhead(PartitionLog log, SegmentList segments, in Lineage lineage, SegmentPart part, int index)
+    private void ReadAhead(
+        PartitionLog log,
+        SegmentList segments,
+        in Lineage lineage,
+        SegmentPart part,
+        int nextBlockIndex
+    )
     {
-        for (var left = BlocksAhead; left > 0; )
+        var blocksLeft = BlocksAhead;
+        while (blocksLeft > 0)
         {
             var open = Open(part.Segment);
             if (open.Blocks is not { } blockTable)
                 return;
-            for (index++; index < blockTable.Ranges.Length && left > 0; index++, left--)
+
+            for (var i = nextBlockIndex; i < blockTable.Ranges.Length && blocksLeft > 0; i++)
             {
-                if (!_context.Cache.TryReadAhead(open, blockTable.Ranges[index]))
+                var hasRoom = _context.Cache.TryReadAhead(open, blockTable.Ranges[i]);
+                if (!hasRoom)
                     return;
+
+                blocksLeft--;
             }
 
-            if (part.End >= log.LocalLogStartOffset.Value || segments.Find(part.End, lineage) is not { } next)
+            if (part.End >= log.LocalLogStartOffset.Value)
                 return;
-            // Continue with the next segment. The inner loop increments the index first, so -1 selects its first block.
-            (part, index) = (next, -1);
+            if (segments.Find(part.End, lineage) is not { } nextPart)
+                return;
+
+            part = nextPart;
+            nextBlockIndex = 0;
         }
     }
 
@@ -259,7 +324,7 @@ internal sealed class RemoteReader
                 return segments;
             throw new RemoteStorageException($"{TieringHost.MetadataTopicName} lists no segment with offset {offset}");
         });
-        return EmptySlice(offset);
+        return PendingSlice(offset);
     }
 
     private OpenSegment Open(RemoteSegment segment)

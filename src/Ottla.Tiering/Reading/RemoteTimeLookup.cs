@@ -26,7 +26,8 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         CancellationToken cancellation
     )
     {
-        for (var searchedUpTo = 0L; ; )
+        var searchedUpTo = 0L;
+        while (true)
         {
             var localStart = log.LocalLogStartOffset.Value;
             var remoteParts = await FindRemoteParts(log, searchedUpTo, localStart, cancellation).ConfigureAwait(false);
@@ -93,11 +94,11 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
     {
         for (var batch = new BatchReader(batches); batch.Next(); )
         {
-            if (
-                batch.Header.MaxTimestamp >= timestampMs
-                && TimeLookup.FirstRecord(batch.Header, batch.Current, timestampMs, from, decompressedBytesMax)
-                    is { } found
-            )
+            if (batch.Header.MaxTimestamp < timestampMs)
+                continue;
+
+            var found = TimeLookup.FirstRecord(batch.Header, batch.Current, timestampMs, from, decompressedBytesMax);
+            if (found is not null)
                 return found;
         }
 
@@ -115,8 +116,11 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         CancellationToken cancellation
     )
     {
-        return PartsIfComplete(context.Metadata.Catalog.Of(key))
-            ?? PartsIfComplete(await context.Metadata.Sync(key, cancellation).ConfigureAwait(false))
+        if (PartsIfComplete(context.Metadata.Catalog.Of(key)) is { } knownParts)
+            return knownParts;
+
+        var refreshedSegments = await context.Metadata.Sync(key, cancellation).ConfigureAwait(false);
+        return PartsIfComplete(refreshedSegments)
             ?? throw new RemoteStorageException(
                 $"{TieringHost.MetadataTopicName} does not list segments for all offsets below {end}"
             );
@@ -148,22 +152,15 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
     )
     {
         var from = await context
-            .ReadIndexes(
-                part.Segment.Topic,
-                async () =>
-                {
-                    var manifest = await context.Objects.ReadManifest(part.Segment, cancellation).ConfigureAwait(false);
-                    var index = await context
-                        .Objects.ReadIndex(part.Segment, manifest, IndexKind.Timestamp, cancellation)
-                        .ConfigureAwait(false);
-                    return Math.Max(part.From, OffsetBefore(index, part.Segment.BaseOffset, timestampMs));
-                },
-                cancellation
-            )
+            .ReadIndexes(part.Segment.Topic, () => ReadSearchStart(part, timestampMs, cancellation), cancellation)
             .ConfigureAwait(false);
-        // Retention can raise the log start offset during the search.
-        while ((from = Math.Max(from, log.LogStartOffset.Value)) < part.End)
+
+        while (true)
         {
+            // Retention can raise the log start offset during the search.
+            from = Math.Max(from, log.LogStartOffset.Value);
+            if (from >= part.End)
+                return null;
             // Get the task before the read, so that a load that completes in between is not missed.
             var nextLoad = reader.NextLoadCompleted;
             var request = new RemoteRequest(
@@ -207,7 +204,17 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             cancellation.ThrowIfCancellationRequested();
             from = slice.NextOffset.Value;
         }
+    }
 
-        return null;
+    /// <summary>
+    /// Downloads the segment's time index, and returns the offset at which to start searching the part.
+    /// </summary>
+    private async Task<long> ReadSearchStart(SegmentPart part, long timestampMs, CancellationToken cancellation)
+    {
+        var manifest = await context.Objects.ReadManifest(part.Segment, cancellation).ConfigureAwait(false);
+        var index = await context
+            .Objects.ReadIndex(part.Segment, manifest, IndexKind.Timestamp, cancellation)
+            .ConfigureAwait(false);
+        return Math.Max(part.From, OffsetBefore(index, part.Segment.BaseOffset, timestampMs));
     }
 }

@@ -63,10 +63,19 @@ internal sealed class PartitionScan(
         var candidates = FindRecoveryCandidates(known, FindGaps(listedAndPresent, remoteOnly));
         foreach (var chunk in candidates.Chunk(ConcurrentReads))
         {
-            var concurrentReads = Array.ConvertAll(chunk, keys => (keys, ReadSegmentFromManifest(keys, cancellation)));
-            foreach (var (keys, reading) in concurrentReads)
-                await RunOrRecordAsSkipped(keys, async () => recoverable.Add(await reading.ConfigureAwait(false)))
-                    .ConfigureAwait(false);
+            // Start all reads of the chunk before waiting for any of them.
+            var reads = Array.ConvertAll(chunk, keys => ReadSegmentFromManifest(keys, cancellation));
+            for (var i = 0; i < chunk.Length; i++)
+            {
+                try
+                {
+                    recoverable.Add(await reads[i].ConfigureAwait(false));
+                }
+                catch (RemoteStorageException failure)
+                {
+                    skipped.Add($"{chunk[i].Stem}: {failure.Message}");
+                }
+            }
         }
 
         // Expired segments are not recovered: brokers would delete them immediately, and they may be the last copy of
@@ -75,25 +84,19 @@ internal sealed class PartitionScan(
         var segmentsToVerify = recoverable.Intersect(Overlapping([.. listedAndPresent, .. recoverable])).ToArray();
         foreach (var segment in segmentsToVerify)
         {
-            if (!await RunOrRecordAsSkipped(KeysOf(segment), () => Verify(segment, cancellation)).ConfigureAwait(false))
-                recoverable.Remove(segment);
-        }
-
-        return new(recoverable, skipped, expired, FindGaps([.. listedAndPresent, .. recoverable], remoteOnly));
-
-        async Task<bool> RunOrRecordAsSkipped(ObjectKeys keys, Func<Task> step)
-        {
+            var segmentKeys = KeysOf(segment);
             try
             {
-                await step().ConfigureAwait(false);
-                return true;
+                await Verify(segment, cancellation).ConfigureAwait(false);
             }
             catch (RemoteStorageException failure)
             {
-                skipped.Add($"{keys.Stem}: {failure.Message}");
-                return false;
+                skipped.Add($"{segmentKeys.Stem}: {failure.Message}");
+                recoverable.Remove(segment);
             }
         }
+
+        return new(recoverable, skipped, expired, FindGaps([.. listedAndPresent, .. recoverable], remoteOnly));
     }
 
     private static List<OffsetRange> FindGaps(List<RemoteSegment> segments, OffsetRange range)

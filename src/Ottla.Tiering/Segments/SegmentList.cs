@@ -14,7 +14,10 @@ internal enum CopyKind
     /// <summary>This broker can serve it.</summary>
     Readable,
 
-    /// <summary>Every broker can find it in the metadata topic.</summary>
+    /// <summary>
+    /// Every broker can find it, because `__remote_log_metadata` has its record. If that topic loses the record, the
+    /// copy is "unlisted", and only the brokers that read the record earlier know it.
+    /// </summary>
     Listed,
 
     /// <summary>
@@ -160,14 +163,20 @@ internal sealed class SegmentList
             var segment = Finished[i];
             // The offset up to which this copy has the same leader epochs as the replica.
             var end = lineage.SharedEnd(segment, offset);
-            if (kind is CopyKind.Listed or CopyKind.Reliable && segment.IsUnlisted)
-                continue;
-            if (kind == CopyKind.Reliable && (segment.IsFenced || end < segment.NextOffset))
-                continue;
-            if (end > (best?.End ?? offset))
+            var reachesFurther = end > (best?.End ?? offset);
+            if (reachesFurther && IsOfKind(segment, end, kind))
                 best = (i, end);
         }
 
         return best;
     }
+
+    /// <param name="matchingEnd">The offset up to which the copy has the same leader epochs as the replica.</param>
+    private static bool IsOfKind(RemoteSegment segment, long matchingEnd, CopyKind kind) =>
+        kind switch
+        {
+            CopyKind.Listed => !segment.IsUnlisted,
+            CopyKind.Reliable => !segment.IsUnlisted && !segment.IsFenced && matchingEnd >= segment.NextOffset,
+            _ => true,
+        };
 }
