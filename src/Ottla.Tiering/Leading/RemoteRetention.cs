@@ -82,18 +82,6 @@ internal static class RemoteRetention
     }
 
     /// <summary>Returns the remote segments to delete.</summary>
-    /// <remarks>
-    /// A copy is obsolete in four cases:
-    /// <list type="number">
-    /// <item>Its deletion has started, but was interrupted.</item>
-    /// <item>It is entirely below the log start offset.</item>
-    /// <item>An unclean election has discarded its records, and it has expired or is older than the log's first
-    /// epoch.</item>
-    /// <item>It is unfinished or "fenced", and other copies cover its offsets. A copy is fenced if tiering was disabled
-    /// with `remote.log.delete.on.disable` after its upload began. Until it is replaced, a replica may depend on
-    /// it.</item>
-    /// </list>
-    /// </remarks>
     public static List<RemoteSegment> FindObsoleteSegments(
         SegmentList remote,
         Lineage lineage,
@@ -101,76 +89,10 @@ internal static class RemoteRetention
         LeaderEpoch leaderEpoch,
         LogSettings settings,
         long nowMs
-    )
-    {
-        var epochAtLogStart = Lineage.At(lineage.Epochs, logStartOffset).Epoch;
-        var finished = remote.Finished;
-        var obsolete = new List<RemoteSegment>();
-        // A partition can have very many segments, so the loop skips whole runs. A run is a series of adjacent segments
-        // of the same epoch that are all fenced or all unfenced. If a segment is needed, is not fenced and matches the
-        // leader's log, the same holds for the rest of its run, up to the end of that epoch.
-        for (var i = 0; i < finished.Count; i++)
-        {
-            if (IsObsolete(finished[i]))
-                obsolete.Add(finished[i]);
-            else if (!finished[i].IsFenced && MatchesLeaderLog(finished[i]))
-                i = finished.IndexOfLastInRun(i, EpochEnd(finished[i]));
-        }
-
-        obsolete.AddRange(remote.Unfinished.Where(IsObsolete));
-        return obsolete;
-
-        bool IsObsolete(RemoteSegment segment)
-        {
-            // A later epoch means that this broker has been replaced as leader.
-            if (segment.LastEpoch > leaderEpoch)
-                return false;
-
-            // Cases 1 and 2: an interrupted deletion, or a copy below the log start offset.
-            if (segment.State == SegmentState.DeleteStarted || segment.NextOffset <= logStartOffset)
-                return true;
-
-            // Case 3: discarded records that retention would have deleted by now.
-            if (
-                WasDiscardedByElection(segment)
-                && (segment.LastEpoch < epochAtLogStart || HasExpired(segment, settings, nowMs))
-            )
-                return true;
-
-            // Case 4: an unfinished or fenced copy that other copies have replaced.
-            var isReplaceable = segment.State == SegmentState.CopyStarted || segment.IsFenced;
-
-            // The replacements must normally be Reliable: finished, recorded in `__remote_log_metadata` and not fenced.
-            // But no replica depends on a copy that was fenced before it finished. Its replacements need only be
-            // Listed, which includes fenced copies.
-            var requiredReplacementKind = segment is { State: SegmentState.CopyStarted, IsFenced: true }
-                ? CopyKind.Listed
-                : CopyKind.Reliable;
-            return isReplaceable
-                && remote.CopiedEnd(FirstRetainedOffset(segment), lineage, requiredReplacementKind)
-                    >= segment.NextOffset;
-        }
-
-        // A damaged leader epoch checkpoint also makes a copy look divergent, so a copy counts as discarded only if
-        // other records exist for its offsets, either in the local log or in another copy.
-        bool WasDiscardedByElection(RemoteSegment segment) =>
-            !MatchesLeaderLog(segment)
-            && (
-                FirstRetainedOffset(segment) >= lineage.LocalStart
-                || remote.Find(FirstRetainedOffset(segment), lineage) is not null
-            );
-
-        // Whether at least the segment's first retained record is in the leader's log. SharedEnd returns the offset up
-        // to which the segment's epochs agree with the leader's.
-        bool MatchesLeaderLog(RemoteSegment segment) =>
-            lineage.SharedEnd(segment, FirstRetainedOffset(segment)) > FirstRetainedOffset(segment);
-
-        // Where the epoch of the segment's first retained record ends in the leader's log.
-        long EpochEnd(RemoteSegment segment) =>
-            Math.Min(lineage.End, Lineage.At(lineage.Epochs, FirstRetainedOffset(segment)).Next);
-
-        long FirstRetainedOffset(RemoteSegment segment) => Math.Max(logStartOffset, segment.FirstOffset);
-    }
+    ) =>
+        new ObsoleteSegmentSearch(remote, lineage, logStartOffset, leaderEpoch, segment =>
+            HasExpired(segment, settings, nowMs)
+        ).Run();
 
     private static bool HasExpired(RemoteSegment segment, LogSettings settings, long nowMs)
     {

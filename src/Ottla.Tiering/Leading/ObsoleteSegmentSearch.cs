@@ -1,0 +1,104 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Tiering.Segments;
+
+namespace Ottla.Tiering.Leading;
+
+/// <summary>Selects the segments that a partition's leader deletes from remote storage. It does no I/O.</summary>
+/// <remarks>
+/// A segment is fenced if tiering was disabled with `remote.log.delete.on.disable` after its upload began.
+/// </remarks>
+/// <param name="lineage">The leader's epoch history, with its local log start offset and its log end offset.</param>
+/// <param name="hasExpired">Whether a segment is older than `retention.ms`.</param>
+internal sealed class ObsoleteSegmentSearch(
+    SegmentList remote,
+    Lineage lineage,
+    long logStartOffset,
+    LeaderEpoch leaderEpoch,
+    Func<RemoteSegment, bool> hasExpired
+)
+{
+    public List<RemoteSegment> Run()
+    {
+        var finished = remote.Finished;
+        var obsolete = new List<RemoteSegment>();
+        for (var i = 0; i < finished.Count; i++)
+        {
+            var segment = finished[i];
+            if (IsObsolete(segment))
+            {
+                obsolete.Add(segment);
+            }
+            else if (!segment.IsFenced && MatchesLeaderLog(segment))
+            {
+                // This segment is needed, and so are the unfenced segments that follow it in the same epoch. A
+                // partition can have very many segments, so they are skipped together.
+                i = finished.IndexOfLastInRun(i, EpochEnd(segment));
+            }
+        }
+
+        obsolete.AddRange(remote.Unfinished.Where(IsObsolete));
+        return obsolete;
+    }
+
+    private bool IsObsolete(RemoteSegment segment)
+    {
+        // A later epoch means that this broker has been replaced as leader.
+        if (segment.LastEpoch > leaderEpoch)
+            return false;
+
+        var wasDeletionInterrupted = segment.State == SegmentState.DeleteStarted;
+        if (wasDeletionInterrupted || segment.NextOffset <= logStartOffset)
+            return true;
+        if (WasDiscardedByUncleanElection(segment) && IsPastRetention(segment))
+            return true;
+
+        // A replica may depend on an unfinished or fenced segment until other segments have its records.
+        var isReplaceable = segment.State == SegmentState.CopyStarted || segment.IsFenced;
+        return isReplaceable && IsCoveredByOtherSegments(segment);
+    }
+
+    private bool WasDiscardedByUncleanElection(RemoteSegment segment)
+    {
+        if (MatchesLeaderLog(segment))
+            return false;
+
+        // A damaged leader epoch checkpoint also causes a mismatch. So require that other records exist for the
+        // segment's offsets, either in the local log or in another remote segment.
+        var offset = FirstRetainedOffset(segment);
+        return offset >= lineage.LocalStart || remote.Find(offset, lineage) is not null;
+    }
+
+    private bool IsPastRetention(RemoteSegment segment)
+    {
+        var epochAtLogStart = Lineage.At(lineage.Epochs, logStartOffset).Epoch;
+        return segment.LastEpoch < epochAtLogStart || hasExpired(segment);
+    }
+
+    private bool IsCoveredByOtherSegments(RemoteSegment segment)
+    {
+        // The other segments must normally be Reliable: finished, recorded in `__remote_log_metadata` and not fenced.
+        // But no replica depends on an upload that was fenced before it finished. Its replacements need only be Listed,
+        // which includes fenced segments.
+        var wasFencedDuringUpload = segment.State == SegmentState.CopyStarted && segment.IsFenced;
+        var requiredKind = wasFencedDuringUpload ? CopyKind.Listed : CopyKind.Reliable;
+        var coveredUpTo = remote.CopiedEnd(FirstRetainedOffset(segment), lineage, requiredKind);
+        return coveredUpTo >= segment.NextOffset;
+    }
+
+    /// <summary>Whether at least the segment's first retained record has the same epoch in the leader's log.</summary>
+    private bool MatchesLeaderLog(RemoteSegment segment)
+    {
+        var offset = FirstRetainedOffset(segment);
+        var epochsAgreeUpTo = lineage.SharedEnd(segment, offset);
+        return epochsAgreeUpTo > offset;
+    }
+
+    /// <summary>Where the epoch of the segment's first retained record ends in the leader's log.</summary>
+    private long EpochEnd(RemoteSegment segment)
+    {
+        var nextEpochStart = Lineage.At(lineage.Epochs, FirstRetainedOffset(segment)).Next;
+        return Math.Min(lineage.End, nextEpochStart);
+    }
+
+    private long FirstRetainedOffset(RemoteSegment segment) => Math.Max(logStartOffset, segment.FirstOffset);
+}
