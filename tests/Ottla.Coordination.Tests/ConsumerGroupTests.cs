@@ -323,6 +323,14 @@ public sealed class ConsumerGroupTests
     }
 
     [Fact]
+    public void After_a_tie_the_description_names_the_assignor_that_is_used()
+    {
+        _machine.JoinConsumer("m1", ["orders"], assignor: "uniform");
+        _machine.JoinConsumer("m2", ["orders"], assignor: "range");
+        Assert.Equal("range", _machine.Shard.Descriptions.Describe(C).AssignorName);
+    }
+
+    [Fact]
     public void Commits_and_fetches_carry_the_members_epoch()
     {
         _machine.JoinConsumer("m1");

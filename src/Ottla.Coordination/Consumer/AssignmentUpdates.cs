@@ -292,16 +292,6 @@ internal sealed class AssignmentUpdates(GroupTable table)
         return lastMs > 0 && nowMs >= lastMs && nowMs < lastMs + intervalMs;
     }
 
-    /// <summary>Returns the assignor that most members request, or else the first configured one.</summary>
-    private string SelectAssignor(IEnumerable<ConsumerMember> members)
-    {
-        var votes = members
-            .Where(m => m.ServerAssignor is not null && Settings.ConsumerAssignors.Contains(m.ServerAssignor))
-            .GroupBy(static m => m.ServerAssignor!);
-        var winner = votes
-            .OrderByDescending(static a => a.Count())
-            .ThenBy(static a => a.Key, StringComparer.Ordinal)
-            .FirstOrDefault();
-        return winner?.Key ?? Settings.ConsumerAssignors[0];
-    }
+    private string SelectAssignor(IEnumerable<ConsumerMember> members) =>
+        AssignorCatalog.Select(members.Select(member => member.ServerAssignor), Settings.ConsumerAssignors);
 }

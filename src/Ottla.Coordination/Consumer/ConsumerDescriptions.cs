@@ -1,3 +1,4 @@
+using Ottla.Broker.Coordination.Consumer.Assignors;
 using Ottla.Broker.Coordination.Groups;
 using Ottla.Configuration.Definitions;
 using Ottla.Protocol.Messages;
@@ -37,7 +38,10 @@ internal sealed class ConsumerDescriptions(GroupTable table)
             GroupState = group.StateName,
             GroupEpoch = group.GroupEpoch,
             AssignmentEpoch = group.AssignmentEpoch,
-            AssignorName = MostRequestedAssignor(group) ?? table.Settings.ConsumerAssignors[0],
+            AssignorName = AssignorCatalog.Select(
+                group.Members.Values.Select(member => member.ServerAssignor),
+                table.Settings.ConsumerAssignors
+            ),
             Members =
             [
                 .. group.Members.Values.Select(m => new ConsumerGroupDescribeResponse.Member
@@ -56,14 +60,6 @@ internal sealed class ConsumerDescriptions(GroupTable table)
                 }),
             ],
         };
-
-    private static string? MostRequestedAssignor(ConsumerGroup group)
-    {
-        var membersByAssignor = group
-            .Members.Values.Where(static m => m.ServerAssignor is not null)
-            .GroupBy(static m => m.ServerAssignor!);
-        return membersByAssignor.MaxBy(static members => members.Count())?.Key;
-    }
 
     /// <summary>
     /// Converts an assignment for the response. Deleted topics are left out, because their names are unknown.

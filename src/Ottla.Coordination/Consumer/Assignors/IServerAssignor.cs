@@ -53,4 +53,19 @@ internal static class AssignorCatalog
     private static readonly IServerAssignor[] Known = [new ServerUniformAssignor(), new ServerRangeAssignor()];
 
     public static IServerAssignor? Find(string name) => Array.Find(Known, a => a.Name == name);
+
+    /// <summary>
+    /// Returns the assignor that most members request, or else the first configured one. A tie goes to the first name
+    /// in the alphabet.
+    /// </summary>
+    public static string Select(IEnumerable<string?> choicesOfMembers, IReadOnlyList<string> configured)
+    {
+        var requested = choicesOfMembers.OfType<string>().Where(configured.Contains);
+        var winner = requested
+            .GroupBy(name => name)
+            .OrderByDescending(votes => votes.Count())
+            .ThenBy(votes => votes.Key, StringComparer.Ordinal)
+            .FirstOrDefault();
+        return winner?.Key ?? configured[0];
+    }
 }
