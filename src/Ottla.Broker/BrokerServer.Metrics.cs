@@ -34,9 +34,10 @@ public sealed partial class BrokerServer
         if (_meter is not null)
             sources.Add(new RequestMetrics(_meter, _host.Time));
         if (_broker is not null)
+        {
             sources.AddRange(_broker.MetricSources());
-        if (_broker is not null)
             sources.Add(new InternalTopicMetrics(() => _publishedMetadata.Image, _settings.Config.Static));
+        }
         sources.Add(
             new QuorumMetrics(
                 _controller,
@@ -74,11 +75,14 @@ public sealed partial class BrokerServer
     /// Returns why this node is not in sync, or null if it is. The metadata must be current first, because old metadata
     /// can still show the ISRs from before a restart.
     /// </summary>
-    private string? GetLagReason() =>
-        !_controller.IsCaughtUp || _publishedMetadata.IsStale
-            ? $"Node {_settings.NodeId} has not caught up with the metadata log."
-            : InSyncCheck.GetLagReason(_controller.Image.Topics.ById.Values, _settings.NodeId)
-                ?? _clusterMember.ReachabilityWait.Reason;
+    private string? GetLagReason()
+    {
+        if (!_controller.IsCaughtUp || _publishedMetadata.IsStale)
+            return $"Node {_settings.NodeId} has not caught up with the metadata log.";
+
+        var replicaLagReason = InSyncCheck.GetLagReason(_controller.Image.Topics.ById.Values, _settings.NodeId);
+        return replicaLagReason ?? _clusterMember.ReachabilityWait.Reason;
+    }
 
     /// <summary>
     /// The unfenced brokers and the dedicated controllers; null until this node has current metadata.

@@ -46,6 +46,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
 
     /// <summary>This node's replica of the metadata log. A dedicated broker has one too.</summary>
     private readonly ControllerService _controller;
+
+    /// <summary>The node's registrations, its channels to the active controller, and failure detection.</summary>
     private readonly ClusterMember _clusterMember;
 
     /// <summary>Null on a dedicated controller.</summary>
@@ -156,7 +158,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             };
             var listenerSecurity = GetOrCreateListenerSecurity(address);
             var socket = host.Transport.Listen(address.Host, address.Port, settings.Network.ListenBacklog, tcp);
-            return new(
+            return new Net.Listener(
                 socket,
                 address.Name,
                 endpoints,
@@ -369,6 +371,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         Listeners = [.. advertised.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _brokerListeners.StartAccepting();
         _broker?.Registry.Begin();
+        // The in-sync check over HTTP passes only once the other nodes can connect to this node. Start waiting for
+        // that.
         if (_host.Status.IsServedOverHttp && !IsSingleNodeCluster)
             Unawaited.Watch(_clusterMember.ReachabilityWait.Run(GetLiveNodes, _stopping.Token), _host.Fault);
     }
@@ -389,7 +393,10 @@ public sealed partial class BrokerServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The controller listeners, plus the inter-broker listener if clients have a separate one.</summary>
+    /// <summary>
+    /// Returns the listeners that only other nodes use: the controller listeners, plus the inter-broker listener if
+    /// clients have a separate listener.
+    /// </summary>
     private static string[] GetInterNodeListenerNames(NodeSettings node)
     {
         var controllerListeners = node

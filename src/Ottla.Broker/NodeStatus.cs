@@ -53,7 +53,8 @@ public sealed class NodeStatus
     internal void Audit(AuditEvent audited) => AuditSink?.Invoke(audited);
 
     /// <summary>
-    /// Set before the start. Without health endpoints, a node does not check that its peers reach it.
+    /// Whether an HTTP listener serves this status. It must be set before the node starts. Only then does the node
+    /// check that its peers can connect to it, because the result is meant for `/health/in-sync`.
     /// </summary>
     internal bool IsServedOverHttp { get; set; }
 

@@ -34,24 +34,28 @@ internal static class AccessRules
     }
 
     /// <summary>Wraps each endpoint (the handler of one API) so that its access rule runs first.</summary>
-    public static Endpoints Guard(IEnumerable<Endpoint> endpoints, bool hasAuthorizer, bool atController) =>
-        new(
-            endpoints.Select(endpoint =>
-            {
-                // The delegation token APIs restrict their callers even on a node without an authorizer.
-                if (!hasAuthorizer && !TokenAccess.Covers(endpoint.Key))
-                    return endpoint;
-                var rule = hasAuthorizer ? Of(endpoint.Key, atController) : TokenAccess.Of(endpoint.Key);
-                var waitsForAclsToLoad =
-                    !IsInterNodeApi(endpoint.Key, atController) && endpoint.Key != ApiKey.ApiVersions;
-                return new GuardedEndpoint(
-                    endpoint,
-                    rule ?? throw new InvariantException($"{endpoint.Key} has no access rule"),
-                    waitsForAclsToLoad
-                );
-            }),
-            unlisted: atController ? null : ApiKey.Envelope
+    public static Endpoints Guard(IEnumerable<Endpoint> endpoints, bool hasAuthorizer, bool atController)
+    {
+        var guarded = endpoints.Select(endpoint => GuardEndpoint(endpoint, hasAuthorizer, atController));
+
+        // A broker serves Envelope only for Ottla's own admin requests, and does not list it in ApiVersions.
+        return new(guarded, unlisted: atController ? null : ApiKey.Envelope);
+    }
+
+    private static Endpoint GuardEndpoint(Endpoint endpoint, bool hasAuthorizer, bool atController)
+    {
+        // The delegation token APIs restrict their callers even on a node without an authorizer.
+        if (!hasAuthorizer && !TokenAccess.Covers(endpoint.Key))
+            return endpoint;
+
+        var rule = hasAuthorizer ? Of(endpoint.Key, atController) : TokenAccess.Of(endpoint.Key);
+        var waitsForAclsToLoad = !IsInterNodeApi(endpoint.Key, atController) && endpoint.Key != ApiKey.ApiVersions;
+        return new GuardedEndpoint(
+            endpoint,
+            rule ?? throw new InvariantException($"{endpoint.Key} has no access rule"),
+            waitsForAclsToLoad
         );
+    }
 
     private static bool IsInterNodeApi(ApiKey key, bool atController) =>
         (atController && key == ApiKey.Fetch)
@@ -69,13 +73,12 @@ internal static class AccessRules
                 or ApiKey.AllocateProducerIds
                 or ApiKey.AssignReplicasToDirs;
 
-    /// <param name="endpoint">What is guarded.</param>
-    /// <param name="rule">Its rule.</param>
-    /// <param name="needsAllAcls">
-    /// The request waits until a starting controller has caught up. Requests between nodes cannot wait, because
-    /// catching up needs them.
+    /// <summary>An endpoint whose requests pass through an access rule.</summary>
+    /// <param name="waitsForAclsToLoad">
+    /// Whether a request waits until a starting node has loaded all ACLs from the metadata log. Requests between nodes
+    /// must not wait, because the node needs these requests to catch up with that log.
     /// </param>
-    private sealed class GuardedEndpoint(Endpoint endpoint, AccessRule rule, bool needsAllAcls)
+    private sealed class GuardedEndpoint(Endpoint endpoint, AccessRule rule, bool waitsForAclsToLoad)
         : Endpoint(endpoint.Key, endpoint.Versions)
     {
         public override void Read(ref MessageReader body, RequestContext context) => endpoint.Read(ref body, context);
@@ -84,7 +87,7 @@ internal static class AccessRules
         {
             // Authorizer.Loaded completes once all ACLs are known. A super user needs none, and so does not wait.
             if (
-                needsAllAcls
+                waitsForAclsToLoad
                 && context is { Authorizer.Loaded: { IsCompleted: false } loaded, Access.IsSuperUser: false }
             )
                 return RunAfterAclsLoaded(loaded, context);

@@ -56,28 +56,43 @@ internal static class ClusterAccess
                 (AlterConfigsRequest request) => request.Resources,
                 (AlterConfigsResponse response) => response.Responses,
                 (resource, context) =>
-                    CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)
-                        .ThenCheckStateConfigs(
-                            (ConfigResourceType)resource.ResourceType,
-                            resource.Configs.Select(config => config.Name),
-                            context
-                        )
+                    CheckAlterConfigs(
+                        resource.ResourceType,
+                        resource.ResourceName,
+                        resource.Configs.Select(config => config.Name),
+                        context
+                    )
             ),
-            ApiKey.IncrementalAlterConfigs => PerEntry(
-                (IncrementalAlterConfigsRequest request) => request.Resources,
-                (IncrementalAlterConfigsResponse response) => response.Responses,
-                (resource, context) =>
-                    atController && resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger
-                        ? context.Check(Operation.ClusterAction, ResourceType.Cluster)
-                        : CheckConfigs(Operation.AlterConfigs, resource.ResourceType, resource.ResourceName, context)
-                            .ThenCheckStateConfigs(
-                                (ConfigResourceType)resource.ResourceType,
-                                resource.Configs.Select(config => config.Name),
-                                context
-                            )
-            ),
+            ApiKey.IncrementalAlterConfigs => IncrementalAlterConfigsRule(atController),
             _ => null,
         };
+
+    private static AccessRule IncrementalAlterConfigsRule(bool atController) =>
+        PerEntry(
+            (IncrementalAlterConfigsRequest request) => request.Resources,
+            (IncrementalAlterConfigsResponse response) => response.Responses,
+            (resource, context) =>
+            {
+                var changesControllerLogLevel =
+                    atController && resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger;
+                if (changesControllerLogLevel)
+                    return context.Check(Operation.ClusterAction, ResourceType.Cluster);
+
+                var configNames = resource.Configs.Select(config => config.Name);
+                return CheckAlterConfigs(resource.ResourceType, resource.ResourceName, configNames, context);
+            }
+        );
+
+    private static ErrorCode CheckAlterConfigs(
+        sbyte type,
+        string name,
+        IEnumerable<string> configNames,
+        RequestContext context
+    )
+    {
+        var error = CheckConfigs(Operation.AlterConfigs, type, name, context);
+        return error.ThenCheckStateConfigs((ConfigResourceType)type, configNames, context);
+    }
 
     /// <summary>
     /// If the earlier check passed, also requires Alter on the cluster to change <see cref="StateConfigs"/>. These are

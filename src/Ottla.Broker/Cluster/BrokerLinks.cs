@@ -7,13 +7,12 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Cluster;
 
 /// <summary>
-/// The links to other brokers for one purpose, by broker ID. Each is created on first use, with the broker's currently
-/// registered address.
+/// Keeps one link (a connection that reopens after failures) to each other broker. A link is created on first use, with
+/// the broker's currently registered address.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A broker handles the requests of a connection in order, so traffic that must not queue behind other
-/// requests needs its own instance. There is at most one link per broker. If a broker's address changes, the next
-/// lookup replaces its link.
+/// requests needs its own instance of this class. If a broker's address changes, the next lookup replaces its link.
 /// </remarks>
 internal sealed class BrokerLinks(
     LinkOptions options,
@@ -30,11 +29,18 @@ internal sealed class BrokerLinks(
     /// Whether a client ID has the form `broker-ID-PURPOSE`, which brokers of Ottla and Apache Kafka use. It is only a
     /// hint, because any client can choose such an ID.
     /// </summary>
-    public static bool IsBrokerClientId([NotNullWhen(true)] string? clientId) =>
-        clientId?.StartsWith("broker-", StringComparison.Ordinal) == true
-        && clientId.Split('-') is [_, var id, _, ..]
-        && id.Length > 0
-        && id.All(char.IsAsciiDigit);
+    public static bool IsBrokerClientId([NotNullWhen(true)] string? clientId)
+    {
+        if (clientId is null || !clientId.StartsWith("broker-", StringComparison.Ordinal))
+            return false;
+
+        var parts = clientId.Split('-');
+        if (parts.Length < 3)
+            return false;
+
+        var brokerId = parts[1];
+        return brokerId.Length > 0 && brokerId.All(char.IsAsciiDigit);
+    }
 
     /// <summary>Returns null if the broker's address is unknown or this node is stopping.</summary>
     public NodeLink? GetLink(BrokerId broker)

@@ -105,12 +105,16 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>This node's broker in the cluster; null before <see cref="JoinAsBroker"/>.</summary>
     public BrokerMembership? Membership { get; private set; }
 
+    /// <summary>Detects dead or unresponsive nodes, and slow or full disks.</summary>
     public NodeHealth Health { get; }
 
+    /// <summary>Requests other nodes to test whether they can connect to this node.</summary>
     public ReachabilityProbes ReachabilityProbes { get; }
 
+    /// <summary>Waits after startup until the other nodes can connect to this node.</summary>
     public ReachabilityWait ReachabilityWait { get; }
 
+    /// <summary>Orders the nodes that want to stop at the same time.</summary>
     public StopQueue StopQueue { get; }
 
     /// <summary>Identifies this run of the node to the controller.</summary>

@@ -28,29 +28,30 @@ internal sealed class ControllerLink(
     public async Task<TResponse> Send<TRequest, TResponse, TApi>(TRequest request, short version, Asker requester)
         where TRequest : class, IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
-        where TApi : IControllerApi<TRequest, TResponse> =>
-        (
-            await Send<TRequest, TResponse, TApi>(
-                    request,
-                    version,
-                    requester,
-                    ForwardedClient.ThisNode,
-                    CancellationToken.None
-                )
-                .ConfigureAwait(false)
-        ).Response;
+        where TApi : IControllerApi<TRequest, TResponse>
+    {
+        var (response, _) = await Send<TRequest, TResponse, TApi>(
+                request,
+                version,
+                requester,
+                ForwardedClient.ThisNode,
+                CancellationToken.None
+            )
+            .ConfigureAwait(false);
+        return response;
+    }
 
     /// <summary>
-    /// Runs a client's request on the local controller, and forwards it if that is not the active one.
+    /// Runs a client's request on the local controller, and forwards the request if another node is the active
+    /// controller.
     /// </summary>
-    /// <param name="request">The request.</param>
-    /// <param name="version">The request's API version.</param>
     /// <param name="requester">Identifies the requester in messages.</param>
     /// <param name="client">The original client, passed to a remote controller.</param>
     /// <param name="cancellation">Canceled when the requester disconnects.</param>
     /// <returns>
-    /// The response, and the error that kept the request from reaching a decision (otherwise None). A request that this
-    /// broker's limits reject counts as decided.
+    /// The response for the client. <c>Refusal</c> is an error, such as NOT_CONTROLLER or REQUEST_TIMED_OUT, if no
+    /// controller returned a result. It is None if the controller processed the request, even with errors, or if this
+    /// broker's <see cref="Limits"/> rejected the request.
     /// </returns>
     public async Task<(TResponse Response, ErrorCode Refusal)> Send<TRequest, TResponse, TApi>(
         TRequest request,

@@ -91,9 +91,9 @@ internal sealed partial class NodeHealth : IDisposable
         get
         {
             var directories = Replicas?.Directories ?? [];
-            var worst = directories.Aggregate(MostOverdueMetadataCall, (call, directory) =>
-                call.Worse(directory.MostOverdueDiskCall)
-            );
+            var worst = MostOverdueMetadataCall;
+            foreach (var directory in directories)
+                worst = worst.Worse(directory.MostOverdueDiskCall);
             return worst.IsHung ? $"Node {_settings.NodeId} is not ready: {worst.Evidence}." : _isolationAlert;
         }
     }
@@ -116,18 +116,23 @@ internal sealed partial class NodeHealth : IDisposable
     }
 
     /// <summary>The more overdue of the metadata log's pending write and its pending processing step.</summary>
-    private PendingCall MostOverdueMetadataCall =>
-        new PendingCall(
-            "a write or fsync of the metadata log",
-            _controller.Writes.OldestPendingMs,
-            PendingCall.RequestLimitMs
-        ).Worse(
-            new PendingCall(
+    private PendingCall MostOverdueMetadataCall
+    {
+        get
+        {
+            var write = new PendingCall(
+                "a write or fsync of the metadata log",
+                _controller.Writes.OldestPendingMs,
+                PendingCall.RequestLimitMs
+            );
+            var processing = new PendingCall(
                 "processing the metadata log",
                 _controller.Steps.OldestPendingMs,
                 PendingCall.BackgroundLimitMs
-            )
-        );
+            );
+            return write.Worse(processing);
+        }
+    }
 
     public long EventCountOf(HealthEventKind kind) => Interlocked.Read(ref _eventCounts[(int)kind]);
 
@@ -210,13 +215,14 @@ internal sealed partial class NodeHealth : IDisposable
             (detector, now) =>
             {
                 detector.OnControllerResponse(update, now);
-                // Stop leading the partitions that this broker has lost, without waiting for its own metadata, which
-                // may be stalled. If it was fenced at its own request, these are all replicated partitions. Otherwise
-                // the update lists them.
+                // This broker's metadata may be stalled, so it stops leading the partitions that it has lost right
+                // away. A broker that was fenced at its own request has lost all replicated partitions.
                 if (isFenced && _lastReport is { WantsFence: true })
                     Replicas?.SupersedeAll();
                 if (update is not { Partitions.Count: > 0 })
                     return;
+                // The update lists partitions that this broker does not lead. Show their leaders to clients, and stop
+                // acting as their leader.
                 _published.OverlayLeaders(update);
                 Replicas?.Supersede(update);
             }

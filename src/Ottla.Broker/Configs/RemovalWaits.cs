@@ -17,18 +17,25 @@ internal readonly record struct RemovalWait(TopicPartition Partition, int Broker
 /// </summary>
 internal static class RemovalWaits
 {
-    private const int NamesMax = 10;
+    private const int PartitionsPerLineMax = 10;
 
-    public static IEnumerable<RemovalWait> Find(MetadataImage image, EffectiveConfig config) =>
-        from topic in image.Topics.ByName.Values
-        let missing = OutOfSyncReplicas(topic)
-        where missing.Any() && IsCompacted(topic, image, config)
-        from wait in missing
-        select wait;
+    public static IEnumerable<RemovalWait> Find(MetadataImage image, EffectiveConfig config)
+    {
+        foreach (var topic in image.Topics.ByName.Values)
+        {
+            var waits = OutOfSyncReplicas(topic).ToList();
+            if (waits.Count == 0 || !IsCompacted(topic, image, config))
+                continue;
+
+            foreach (var wait in waits)
+                yield return wait;
+        }
+    }
 
     /// <summary>
-    /// Reports the waits as a status entry of DescribeConfigs. It is returned only if it is requested by name and a
-    /// partition waits.
+    /// Reports the waiting partitions as a read-only config in DescribeConfigs, with one line for each out-of-sync
+    /// broker, such as "broker 2 in orders-0, users-0". Returns nothing unless the request names that config and a
+    /// partition is waiting.
     /// </summary>
     public static IEnumerable<ConfigEntry> Describe(
         MetadataImage image,
@@ -49,8 +56,8 @@ internal static class RemovalWaits
         var named = broker
             .OrderBy(name => name.Partition)
             .ThenBy(name => name.Topic, StringComparer.Ordinal)
-            .Take(NamesMax);
-        var more = broker.Count() - NamesMax;
+            .Take(PartitionsPerLineMax);
+        var more = broker.Count() - PartitionsPerLineMax;
         return $"broker {broker.Key} in {string.Join(", ", named)}{(more > 0 ? $" and {more} more" : "")}";
     }
 

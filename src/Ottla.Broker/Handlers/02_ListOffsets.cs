@@ -109,7 +109,8 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         if (refusal != ErrorCode.None)
             return (refusal, null);
 
-        // Consumers must not use a replica that is cut off from new records, or a partly restored topic.
+        // Consumers must not get offsets from a replica that no longer receives new records, or from a topic that is
+        // still being restored from a backup. Both errors make a consumer refresh its metadata and retry.
         var isConsumer = request.ReplicaId == ConsumerReplicaId;
         if (isConsumer && partition.IsCutOffFromNewRecords)
             return (ErrorCode.NotLeaderOrFollower, null);

@@ -83,24 +83,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             };
         // Look up by ID. From v12, an ID takes precedence over a name.
         if (requested.Name is null || (context.ApiVersion >= 12 && !requested.TopicId.IsZero))
-        {
-            var byId = image.Topics.Find(requested.TopicId);
-            if (byId is null)
-                return new()
-                {
-                    ErrorCode = ErrorCode.UnknownTopicId,
-                    Name = null,
-                    TopicId = requested.TopicId,
-                };
-            if (context.Authorize(Operation.Describe, ResourceType.Topic, byId.Name))
-                return DescribeTopic(byId, image, request, context);
-            return new()
-            {
-                ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                Name = null,
-                TopicId = requested.TopicId,
-            };
-        }
+            return DescribeTopicById(requested, image, request, context);
 
         if (!context.Authorize(Operation.Describe, ResourceType.Topic, requested.Name))
             return Denied(requested.Name);
@@ -111,14 +94,14 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         var clientAllowsCreation = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
         // If the broker would create this topic automatically, the client needs the Create permission, and the broker's
         // limits must admit it.
-        if (
-            clientAllowsCreation
-            && creation.IsAutomatic(requested.Name)
-            && !CreateTopics.IsAuthorized(requested.Name, context)
-        )
-            return Denied(requested.Name);
-        if (clientAllowsCreation && creation.IsAutomatic(requested.Name) && !creation.Admits(requested.Name, context))
-            return new() { ErrorCode = ErrorCode.PolicyViolation, Name = requested.Name };
+        if (clientAllowsCreation && creation.IsAutomatic(requested.Name))
+        {
+            if (!CreateTopics.IsAuthorized(requested.Name, context))
+                return Denied(requested.Name);
+
+            if (!creation.Admits(requested.Name, context))
+                return new() { ErrorCode = ErrorCode.PolicyViolation, Name = requested.Name };
+        }
         // This starts the creation only if the broker allows it, and does not wait for it.
         if (clientAllowsCreation)
             creation.Request(requested.Name, context);
@@ -127,6 +110,26 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             ErrorCode = ErrorCode.UnknownTopicOrPartition,
             Name = requested.Name,
             IsInternal = TopicNames.IsInternal(requested.Name),
+        };
+    }
+
+    private static MetadataResponse.MetadataResponseTopic DescribeTopicById(
+        MetadataRequest.MetadataRequestTopic requested,
+        MetadataImage image,
+        MetadataRequest request,
+        RequestContext context
+    )
+    {
+        var topic = image.Topics.Find(requested.TopicId);
+        if (topic is not null && context.Authorize(Operation.Describe, ResourceType.Topic, topic.Name))
+            return DescribeTopic(topic, image, request, context);
+
+        var error = topic is null ? ErrorCode.UnknownTopicId : ErrorCode.TopicAuthorizationFailed;
+        return new()
+        {
+            ErrorCode = error,
+            Name = null,
+            TopicId = requested.TopicId,
         };
     }
 

@@ -21,7 +21,8 @@ namespace Ottla.Broker.Handlers;
 /// Telemetry (KIP-714) is advertised only while a client-metrics subscription exists, because librdkafka logs a line
 /// whenever it is offered.
 /// A request with a version that is too high never gets here: <see cref="Connection"/> responds to it in the v0 format.
-/// With a <see cref="ReachabilityTag"/>, the response waits for an attempt to connect to the node that it names.
+/// A restarted Ottla node can add a <see cref="ReachabilityTag"/> with its node ID, to learn whether this node can
+/// connect to it. This node then makes a connection attempt (a probe), and returns the result in the response.
 /// </remarks>
 internal sealed class ApiVersions(
     PublishedMetadata cluster,
@@ -43,13 +44,7 @@ internal sealed class ApiVersions(
 
     public ValueTask<ApiVersionsResponse?> Handle(ApiVersionsRequest request, RequestContext context)
     {
-        if (
-            context.ApiVersion >= 3
-            && (
-                !IsValidSoftwareNameOrVersion(request.ClientSoftwareName)
-                || !IsValidSoftwareNameOrVersion(request.ClientSoftwareVersion)
-            )
-        )
+        if (context.ApiVersion >= 3 && !HasValidSoftware(request))
             return new(new ApiVersionsResponse { ErrorCode = ErrorCode.InvalidRequest });
         context.Software = (request.ClientSoftwareName, request.ClientSoftwareVersion);
 
@@ -61,6 +56,19 @@ internal sealed class ApiVersions(
             return new(new ApiVersionsResponse { ErrorCode = ErrorCode.RebootstrapRequired });
 
         var response = new ApiVersionsResponse();
+        AddApiKeys(response);
+        if (context.ApiVersion >= 3)
+            AddFeatures(response);
+
+        return StartRequestedProbe(request, context) is { } probe ? AddProbeResult(response, probe) : new(response);
+    }
+
+    private static bool HasValidSoftware(ApiVersionsRequest request) =>
+        IsValidSoftwareNameOrVersion(request.ClientSoftwareName)
+        && IsValidSoftwareNameOrVersion(request.ClientSoftwareVersion);
+
+    private void AddApiKeys(ApiVersionsResponse response)
+    {
         foreach (var (key, servedVersions) in _endpoints!.Advertised)
         {
             var isTelemetryApi = key is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry;
@@ -81,17 +89,19 @@ internal sealed class ApiVersions(
                     }
                 );
         }
-
-        if (context.ApiVersion >= 3)
-            AddFeatures(response);
-        return StartRequestedProbe(request, context) is { } probe ? AddProbeResult(response, probe) : new(response);
     }
 
-    private Task<bool>? StartRequestedProbe(ApiVersionsRequest request, RequestContext context) =>
-        ReachabilityTag.ReadRequest(request.UnknownTags) is { } node
-        && context.Allows(Operation.ClusterAction, ResourceType.Cluster)
-            ? Probes?.Reaches(node)
-            : null;
+    /// <summary>
+    /// Returns null if the request contains no probe request, the sender is not authorized as a cluster node, or no
+    /// probe is possible.
+    /// </summary>
+    private Task<bool>? StartRequestedProbe(ApiVersionsRequest request, RequestContext context)
+    {
+        if (ReachabilityTag.ReadRequest(request.UnknownTags) is not { } node)
+            return null;
+
+        return context.Allows(Operation.ClusterAction, ResourceType.Cluster) ? Probes?.Reaches(node) : null;
+    }
 
     private static async ValueTask<ApiVersionsResponse?> AddProbeResult(ApiVersionsResponse response, Task<bool> probe)
     {

@@ -32,32 +32,18 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
         if (context.ApiVersion >= FirstBrokerVersion)
         {
             context.IsInterBroker = true;
-            var pending = request.Transactions.Select(transaction =>
-            {
-                // A broker adds partitions only on behalf of producers that use transaction version 2.
-                var brokerRequest = new AddPartitionsOperations.Request(
-                    transaction.TransactionalId,
-                    new(transaction.ProducerId),
-                    transaction.ProducerEpoch,
-                    ToPartitionSet(transaction.Topics),
-                    Transaction.EpochBumpVersion
-                );
-                return HandleTransaction(brokerRequest, transaction.Topics, transaction.VerifyOnly, caller);
-            });
+            var pending = request.Transactions.Select(transaction => HandleTransactionFromBroker(transaction, caller));
             var results = await Task.WhenAll(pending).ConfigureAwait(false);
-            return new AddPartitionsToTxnResponse
+
+            var response = new AddPartitionsToTxnResponse { ResultsByTransaction = new(results.Length) };
+            for (var i = 0; i < results.Length; i++)
             {
-                ResultsByTransaction =
-                [
-                    .. request.Transactions.Zip(results, static (transaction, topics) =>
-                        new AddPartitionsToTxnResponse.AddPartitionsToTxnResult
-                        {
-                            TransactionalId = transaction.TransactionalId,
-                            TopicResults = topics,
-                        }
-                    ),
-                ],
-            };
+                response.ResultsByTransaction.Add(
+                    new() { TransactionalId = request.Transactions[i].TransactionalId, TopicResults = results[i] }
+                );
+            }
+
+            return response;
         }
 
         var clientRequest = new AddPartitionsOperations.Request(
@@ -69,6 +55,22 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
         var topicResults = await HandleTransaction(clientRequest, request.V3AndBelowTopics, verifyOnly: false, caller)
             .ConfigureAwait(false);
         return new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = topicResults };
+    }
+
+    private Task<List<AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult>> HandleTransactionFromBroker(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction,
+        Caller caller
+    )
+    {
+        // A broker adds partitions only on behalf of producers that use transaction version 2 (EpochBumpVersion).
+        var brokerRequest = new AddPartitionsOperations.Request(
+            transaction.TransactionalId,
+            new(transaction.ProducerId),
+            transaction.ProducerEpoch,
+            ToPartitionSet(transaction.Topics),
+            Transaction.EpochBumpVersion
+        );
+        return HandleTransaction(brokerRequest, transaction.Topics, transaction.VerifyOnly, caller);
     }
 
     private static HashSet<TopicPartition> ToPartitionSet(

@@ -27,49 +27,50 @@ internal sealed class WriteTxnMarkers(MarkerWriter writer, TimeProvider time)
     public async ValueTask<WriteTxnMarkersResponse?> Handle(WriteTxnMarkersRequest request, RequestContext context)
     {
         context.IsInterBroker = true;
-        var markers = request
-            .Markers.Select(marker =>
-            {
-                List<TopicPartition> partitions =
-                [
-                    .. marker.Topics.SelectMany(static topic =>
-                        topic.PartitionIndexes.Select(number => new TopicPartition(topic.Name, number))
-                    ),
-                ];
-                var end = new TransactionEnd(
-                    marker.TransactionResult,
-                    marker.CoordinatorEpoch,
-                    marker.TransactionVersion
-                );
-                // Start all writes before awaiting any. The outcome has one task per partition, in the same order.
-                var outcome = writer.Write(new(new(marker.ProducerId), marker.ProducerEpoch, end), partitions);
-                return (marker.ProducerId, Partitions: partitions, Outcome: outcome);
-            })
-            .ToList();
+        // Start all writes before awaiting any, so that they replicate concurrently.
+        var markers = request.Markers.ConvertAll(StartWrites);
         var response = new WriteTxnMarkersResponse();
         using var deadline = CommitDeadline.Of(TimeoutMs, time, context.Ending);
-        foreach (var (producer, partitions, outcome) in markers)
+        foreach (var (producer, partitions, writes) in markers)
         {
             var result = new WriteTxnMarkersResponse.WritableTxnMarkerResult { ProducerId = producer };
             response.Markers.Add(result);
             var writesByTopic = partitions
-                .Zip(outcome, static (at, written) => (at, written))
-                .GroupBy(static marker => marker.at.Topic, StringComparer.Ordinal);
+                .Zip(writes, static (partition, write) => (Partition: partition, Write: write))
+                .GroupBy(static pending => pending.Partition.Topic, StringComparer.Ordinal);
             foreach (var topic in writesByTopic)
             {
                 var topicResult = new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult { Name = topic.Key };
                 result.Topics.Add(topicResult);
-                foreach (var (at, written) in topic)
-                    topicResult.Partitions.Add(
-                        new()
-                        {
-                            PartitionIndex = at.Partition,
-                            ErrorCode = await deadline.Within(written).ConfigureAwait(false),
-                        }
-                    );
+                foreach (var (partition, write) in topic)
+                {
+                    var error = await deadline.Within(write).ConfigureAwait(false);
+                    topicResult.Partitions.Add(new() { PartitionIndex = partition.Partition, ErrorCode = error });
+                }
             }
         }
 
         return response;
     }
+
+    private PendingMarker StartWrites(WriteTxnMarkersRequest.WritableTxnMarker marker)
+    {
+        var partitions = new List<TopicPartition>();
+        foreach (var topic in marker.Topics)
+        {
+            foreach (var number in topic.PartitionIndexes)
+                partitions.Add(new TopicPartition(topic.Name, number));
+        }
+
+        var end = new TransactionEnd(marker.TransactionResult, marker.CoordinatorEpoch, marker.TransactionVersion);
+        var writes = writer.Write(new(new(marker.ProducerId), marker.ProducerEpoch, end), partitions);
+        return new PendingMarker(marker.ProducerId, partitions, writes);
+    }
+
+    /// <summary>A marker that is being written. There is one write for each partition, in the same order.</summary>
+    private readonly record struct PendingMarker(
+        long ProducerId,
+        List<TopicPartition> Partitions,
+        IReadOnlyList<Task<ErrorCode>> Writes
+    );
 }

@@ -32,15 +32,17 @@ internal sealed class DescribeDelegationToken(PublishedMetadata cluster, Delegat
         var owners = request.Owners?.Select(owner => $"{owner.PrincipalType}:{owner.PrincipalName}").ToHashSet();
         var visible =
             from token in cluster.Image.Security.Tokens.Values
-            where
-                owners is null
-                || owners.Contains(token.Owner)
-                || owners.Contains(token.Requester)
-                || token.Renewers.Exists(owners.Contains)
+            where owners is null || InvolvesAnyOf(owners, token)
             where MayDescribe(token, context)
             select DescribeToken(token, context.ApiVersion);
         return new(new DescribeDelegationTokenResponse { Tokens = [.. visible] });
     }
+
+    /// <summary>The request's list of owners also matches a token's requester and renewers.</summary>
+    private static bool InvolvesAnyOf(HashSet<string> principals, DelegationTokenRecord token) =>
+        principals.Contains(token.Owner)
+        || principals.Contains(token.Requester)
+        || token.Renewers.Exists(principals.Contains);
 
     private static bool MayDescribe(DelegationTokenRecord token, RequestContext context) =>
         DelegationTokenSecret.MayRenew(context.Principal, token)
@@ -54,6 +56,7 @@ internal sealed class DescribeDelegationToken(PublishedMetadata cluster, Delegat
     )
     {
         var owner = Parse(token.Owner);
+        // Responses before v3 cannot carry the requester, so its fields stay empty.
         var requester = Parse(version >= 3 ? token.Requester : "");
         return new()
         {

@@ -98,23 +98,9 @@ internal sealed class IncrementalAlterConfigsAtNode(
         foreach (var resource in loggerResources)
         {
             var isDuplicate = loggerResources.Count(other => other.ResourceName == resource.ResourceName) > 1;
-            if (isDuplicate)
-            {
-                localResults.Add(
-                    ToResult(
-                        resource,
-                        new ConfigRefusal(ErrorCode.InvalidRequest, "Each resource must appear at most once.")
-                    )
-                );
-                continue;
-            }
-
-            var loggerRefusal = ResourceNames.RefuseAlterAt(
-                ConfigResourceType.BrokerLogger,
-                resource.ResourceName,
-                self
-            );
-            loggerRefusal ??= AlterLoggers(resource, request.ValidateOnly);
+            var loggerRefusal = isDuplicate
+                ? new ConfigRefusal(ErrorCode.InvalidRequest, "Each resource must appear at most once.")
+                : AlterLoggers(resource, request.ValidateOnly);
             localResults.Add(ToResult(resource, loggerRefusal));
         }
 
@@ -159,10 +145,14 @@ internal sealed class IncrementalAlterConfigsAtNode(
             ? validator?.Validate(resource.ResourceName, (_, _) => ChangesOf(resource))
             : null;
 
-    private ConfigRefusal? AlterLoggers(
-        IncrementalAlterConfigsRequest.AlterConfigsResource resource,
-        bool validateOnly
-    ) => loggers.Alter(ChangesOf(resource), validateOnly);
+    private ConfigRefusal? AlterLoggers(IncrementalAlterConfigsRequest.AlterConfigsResource resource, bool validateOnly)
+    {
+        // A node can change only its own log levels.
+        if (ResourceNames.RefuseAlterAt(ConfigResourceType.BrokerLogger, resource.ResourceName, self) is { } refusal)
+            return refusal;
+
+        return loggers.Alter(ChangesOf(resource), validateOnly);
+    }
 
     private static List<ConfigChange> ChangesOf(IncrementalAlterConfigsRequest.AlterConfigsResource resource) =>
         [

@@ -43,13 +43,9 @@ internal sealed class ShareFetch(
             return Failed(ErrorCode.UnsupportedVersion, disabled);
         if (GetValidationError(request) is { } invalid)
             return Failed(ErrorCode.InvalidRequest, invalid);
-        // Open returns null only at the session limit, so its result is paired with that error in advance.
-        var (errorIfNoSession, session) =
-            request.ShareSessionEpoch == ShareSessions.OpenEpoch
-                ? (ErrorCode.ShareSessionLimitReached, sessions.Open(request.GroupId!, request.MemberId!, context))
-                : sessions.FindAndAdvanceEpoch(request.GroupId!, request.MemberId!, request.ShareSessionEpoch);
+        var (sessionError, session) = OpenOrFindSession(request, context);
         if (session is null)
-            return await RespondWithSessionError(errorIfNoSession, request.MaxWaitMs, context).ConfigureAwait(false);
+            return await RespondWithSessionError(sessionError, request.MaxWaitMs, context).ConfigureAwait(false);
 
         var settings = settingsOf(session.Group);
         var response = new ShareFetchResponse { AcquisitionLockTimeoutMs = settings.RecordLockDurationMs };
@@ -94,6 +90,18 @@ internal sealed class ShareFetch(
 
         AddLeaderHints(response, context);
         return response;
+    }
+
+    private (ErrorCode Error, ShareSession? Session) OpenOrFindSession(
+        ShareFetchRequest request,
+        RequestContext context
+    )
+    {
+        if (request.ShareSessionEpoch != ShareSessions.OpenEpoch)
+            return sessions.FindAndAdvanceEpoch(request.GroupId!, request.MemberId!, request.ShareSessionEpoch);
+
+        var session = sessions.Open(request.GroupId!, request.MemberId!, context);
+        return (session is null ? ErrorCode.ShareSessionLimitReached : ErrorCode.None, session);
     }
 
     private static ShareFetchResponse Failed(ErrorCode error, string? message) =>

@@ -35,7 +35,8 @@ internal sealed class InitializeShareGroupState(ShareCoordinator coordinator)
                     StartOffset = partition.StartOffset,
                 }
         );
-        return Respond(request, await coordinator.ExecuteAll(operations, context).ConfigureAwait(false));
+        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
+        return Respond(request, nextResult);
     }
 
     /// <summary>

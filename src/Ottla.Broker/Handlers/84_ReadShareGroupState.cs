@@ -33,7 +33,8 @@ internal sealed class ReadShareGroupState(ShareCoordinator coordinator)
                     LeaderEpoch = partition.LeaderEpoch,
                 }
         );
-        return Respond(request, await coordinator.ExecuteAll(operations, context).ConfigureAwait(false));
+        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
+        return Respond(request, nextResult);
     }
 
     /// <summary>

@@ -44,10 +44,12 @@ internal sealed class WriteShareGroupState(ShareCoordinator coordinator)
                             batch.DeliveryCount
                         )),
                     ],
+                    // The write of a single partition may run on this thread if the coordinator's event loop is idle.
                     MayRunInline = request.Topics is [{ Partitions.Count: 1 }],
                 }
         );
-        return Respond(request, await coordinator.ExecuteAll(operations, context).ConfigureAwait(false));
+        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
+        return Respond(request, nextResult);
     }
 
     /// <summary>

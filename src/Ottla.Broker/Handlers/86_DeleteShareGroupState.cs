@@ -31,7 +31,8 @@ internal sealed class DeleteShareGroupState(ShareCoordinator coordinator)
                     new(request.GroupId, topic.TopicId, partition.Partition)
                 )
         );
-        return Respond(request, await coordinator.ExecuteAll(operations, context).ConfigureAwait(false));
+        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
+        return Respond(request, nextResult);
     }
 
     /// <summary>

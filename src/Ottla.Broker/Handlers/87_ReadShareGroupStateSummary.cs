@@ -36,7 +36,8 @@ internal sealed class ReadShareGroupStateSummary(ShareCoordinator coordinator)
                     new(request.GroupId, topic.TopicId, partition.Partition)
                 )
         );
-        return Respond(request, await coordinator.ExecuteAll(operations, context).ConfigureAwait(false));
+        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
+        return Respond(request, nextResult);
     }
 
     /// <summary>

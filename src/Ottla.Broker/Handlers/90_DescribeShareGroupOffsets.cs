@@ -102,10 +102,15 @@ internal sealed class DescribeShareGroupOffsets(
             return Failed(group, error.Code);
         var topics = cluster.Image.Topics;
 
-        // The name is null for a deleted topic, despite the `!`. The next statement removes those topics.
-        var byTopic = partitions!.ByTopic((id, numbers) => (Name: topics.Find(id)?.Name!, Partitions: numbers));
-        var named = byTopic.FindAll(static topic => topic.Name is not null);
-        return await DescribeTopics(group, named).ConfigureAwait(false);
+        var existingTopics = new List<(string Name, List<int> Partitions)>();
+        foreach (var (topicId, partitionIndexes) in partitions!.ByTopic(static (id, numbers) => (id, numbers)))
+        {
+            // The group can still have state for a deleted topic, which is left out.
+            if (topics.Find(topicId) is { } topic)
+                existingTopics.Add((topic.Name, partitionIndexes));
+        }
+
+        return await DescribeTopics(group, existingTopics).ConfigureAwait(false);
     }
 
     private async Task<GroupOffsets> DescribeTopics(string group, List<(string Name, List<int> Partitions)> requested)

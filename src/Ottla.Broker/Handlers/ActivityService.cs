@@ -13,9 +13,14 @@ using Ottla.Security.Authorization;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>
-/// Serves the private request with which `ottla doctor` and the console read what this broker has seen: its clients'
-/// errors, its groups' history and failed compactions. It omits the resources that the user may not describe.
+/// Serves an Ottla-specific request with which `ottla doctor` and the web console diagnose this broker. The JSON report
+/// lists client incidents (problems such as error responses or too many connections), the membership history and
+/// progress of groups, failed compactions and recent traffic.
 /// </summary>
+/// <remarks>The report omits the resources that the user may not describe.</remarks>
+/// <param name="restartWait">
+/// Reports whether this broker has restarted and other nodes cannot connect to it yet.
+/// </param>
 internal sealed class ActivityService(
     ClientRegistry clients,
     GroupCoordinator groups,
@@ -25,10 +30,10 @@ internal sealed class ActivityService(
     TimeProvider time
 )
 {
-    /// <summary>About 50,000 group IDs.</summary>
+    /// <summary>The largest accepted request, which is enough for about 50,000 group IDs.</summary>
     private const int RequestBytesMax = 2 << 20;
 
-    /// <summary>About 10 MB of JSON.</summary>
+    /// <summary>The most committed offsets in one report. They take about 10 MB of JSON.</summary>
     private const int OffsetsMax = 100_000;
 
     private const int AwaitedMembersMax = 10;
@@ -36,7 +41,7 @@ internal sealed class ActivityService(
 
     public async Task<byte[]> Serve(ReadOnlyMemory<byte> message, RequestContext context)
     {
-        // Reading all tables must not happen on a thread that polls sockets.
+        // Building the report can take long, so move from the thread that polls sockets to the thread pool.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var activities = await DescribeGroups(ParseLaggingGroups(message.Span), context).ConfigureAwait(false);
         var incidents = clients
@@ -99,8 +104,8 @@ internal sealed class ActivityService(
             {
                 var events = Array.ConvertAll(groups.History.EventsOf(group.Id), ToMemberEvent);
                 var isLagging = laggingGroups.Contains(group.Id);
-                var hasHistory = events.Length > 0 || isLagging;
-                if (!hasHistory || !context.Allows(Operation.Describe, ResourceType.Group, group.Id))
+                var hasSomethingToReport = events.Length > 0 || isLagging;
+                if (!hasSomethingToReport || !context.Allows(Operation.Describe, ResourceType.Group, group.Id))
                     continue;
 
                 OffsetProgress[] offsets = isLagging
@@ -115,6 +120,9 @@ internal sealed class ActivityService(
         }
     }
 
+    /// <summary>
+    /// Reports when and by how much each of a group's committed offsets last changed, and when it was last committed.
+    /// </summary>
     private static IEnumerable<OffsetProgress> ProgressOf(
         GroupShard shard,
         string groupId,

@@ -7,27 +7,32 @@ using Ottla.Protocol.Wire;
 namespace Ottla.Broker.Incidents;
 
 /// <summary>
-/// Records what goes wrong for a broker's clients, so that `ottla doctor` can name them. It is thread-safe.
+/// Counts the incidents of this broker's clients, so that `ottla doctor` can name the affected clients. An incident is
+/// a failure, such as an error response, or an event that is a problem only if it keeps repeating, such as a
+/// short-lived connection.
 /// </summary>
-/// <remarks>Successful Produce and Fetch requests never reach this class.</remarks>
+/// <remarks>Thread-safe. Successful Produce and Fetch requests never reach this class.</remarks>
 internal sealed class ClientIncidents(TimeProvider time, Func<Uuid, string?> topicNameOf)
 {
     private readonly ResponseErrors _responseErrors = new(topicNameOf);
     private readonly IncidentTable _failures = new(time);
 
     /// <summary>
-    /// New producers and short connections. Healthy clients cause them too, so they must not displace failures.
+    /// Counts new producers and short-lived connections. Healthy clients cause these events too, so they have a
+    /// separate fixed-size table, where they cannot evict failures.
     /// </summary>
     private readonly IncidentTable _churn = new(time);
 
     public void Record(IncidentSource source, IncidentCause cause, string? detail = null)
     {
+        // The diagnosing tool's own requests must not appear in its report.
         if (source.ClientId == ActivityRequest.ClientId)
             return;
 
         var isChurn =
             cause.Kind is IncidentKind.NewProducer or IncidentKind.ShortTopicConnection or IncidentKind.ShortConnection;
         var table = isChurn ? _churn : _failures;
+        // Clients control these texts, so Quote.Of limits their length.
         table.Record(source, cause with { Resource = Quote.Of(cause.Resource)! }, Quote.Of(detail));
     }
 

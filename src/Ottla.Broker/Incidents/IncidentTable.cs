@@ -35,8 +35,11 @@ internal readonly record struct IncidentSource(string Principal, string Host, st
 internal sealed class IncidentTable(TimeProvider time)
 {
     public const int Capacity = 512;
+
+    /// <summary>An incident that has not occurred for this long has ended, and is no longer reported.</summary>
     public const int ExpiryMs = 15 * 60_000;
 
+    /// <summary>How many original client IDs, with their instance numbers, an entry keeps as examples.</summary>
     private const int ClientIdsMax = 3;
 
     /// <summary>
@@ -66,7 +69,7 @@ internal sealed class IncidentTable(TimeProvider time)
         var nowMs = time.MonotonicMs();
         if (!_entries.TryGetValue(key, out var entry) && _entries.Count == Capacity)
         {
-            if (!IsRepeated(key, nowMs))
+            if (!RecordSightingAndCheckRepeat(key, nowMs))
                 return;
             EvictLeastActive(nowMs);
         }
@@ -86,7 +89,7 @@ internal sealed class IncidentTable(TimeProvider time)
     }
 
     /// <summary>Notes the incident, and returns whether it was already noted at least a second ago.</summary>
-    private bool IsRepeated(Key key, long nowMs)
+    private bool RecordSightingAndCheckRepeat(Key key, long nowMs)
     {
         _sightings ??= new Sighting[SightingSlots];
         var hash = key.GetHashCode();
@@ -96,6 +99,10 @@ internal sealed class IncidentTable(TimeProvider time)
         return (uint)nowMs - sighting.AtMs >= 1_000;
     }
 
+    /// <summary>
+    /// Frees a quarter of the table: first the incidents that have ended, then those that occurred in the fewest
+    /// distinct seconds.
+    /// </summary>
     private void EvictLeastActive(long nowMs)
     {
         var leastActiveFirst = _entries
@@ -132,7 +139,8 @@ internal sealed class IncidentTable(TimeProvider time)
 
         public void Add(string clientId, string? detail, long nowMs)
         {
-            if (nowMs / 1_000 != LastMs / 1_000)
+            var isNewSecond = nowMs / 1_000 != LastMs / 1_000;
+            if (isNewSecond)
             {
                 ActiveSeconds++;
                 _recentGapMs = (_recentGapMs + nowMs - LastMs) / 2;

@@ -1,11 +1,11 @@
 namespace Ottla.Broker.Monitoring;
 
 /// <summary>
-/// Samples a partition's end offset over time, to estimate when a record was appended without reading the disk.
+/// Samples a partition's end offset over time, to estimate when a record was appended without reading the disk. For
+/// example, if the end offset was 100 at 12:00:00 and 200 at 12:00:10, offset 150 was appended at about 12:00:05.
 /// </summary>
 /// <remarks>
-/// Not thread-safe. Each point has the first and last time at which that end offset was seen. Beyond
-/// <see cref="PointsMax"/>, every second point is dropped, so older history is coarser.
+/// Not thread-safe. Beyond <see cref="PointsMax"/> points, every second point is dropped, so older history is coarser.
 /// </remarks>
 internal sealed class EndOffsetHistory
 {
@@ -14,20 +14,17 @@ internal sealed class EndOffsetHistory
     /// </summary>
     public const int PointsMax = 32;
 
-    /// <summary>
-    /// The sampled end offsets, oldest first, each with the first time (SinceMs) and the last time (AtMs) at which it
-    /// was seen.
-    /// </summary>
-    private readonly List<(long Offset, long SinceMs, long AtMs)> _points = [];
+    /// <summary>The distinct end offsets that were sampled, oldest first.</summary>
+    private readonly List<(long Offset, long FirstSeenMs, long LastSeenMs)> _points = [];
 
-    /// <summary>The newest end.</summary>
+    /// <summary>The most recently sampled end offset.</summary>
     public long LatestOffset => _points[^1].Offset;
 
     /// <summary>The oldest sampled end offset. The append times of the records before it are unknown.</summary>
     public long FirstOffset => _points[0].Offset;
 
     /// <summary>When the newest end was read.</summary>
-    public long LastSampleMs => _points[^1].AtMs;
+    public long LastSampleMs => _points[^1].LastSeenMs;
 
     public void Add(long offset, long nowMs)
     {
@@ -35,7 +32,7 @@ internal sealed class EndOffsetHistory
         if (_points.Count > 0 && offset < LatestOffset)
             _points.Clear();
         if (_points.Count > 0 && offset == LatestOffset)
-            _points[^1] = _points[^1] with { AtMs = nowMs };
+            _points[^1] = _points[^1] with { LastSeenMs = nowMs };
         else
             _points.Add((offset, nowMs, nowMs));
         if (_points.Count <= PointsMax)
@@ -55,12 +52,12 @@ internal sealed class EndOffsetHistory
             return 0;
         var next = _points.FindIndex(point => point.Offset > offset);
         if (next == 0)
-            return LastSampleMs - _points[0].SinceMs;
+            return LastSampleMs - _points[0].FirstSeenMs;
 
         // Interpolate between the last time that the earlier end was seen and the first time that the later one was.
         var (before, after) = (_points[next - 1], _points[next]);
         var fraction = (offset - before.Offset) / (double)(after.Offset - before.Offset);
-        var appendedAtMs = before.AtMs + (long)((after.SinceMs - before.AtMs) * fraction);
+        var appendedAtMs = before.LastSeenMs + (long)((after.FirstSeenMs - before.LastSeenMs) * fraction);
         return LastSampleMs - appendedAtMs;
     }
 }

@@ -24,11 +24,25 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
     private HashSet<TopicPartition> _failed = [];
 
     /// <summary>The age of the last end offsets from each other broker.</summary>
-    public IEnumerable<(int Broker, long AgeMs)> AgesMs =>
-        from partitionsOfLeader in _partitionsByLeader?.Where(entry => IsOtherBroker(entry.Key)) ?? []
-        let newestMs = partitionsOfLeader.Max(partition => Find(partition)?.LastSampleMs)
-        where newestMs is not null
-        select (partitionsOfLeader.Key, NowMs - newestMs.Value);
+    public IEnumerable<(int Broker, long AgeMs)> AgesMs
+    {
+        get
+        {
+            if (_partitionsByLeader is null)
+                yield break;
+
+            foreach (var partitionsOfLeader in _partitionsByLeader)
+            {
+                var leader = partitionsOfLeader.Key;
+                if (!IsOtherBroker(leader))
+                    continue;
+
+                var newestMs = partitionsOfLeader.Max(partition => Find(partition)?.LastSampleMs);
+                if (newestMs is not null)
+                    yield return (leader, NowMs - newestMs.Value);
+            }
+        }
+    }
 
     /// <summary>A leader of -1 means that the partition has none.</summary>
     private bool IsOtherBroker(int leader) => leader >= 0 && leader != cluster.Self.Value;
@@ -51,6 +65,8 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
             .Where(partition => topics.Find(partition) is not null)
             .ToHashSet();
         _partitionsByLeader = withoutNewEndOffset.ToLookup(partition => topics.Find(partition)!.Leader);
+
+        // Drop the state of the partitions and leaders that no committed offset refers to anymore.
         foreach (var gone in _histories.Keys.Where(partition => !withoutNewEndOffset.Contains(partition)))
             _histories.Remove(gone);
         foreach (var gone in _collectorsByLeader.Keys.Where(leader => !_partitionsByLeader.Contains(leader)))

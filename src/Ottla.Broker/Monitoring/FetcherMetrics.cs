@@ -18,27 +18,20 @@ internal sealed class FetcherMetrics : IMetricSource
     public FetcherMetrics(ReplicaFetchers fetchers, int partitionsMax)
     {
         _fetchers = fetchers;
-        var all = new Label(Client, "Replica");
+        // Kafka reports the totals of all replica fetchers under this client ID.
+        var allFetchers = new Label(Client, "Replica");
         Metrics =
         [
             Metric.Gauge(
                 "kafka_server_replicafetchermanager_maxlag",
                 "Largest lag of any follower replica on this broker, in committed records.",
-                samples =>
-                {
-                    var lags = _snapshots.SelectMany(fetcher => fetcher.Partitions).Select(partition => partition.Lag);
-                    samples.Add(lags.DefaultIfEmpty().Max(), all);
-                }
+                samples => samples.Add(MaxLag(), allFetchers)
             ),
             Metric.Gauge(
                 "kafka_server_replicafetchermanager_failedpartitionscount",
                 "Number of partitions that this broker fails to fetch from their leaders. The broker "
                     + "log has the cause.",
-                samples =>
-                    samples.Add(
-                        _snapshots.Sum(fetcher => fetcher.Partitions.Count(partition => partition.HasFailed)),
-                        all
-                    )
+                samples => samples.Add(CountFailedPartitions(), allFetchers)
             ),
             ByFetcher("requests", "Fetch requests of this replica fetcher that received a response.", static fetcher =>
                 fetcher.Requests
@@ -47,20 +40,7 @@ internal sealed class FetcherMetrics : IMetricSource
             Metric.Gauge(
                 "kafka_server_fetcherlagmetrics_consumerlag",
                 "Lag of a follower replica, in committed records.",
-                samples =>
-                {
-                    var fetchedPartitions =
-                        from fetcher in _snapshots
-                        from partition in fetcher.Partitions
-                        select (fetcher.Name, partition);
-                    foreach (var (name, (at, lag, _)) in fetchedPartitions.Take(partitionsMax))
-                        samples.Add(
-                            lag,
-                            new Label(Client, name),
-                            new Label("topic", at.Topic),
-                            new Label("partition", at.Partition)
-                        );
-                }
+                samples => AddPartitionLags(samples, partitionsMax)
             ),
         ];
     }
@@ -71,6 +51,36 @@ internal sealed class FetcherMetrics : IMetricSource
     {
         _snapshots = _fetchers.GetSnapshots();
         return ValueTask.CompletedTask;
+    }
+
+    private long MaxLag()
+    {
+        var lags = _snapshots.SelectMany(fetcher => fetcher.Partitions).Select(partition => partition.Lag);
+        return lags.DefaultIfEmpty().Max();
+    }
+
+    private int CountFailedPartitions() =>
+        _snapshots.Sum(fetcher => fetcher.Partitions.Count(partition => partition.HasFailed));
+
+    private void AddPartitionLags(ISamples samples, int partitionsMax)
+    {
+        var reported = 0;
+        foreach (var fetcher in _snapshots)
+        {
+            foreach (var (partition, lag, _) in fetcher.Partitions)
+            {
+                if (reported >= partitionsMax)
+                    return;
+
+                samples.Add(
+                    lag,
+                    new Label(Client, fetcher.Name),
+                    new Label("topic", partition.Topic),
+                    new Label("partition", partition.Partition)
+                );
+                reported++;
+            }
+        }
     }
 
     private Metric ByFetcher(string name, string help, Func<FetcherSnapshot, long> read) =>

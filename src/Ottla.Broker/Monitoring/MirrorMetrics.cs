@@ -63,12 +63,7 @@ internal sealed class MirrorMetrics : IMetricSource
             Metric.Gauge(
                 "ottla_mirror_late_records",
                 "Offsets of promoted topics that only the source has.",
-                OnCoordinatorOnly(
-                    (session, host) =>
-                        MirrorDescription
-                            .UncopiedOffsetCounts(session.InitialMirror.Name, host.View(), session.Sync)
-                            .Values.Sum()
-                )
+                OnCoordinatorOnly(CountUncopiedOffsets)
             ),
         ];
     }
@@ -88,6 +83,12 @@ internal sealed class MirrorMetrics : IMetricSource
         if (!hasCopiedOffsets)
             return null;
         return (host.NowMs - session.Sync.Progress.PublishedMs) / 1_000.0;
+    }
+
+    private static double? CountUncopiedOffsets(MirrorSession session, MirrorHost host)
+    {
+        var counts = MirrorDescription.UncopiedOffsetCounts(session.InitialMirror.Name, host.View(), session.Sync);
+        return counts.Values.Sum();
     }
 
     private static Label MirrorLabelOf(MirrorSession session) => new("mirror", session.InitialMirror.Name);

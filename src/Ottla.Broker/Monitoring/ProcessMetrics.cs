@@ -9,6 +9,17 @@ internal sealed class ProcessMetrics : IMetricSource
 {
     private const string ServerPrefix = "kafka_server_kafkaserver_";
 
+    private static readonly string[] _ioCounterNames =
+    [
+        "rchar",
+        "wchar",
+        "syscr",
+        "syscw",
+        "read_bytes",
+        "write_bytes",
+        "cancelled_write_bytes",
+    ];
+
     private readonly ITransport _transport;
     private readonly TimeProvider _time;
 
@@ -69,20 +80,7 @@ internal sealed class ProcessMetrics : IMetricSource
                 "Fraction of time (0 to 1) that the network thread, which also handles requests, was idle since the last scrape.",
                 AddIdleRatio
             ),
-            .. from name in (string[])
-                ["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"]
-            select Metric.Gauge(
-                $"{ServerPrefix}linux_disk_{name}",
-                $"The {name} counter from /proc/self/io.",
-                samples =>
-                {
-                    foreach (var (counterName, value) in _ioCounters)
-                    {
-                        if (counterName == name)
-                            samples.Add(value);
-                    }
-                }
-            ),
+            .. _ioCounterNames.Select(IoCounterGauge),
         ];
         if (state is not null)
             Metrics =
@@ -111,6 +109,16 @@ internal sealed class ProcessMetrics : IMetricSource
 
         return ValueTask.CompletedTask;
     }
+
+    private Metric IoCounterGauge(string name) =>
+        Metric.Gauge($"{ServerPrefix}linux_disk_{name}", $"The {name} counter from /proc/self/io.", samples =>
+        {
+            foreach (var (counterName, value) in _ioCounters)
+            {
+                if (counterName == name)
+                    samples.Add(value);
+            }
+        });
 
     private void AddIdleRatio(ISamples samples)
     {

@@ -17,7 +17,11 @@ internal sealed class RequestMetrics : IMetricSource
     private readonly RequestMeter _meter;
     private readonly TimeProvider _time;
     private readonly Dictionary<(string Metric, string Api), RecentSummary> _summaries = [];
-    private readonly Distribution _scratch = new();
+    private readonly Distribution _merged = new();
+
+    /// <summary>
+    /// The APIs of the current scrape. Each processor records its own statistics, so an API has several to merge.
+    /// </summary>
     private List<(string Name, ApiTimes[] Times)> _apis = [];
 
     public RequestMetrics(RequestMeter meter, TimeProvider time)
@@ -148,20 +152,31 @@ internal sealed class RequestMetrics : IMetricSource
         {
             foreach (var (api, times) in _apis)
             {
-                _scratch.Clear();
-                foreach (var processorTimes in times)
-                {
-                    var (first, second) = histograms(processorTimes);
-                    first?.AddTo(_scratch);
-                    second?.AddTo(_scratch);
-                }
-
-                var requests = times.Sum(static processorTimes => processorTimes.Versions.Sum());
-                if (_scratch.Count < requests)
-                    _scratch.AddZeros(requests - _scratch.Count);
+                MergeHistograms(times, histograms);
                 if (!_summaries.TryGetValue((name, api), out var summary))
                     _summaries.Add((name, api), summary = new RecentSummary(unit));
-                samples.Add(summary.Read(_scratch, _time), new Label("request", api));
+                samples.Add(summary.Read(_merged, _time), new Label("request", api));
             }
         });
+
+    /// <summary>Fills <see cref="_merged"/> with the selected histograms of all processors.</summary>
+    private void MergeHistograms(
+        ApiTimes[] timesByProcessor,
+        Func<ApiTimes, (Histogram? One, Histogram? Other)> histograms
+    )
+    {
+        _merged.Clear();
+        foreach (var processorTimes in timesByProcessor)
+        {
+            var (first, second) = histograms(processorTimes);
+            first?.AddTo(_merged);
+            second?.AddTo(_merged);
+        }
+
+        // Some histograms omit requests. For example, a request that was not throttled records no throttle time, and
+        // must count as 0.
+        var requests = timesByProcessor.Sum(static times => times.Versions.Sum());
+        if (_merged.Count < requests)
+            _merged.AddZeros(requests - _merged.Count);
+    }
 }

@@ -17,38 +17,26 @@ internal sealed class ShareMetrics : IMetricSource
     private const string CoordinatorPrefix = "kafka_server_share_coordinator_metrics_";
 
     private readonly RecentSummary _loadTimes = new(unit: 1000);
-    private readonly TimeLimitedCollector<(int Active, int Loading)> _shards;
+    private readonly TimeLimitedCollector<(int Active, int Loading)> _statePartitionCounts;
 
     public ShareMetrics(ShareCoordinator coordinator, ShareSessions sessions, ShareCounters counters, TimeProvider time)
     {
-        _shards = new(default, coordinator.CountShards, time);
+        _statePartitionCounts = new(default, coordinator.CountShards, time);
         Metrics =
         [
             Metric.Counter(
                 GroupPrefix + "recordacknowledgements_total",
                 "Records acknowledged by share consumers, by type.",
-                samples =>
-                {
-                    foreach (
-                        var type in (ReadOnlySpan<AcknowledgeType>)
-                            [
-                                AcknowledgeType.Accept,
-                                AcknowledgeType.Release,
-                                AcknowledgeType.Reject,
-                                AcknowledgeType.Renew,
-                            ]
-                    )
-                        samples.Add(counters.Acknowledged(type), new Label("ackType", type.ToString()));
-                }
+                samples => AddAcknowledgements(samples, counters)
             ),
             Metric.Summary(
                 GroupPrefix + "partitionloadtimems",
                 "Time to load the state of a share partition at its leader, in ms.",
                 samples =>
                 {
-                    var now = new Distribution();
-                    counters.LoadTimes.AddTo(now);
-                    samples.Add(_loadTimes.Read(now, time));
+                    var distribution = new Distribution();
+                    counters.LoadTimes.AddTo(distribution);
+                    samples.Add(_loadTimes.Read(distribution, time));
                 }
             ),
             Metric.Gauge(SessionPrefix + "sharesessionscount", "Number of share sessions.", () => sessions.All.Length),
@@ -70,8 +58,8 @@ internal sealed class ShareMetrics : IMetricSource
                 "Number of __share_group_state partitions that this node coordinates.",
                 samples =>
                 {
-                    samples.Add(_shards.Value.Active, new Label("state", "active"));
-                    samples.Add(_shards.Value.Loading, new Label("state", "loading"));
+                    samples.Add(_statePartitionCounts.Value.Active, new Label("state", "active"));
+                    samples.Add(_statePartitionCounts.Value.Loading, new Label("state", "loading"));
                 }
             ),
             Metric.Counter(
@@ -92,5 +80,18 @@ internal sealed class ShareMetrics : IMetricSource
 
     public IReadOnlyList<Metric> Metrics { get; }
 
-    public ValueTask Refresh(CancellationToken cancellation) => _shards.Refresh(cancellation);
+    public ValueTask Refresh(CancellationToken cancellation) => _statePartitionCounts.Refresh(cancellation);
+
+    private static void AddAcknowledgements(ISamples samples, ShareCounters counters)
+    {
+        ReadOnlySpan<AcknowledgeType> types =
+        [
+            AcknowledgeType.Accept,
+            AcknowledgeType.Release,
+            AcknowledgeType.Reject,
+            AcknowledgeType.Renew,
+        ];
+        foreach (var type in types)
+            samples.Add(counters.Acknowledged(type), new Label("ackType", type.ToString()));
+    }
 }

@@ -37,7 +37,7 @@ internal sealed class WaitingRecords
     private readonly TimeLimitedCollector<Dictionary<Position, FirstRecord>> _firstRecords;
 
     /// <summary>One entry per committed offset that is below its partition's end offset.</summary>
-    private Dictionary<Position, Wait> _waits = [];
+    private Dictionary<Position, LagState> _laggingOffsets = [];
     private long _refreshCount;
 
     public WaitingRecords(EndOffsets ends, PartitionLookups lookups, TimeProvider time)
@@ -53,12 +53,12 @@ internal sealed class WaitingRecords
     public async ValueTask Refresh(IReadOnlyList<CommittedOffset> offsets, CancellationToken cancellation)
     {
         _refreshCount++;
-        var previous = _waits;
+        var previous = _laggingOffsets;
         var lagging = offsets
             .Select(Position.Of)
             .Where(position => position.Offset < _endOffsets.Find(position.Partition)?.LatestOffset)
             .Distinct();
-        _waits = lagging.ToDictionary(
+        _laggingOffsets = lagging.ToDictionary(
             position => position,
             position => previous.GetValueOrDefault(position) ?? new() { RefreshNumber = _refreshCount }
         );
@@ -75,24 +75,28 @@ internal sealed class WaitingRecords
         if (_endOffsets.Find(position.Partition) is not { } history)
             return null;
         // Without a lookup result, estimate the age from the history alone.
-        if (!_waits.TryGetValue(position, out var wait) || !_firstRecords.Value.TryGetValue(position, out var first))
+        if (
+            !_laggingOffsets.TryGetValue(position, out var lag)
+            || !_firstRecords.Value.TryGetValue(position, out var first)
+        )
             return history.AgeOfMs(position.Offset);
 
         // Only markers follow the committed offset, so no record is waiting.
         if (first.Offset >= history.LatestOffset)
             return 0;
 
-        // The history becomes coarser with time, so the first estimate is kept.
-        if (wait.AppendedAtMs is null)
+        // Estimate the append time only once. The history drops samples as it grows, so a later estimate would be less
+        // accurate.
+        if (lag.AppendedAtMs is null)
         {
             var appendedAtMs = history.LastSampleMs - history.AgeOfMs(first.Offset);
             var isOlderThanHistory = first.Offset < history.FirstOffset;
             if (isOlderThanHistory && first.TimestampMs is { } timestampMs)
                 appendedAtMs = Math.Min(appendedAtMs, timestampMs);
-            wait.AppendedAtMs = appendedAtMs;
+            lag.AppendedAtMs = appendedAtMs;
         }
 
-        return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - wait.AppendedAtMs.Value);
+        return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - lag.AppendedAtMs.Value);
     }
 
     /// <summary>
@@ -101,19 +105,27 @@ internal sealed class WaitingRecords
     /// </summary>
     private Task<Dictionary<Position, FirstRecord>> StartLookups()
     {
-        var found = _firstRecords.Value.Where(known => _waits.ContainsKey(known.Key)).ToDictionary();
-        // A lookup is due if the offset has not moved since an earlier refresh, or is older than the history.
+        var found = _firstRecords.Value.Where(known => _laggingOffsets.ContainsKey(known.Key)).ToDictionary();
         var candidates =
-            from wait in _waits
-            let history = _endOffsets.Find(wait.Key.Partition)!
-            where !found.ContainsKey(wait.Key) && !_endOffsets.HasFailed(wait.Key.Partition)
-            where wait.Value.RefreshNumber < _refreshCount || wait.Key.Offset < history.FirstOffset
-            orderby wait.Value.RefreshNumber
-            select (Position: wait.Key, End: history.LatestOffset);
+            from lag in _laggingOffsets
+            let history = _endOffsets.Find(lag.Key.Partition)!
+            where !found.ContainsKey(lag.Key) && NeedsLookup(lag.Key, lag.Value, history)
+            orderby lag.Value.RefreshNumber
+            select (Position: lag.Key, End: history.LatestOffset);
         var due = candidates.Take(LookupsMax).ToList();
         foreach (var (position, _) in due)
-            _waits[position].RefreshNumber = _refreshCount;
+            _laggingOffsets[position].RefreshNumber = _refreshCount;
         return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
+    }
+
+    private bool NeedsLookup(Position position, LagState lag, EndOffsetHistory history)
+    {
+        if (_endOffsets.HasFailed(position.Partition))
+            return false;
+
+        var isUnchangedSinceLastScrape = lag.RefreshNumber < _refreshCount;
+        var isOlderThanHistory = position.Offset < history.FirstOffset;
+        return isUnchangedSinceLastScrape || isOlderThanHistory;
     }
 
     private async Task<Dictionary<Position, FirstRecord>> LookUp(
@@ -164,7 +176,7 @@ internal sealed class WaitingRecords
 
     private sealed record FirstRecord(long Offset, long? TimestampMs);
 
-    private sealed class Wait
+    private sealed class LagState
     {
         /// <summary>
         /// The number of the refresh in which this committed offset first appeared or was last looked up. Lookups start

@@ -43,7 +43,9 @@ internal sealed record DonorReply(int Broker, ErrorCode Error)
     /// </param>
     public DonorRecords AsRecords(bool sharesHistory) => new(Records, HighWatermark, sharesHistory);
 
-    /// <summary>Why the reply cannot be used for the repair.</summary>
+    /// <summary>
+    /// Explains to the operator why this donor did not help. Meaningful only if the repair could not use the reply.
+    /// </summary>
     public string Problem =>
         Error switch
         {
@@ -129,6 +131,10 @@ internal sealed class Donors(
     /// <param name="lastEpoch">
     /// The requester's last leader epoch. If given, the donor reports a divergence if that epoch ends before the offset
     /// in its own log.
+    /// </param>
+    /// <param name="read">
+    /// Sent as a tagged field that only Ottla understands. It can request uncommitted records too, or a check of the
+    /// donor's segment.
     /// </param>
     public async Task<DonorReply> Fetch(
         Partition partition,
@@ -240,8 +246,8 @@ internal sealed class Donors(
     }
 
     /// <summary>
-    /// Returns the link to a broker, or null if the broker is fenced or unknown. Otherwise each damaged partition would
-    /// wait for the same timeout.
+    /// Returns the link to a broker, or null if the broker is fenced or unknown. A fenced broker is probably down, and
+    /// trying it would make the repair of each damaged partition wait for a timeout.
     /// </summary>
     private NodeLink? LinkTo(int broker)
     {

@@ -49,7 +49,8 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
     {
         if (GapOf(partition) is not { } gap || time.MonotonicMs() - gap.SinceMs < DelayMs)
             return null;
-        foreach (var broker in donors.BrokersFor(partition).Intersect(partition.Registration?.Isr ?? []))
+        var inSyncDonors = donors.BrokersFor(partition).Intersect(partition.Registration?.Isr ?? []);
+        foreach (var broker in inSyncDonors)
         {
             var reply = await donors
                 .Fetch(partition, broker, gap.From, RepairRead.BelowHighWatermark)
@@ -61,7 +62,8 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
 
             // Compaction removes only committed records, so it explains the gap only if the leader has committed
             // records after it.
-            if (broker == partition.Registration?.Leader && reply.FirstOffset is null)
+            var hasCommittedRecordsAfterGap = reply.FirstOffset is not null;
+            if (broker == partition.Registration?.Leader && !hasCommittedRecordsAfterGap)
                 return reply.Problem;
         }
 
@@ -74,8 +76,12 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
     }
 
     /// <summary>The gap that the follower refused, unless the leader epoch or the log end has changed since.</summary>
-    private static RefusedGap? GapOf(Partition partition) =>
-        partition.RefusedGap is { } gap && gap.Epoch == partition.LeaderEpoch && gap.From == partition.Log?.LogEndOffset
-            ? gap
-            : null;
+    private static RefusedGap? GapOf(Partition partition)
+    {
+        if (partition.RefusedGap is not { } gap)
+            return null;
+
+        var isCurrent = gap.Epoch == partition.LeaderEpoch && gap.From == partition.Log?.LogEndOffset;
+        return isCurrent ? gap : null;
+    }
 }

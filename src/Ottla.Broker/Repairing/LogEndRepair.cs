@@ -12,15 +12,24 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Repairing;
 
 /// <summary>
-/// Lets a newly elected leader that may lack records first fetch what the other replicas have beyond its log end. Once
-/// it leads, those replicas would truncate these records.
+/// Copies missing records from the other replicas (the donors) to a newly elected leader, before it starts to lead. For
+/// example, a power failure leaves the elected replica with log end offset 90, while a follower has 100. Without this
+/// repair, the follower would truncate offsets 90 to 99.
 /// </summary>
 /// <remarks>
-/// The other replicas are called donors. A replica has a lost end if its log once reached further than it does now, for
-/// example after a power failure or after its files were replaced by an older copy.
-/// A replica without a lost end takes what the reachable donors have. One with a lost end also needs the offline ones,
-/// unless an unclean election has accepted the loss. While it waits for them, it withdraws: it asks the controller to
-/// take its leadership away, so that the partition has no leader.
+/// <para>
+/// A replica has a lost end if the broker knows that its log once reached further, for example because the log's files
+/// were replaced by an older copy. The former end offset (<c>LostEnd.To</c>) is not always known.
+/// </para>
+/// <para>
+/// A replica without a lost end copies what the reachable donors have, and then leads. A replica with a lost end also
+/// waits for the offline donors, unless an unclean election has accepted the loss. While it waits, it withdraws: it
+/// requests the controller to take its leadership away, so that the partition has no leader.
+/// </para>
+/// <para>
+/// An attempt that must wait returns an obstacle, which is the reason to show to the operator. The caller retries
+/// later.
+/// </para>
 /// </remarks>
 internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, PublishedMetadata cluster, TimeProvider time)
     : IRepair
@@ -34,7 +43,8 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     private readonly Dictionary<Partition, (LeaderEpoch Epoch, long UntilMs)> _retryDeadlines = [];
 
     /// <summary>
-    /// High, because after a crash of the whole cluster, every partition is unavailable until its logs are compared.
+    /// How many partitions are repaired concurrently. The number is high, because after a crash of the whole cluster,
+    /// every partition is unavailable until its logs are compared.
     /// </summary>
     public int Parallelism => 32;
 
@@ -89,7 +99,9 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             // The replica could lead now, but online donors get a limited time to supply their records.
             awaitedDonors.RemoveAll(donorLog => !IsWorthRetrying(partition, donorLog, position));
             if (awaitedDonors.Count > 0 && StartOrCheckRetryTimeout(replica))
-                return new(DonorReply.ProblemsOf(awaitedDonors.Select(donorLog => donorLog.Reply)));
+                return new RepairResult(
+                    Obstacle: DonorReply.ProblemsOf(awaitedDonors.Select(donorLog => donorLog.Reply))
+                );
 
             if (partition.Follower.FlushIfDue() is { } flushed)
                 await flushed.ConfigureAwait(false);
@@ -98,7 +110,12 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             return RepairResult.Ended;
         }
 
-        // This replica is not waiting to lead now. If that is because it withdrew, report the brokers that it needs.
+        // This replica is not the elected leader now, possibly because it has withdrawn.
+        return ReportOfflineDonorsIfWithdrawn(partition);
+    }
+
+    private RepairResult ReportOfflineDonorsIfWithdrawn(Partition partition)
+    {
         var offline = donors.BrokersFor(partition).Where(broker => donors.IsOffline(partition, broker)).ToList();
         if (!HasWithdrawn(partition) || offline.Count == 0)
             return RepairResult.Ended;
@@ -135,8 +152,9 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     }
 
     /// <summary>
-    /// Whether to retry an online donor. One with a longer log is retried. One that has not responded is retried only
-    /// if the local log is empty, because leading with it would make the donor discard everything.
+    /// Whether to retry an online donor. A donor with a longer log is retried. A donor that has not responded is
+    /// retried only if the local log is empty, because a leader with an empty log would make that donor discard all its
+    /// records.
     /// </summary>
     private bool IsWorthRetrying(Partition partition, DonorLog donorLog, FollowerPosition localPosition)
     {
@@ -181,15 +199,16 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     }
 
     /// <summary>
-    /// Reports the awaited donors, and withdraws if they are all offline. Only a broker's return makes the controller
-    /// elect this replica again, so it must not withdraw for an online one.
+    /// Reports the awaited donors, and withdraws if they are all offline. After a withdrawal, the controller elects
+    /// this replica again only when a broker comes back online. So this replica must not withdraw while it waits for a
+    /// donor that is already online.
     /// </summary>
     private RepairResult WaitForReplicas(LocalReplica replica, List<DonorReply> awaitedDonors)
     {
         int[] brokers = [.. awaitedDonors.Select(reply => reply.Broker)];
         if (brokers.All(broker => donors.IsOffline(replica.Partition, broker)))
             withdrawals.Request(replica.Partition, replica.Epoch, WithdrawalReason.AwaitsReplicas, brokers);
-        return new(DonorReply.ProblemsOf(awaitedDonors));
+        return new RepairResult(Obstacle: DonorReply.ProblemsOf(awaitedDonors));
     }
 
     /// <summary>
@@ -276,10 +295,11 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
                 return true;
         }
 
-        // Step 4: copy uncommitted records from the most recent log. Only Ottla donors report their last epoch (in the
-        // notice), and without it that log cannot be identified. Only a replica that could lead anyway then uses the
-        // best candidate.
-        if (!mayLeadWithoutDonors && donorLogs.Any(donorLog => donorLog.MayHaveMore && donorLog.Reply.Notice is null))
+        // Step 4: copy uncommitted records from the most recent log. Finding that log requires each donor's last epoch,
+        // which only an Ottla donor that has responded reports (in Reply.Notice). If an epoch is unknown, a replica
+        // that could lead anyway copies from the best known log, and any other replica keeps waiting.
+        var isAnyLastEpochUnknown = donorLogs.Any(donorLog => donorLog.MayHaveMore && donorLog.Reply.Notice is null);
+        if (isAnyLastEpochUnknown && !mayLeadWithoutDonors)
             return false;
 
         // The most recent log has the highest last epoch, and then the highest end offset.
@@ -309,8 +329,9 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             if (reply.Records.IsEmpty)
                 return hasGrown;
 
-            // Each donor numbers its removals of tombstones and markers independently. The broker ID is mixed in, so
-            // that two donors are not mistaken for one source.
+            // A reply reports where compaction has removed tombstones and transaction markers from the donor's log,
+            // with a version that changes at each removal. Two donors can have the same version by chance, so the
+            // broker ID is mixed in.
             var removals = reply.Removals with { Version = unchecked((reply.Removals.Version << 16) + broker) };
             var command = new FollowerCommand(
                 default,

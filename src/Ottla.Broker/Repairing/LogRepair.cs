@@ -31,6 +31,10 @@ internal sealed class LogRepair(RepairContext context)
     /// <summary>
     /// Runs one attempt: continues the recopy if one is in progress, and otherwise works on the damaged segments.
     /// </summary>
+    /// <returns>
+    /// Ended if this attempt has nothing more to do, Paused if the next attempt can follow at once, or an obstacle: the
+    /// reason, for the operator, why the repair must wait.
+    /// </returns>
     public async Task<RepairResult> Run()
     {
         // An attempt has a time limit, after which it pauses so that other partitions get their turn.
@@ -59,16 +63,22 @@ internal sealed class LogRepair(RepairContext context)
         var offset = new Offset(Math.Max(range.From, context.Log.LocalLogStartOffset.Value));
         var replies = await FetchFromAllDonors(offset).ConfigureAwait(false);
         var mayHaveGaps = context.Log.Integrity.MayHaveOffsetGaps;
-        var successors =
-            from reply in replies
-            where IsHealthy(reply) && context.IsInSync(reply.Broker)
-            let skipsOffset = reply.FirstOffset > offset
-            where mayHaveGaps || !skipsOffset
-            select reply.Broker;
+        var successors = new List<int>();
+        foreach (var reply in replies)
+        {
+            if (!IsHealthy(reply) || !context.IsInSync(reply.Broker))
+                continue;
+
+            // Compaction can leave gaps in the offsets. In a log without such gaps, a replica that skips the offset has
+            // lost the records too.
+            var skipsOffset = reply.FirstOffset > offset;
+            if (mayHaveGaps || !skipsOffset)
+                successors.Add(reply.Broker);
+        }
         return [.. successors];
     }
 
-    /// <summary>Deletes the copies that are not complete.</summary>
+    /// <summary>Deletes the temporary files of unfinished patches and recopies.</summary>
     public async Task Release()
     {
         await ReleasePatches(_ => true).ConfigureAwait(false);
@@ -91,10 +101,11 @@ internal sealed class LogRepair(RepairContext context)
             if (!_patches.TryGetValue(segment, out var patch))
                 _patches[segment] = patch = new(context, segment);
 
-            // Only the first damaged segment may give up records, because the open transactions after a damaged segment
-            // are unknown.
+            // A patch can give up records that no replica has, which leaves a gap in the log. That requires knowing
+            // which transactions are open at the gap. They are unknown after a damaged segment, so only the first
+            // damaged segment may give up records.
             var result = patch.HasFailed
-                ? await Escalate(segment, patch).ConfigureAwait(false)
+                ? await HandleFailedPatch(segment, patch).ConfigureAwait(false)
                 : await patch.Run(mayGiveUpRecords: DamagedSegments.FirstOrDefault() == segment).ConfigureAwait(false);
             if (result.HasMore)
                 return result;
@@ -109,7 +120,7 @@ internal sealed class LogRepair(RepairContext context)
     /// After a failed patch, starts a recopy, waits for a replica that may serve one, or falls back to a patch without
     /// proof.
     /// </summary>
-    private async Task<RepairResult> Escalate(Segment segment, SegmentPatch patch)
+    private async Task<RepairResult> HandleFailedPatch(Segment segment, SegmentPatch patch)
     {
         var log = context.Log.State;
         var copy = await context.Disk.Call(() => new LogRecopy(context.Hosted, log, segment)).ConfigureAwait(false);
@@ -127,7 +138,7 @@ internal sealed class LogRepair(RepairContext context)
             return RepairResult.Paused;
         }
 
-        if (Array.Find(replies, MayBecomeSource) is { } awaited)
+        if (Array.Find(replies, MayServeRecopyLater) is { } awaited)
         {
             var remedy = context.Donors.IsOffline(context.Partition, awaited.Broker)
                 ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
@@ -147,7 +158,7 @@ internal sealed class LogRepair(RepairContext context)
     }
 
     /// <summary>Whether a replica that cannot serve a recopy now is worth waiting for.</summary>
-    private bool MayBecomeSource(DonorReply reply)
+    private bool MayServeRecopyLater(DonorReply reply)
     {
         if (context.Donors.IsOffline(context.Partition, reply.Broker))
             return !context.IsLossAccepted;

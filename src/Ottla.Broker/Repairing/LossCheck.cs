@@ -40,7 +40,8 @@ internal sealed class LossCheck(RepairContext context)
     /// <param name="replies">The replies of all other replicas to a fetch at the offset.</param>
     public async Task<LossDecision> Decide(DamagedRange range, long offset, List<DonorReply> replies)
     {
-        // Start with the whole range as missing. Each reply can only narrow that.
+        // Start with the whole range as missing. Each reply can only narrow it. For example, if offsets 100 to 199 are
+        // damaged and a donor's records resume at 150, only 100 to 149 are missing.
         var decision = new LossDecision(Obstacle: null, MissingUpTo: range.To, WasDeleted: replies.Count > 0);
         List<DonorReply> awaited = [];
         foreach (var reply in replies.OrderBy(reply => reply.Broker))
@@ -60,27 +61,33 @@ internal sealed class LossCheck(RepairContext context)
         if (awaited.Count > 0)
             return new(DescribeWait(offset, awaited));
 
+        return FindOtherObstacle(range, offset, replies, decision.MissingUpTo) is { } obstacle
+            ? new(obstacle)
+            : decision;
+    }
+
+    /// <summary>Returns why the records may not be given up although no donor has them, or null if they may.</summary>
+    private string? FindOtherObstacle(DamagedRange range, long offset, List<DonorReply> replies, long missingUpTo)
+    {
         // If the leader is damaged here too, it must give up the records first, so that all replicas get the same gap.
         // An older Ottla version, recognizable by a null HasDamagedSegments, cannot do that and is not waited for.
         var leader = replies.Find(reply => reply.Broker == context.Partition.Registration?.Leader);
         if (leader?.Notice is { DamagedUpTo: > 0, HasDamagedSegments: not null })
-            return new(
-                $"its leader, broker {leader.Broker}, lacks offset {offset} too, and must settle the loss first"
-            );
+            return $"its leader, broker {leader.Broker}, lacks offset {offset} too, and must settle the loss first";
+
         if (context.IsLossAccepted)
-            return decision;
+            return null;
 
-        // Corrupt bytes may still be worth something if they are the only copy.
+        // Corrupt bytes that are the only copy may still be valuable, so only the operator can give them up.
         if (replies.Count == 0 && range.Kind == DamageKind.Corrupt)
-            return new($"there is no other replica. {context.HowToAcceptLoss}");
+            return $"there is no other replica. {context.HowToAcceptLoss}";
 
-        // A gap in uncommitted records would let the high watermark pass them, and their producers would get an
-        // acknowledgement.
-        if (decision.MissingUpTo > context.Hosted.HighWatermark.Value)
-            return new(
-                $"no other replica has offset {offset}, and not all of the records are committed. {context.HowToAcceptLoss}"
-            );
-        return decision;
+        // If uncommitted records became a gap, the high watermark could pass them, and producers would get
+        // acknowledgements for lost records.
+        if (missingUpTo > context.Hosted.HighWatermark.Value)
+            return $"no other replica has offset {offset}, and not all of the records are committed. {context.HowToAcceptLoss}";
+
+        return null;
     }
 
     private static LossDecision Combine(LossDecision decision, LossDecision missing) =>

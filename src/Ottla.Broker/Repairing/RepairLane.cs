@@ -50,12 +50,22 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
     private bool _isRoundRequested;
     private bool _hasUnrepairedPartitions;
 
-    public IEnumerable<OpenDamage> UnrepairedDamage =>
-        from partition in partitions.All
-        where repair.IsNeeded(partition)
-        let obstacle = FailureOf(partition) is { Count: >= FailuresUntilBlocked } failed ? failed.Obstacle : null
-        from summary in repair.Describe(partition, obstacle)
-        select new OpenDamage(partition.Name, summary, IsBlocked: obstacle is not null);
+    public IEnumerable<OpenDamage> UnrepairedDamage
+    {
+        get
+        {
+            foreach (var partition in partitions.All)
+            {
+                if (!repair.IsNeeded(partition))
+                    continue;
+
+                var failure = FailureOf(partition);
+                var obstacle = failure is not null && failure.Count >= FailuresUntilBlocked ? failure.Obstacle : null;
+                foreach (var summary in repair.Describe(partition, obstacle))
+                    yield return new OpenDamage(partition.Name, summary, IsBlocked: obstacle is not null);
+            }
+        }
+    }
 
     /// <summary>
     /// Counts the attempts that have removed the damage but are still running. Such an attempt may not have reported
@@ -165,7 +175,11 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
         var epoch = partition.LeaderEpoch;
         var lastFailure = FailureOf(partition);
         var isBackingOff = lastFailure?.NotBeforeMs > startedMs && lastFailure.Epoch == epoch;
-        if (isBackingOff || partition.Hosted is not { Directory.IsStalled: false } hosted)
+        if (isBackingOff)
+            return false;
+
+        // Skip a partition whose local log is offline or whose disk hangs.
+        if (partition.Hosted is not { } hosted || hosted.Directory.IsStalled)
             return false;
 
         lock (_lock)

@@ -59,18 +59,17 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
         var reply = await context
             .Donors.Fetch(context.Partition, donor, new(offset), RepairRead.BelowHighWatermark)
             .ConfigureAwait(false);
-        // The local log has changed, which invalidates the copy. Ended does not mean success here: a later attempt
-        // starts over if the log is still damaged.
+        // A change of the local log invalidates the copy.
         if (copy.IsStale)
-            return MarkFinished(RepairResult.Ended);
+            return AbandonCopy(RepairResult.Ended);
 
         if (!reply.Records.IsEmpty)
         {
             _firstRemovals ??= reply.Removals;
             if (HasRemovedSinceFirstFetch(reply.Removals, offset))
-                return MarkFinished(RepairResult.Ended);
+                return AbandonCopy(RepairResult.Ended);
             if (!await context.Disk.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false))
-                return MarkFinished(new RepairResult(Obstacle: RepairContext.NoSpace));
+                return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpace));
 
             var records = reply.AsRecords(context.SharesHistory(donor, copy.End));
             if (await context.Disk.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false))
@@ -81,12 +80,20 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
                 .ConfigureAwait(false);
         }
 
-        // Keep the partial copy only if the donor is in sync and has merely returned no records. After any other error
-        // it may have restarted, which resets its removal version, so a removal could go unnoticed.
-        var blocked = new RepairResult($"it copies the log again, but at offset {offset}, {reply.Problem}");
-        var canContinue =
-            reply is { Records.IsEmpty: true, Error: ErrorCode.None or ErrorCode.ThrottlingQuotaExceeded };
-        return canContinue && context.IsInSync(donor) ? blocked : MarkFinished(blocked);
+        // The obstacle explains to the operator why the repair is blocked.
+        var blocked = new RepairResult(Obstacle: $"it copies the log again, but at offset {offset}, {reply.Problem}");
+        return CanResumeLater(reply) ? blocked : AbandonCopy(blocked);
+    }
+
+    /// <summary>
+    /// Whether the partial copy can be kept after an unusable reply. It can only if the donor is in sync and has merely
+    /// returned no records. After any other error, the donor may have restarted. A restart resets its removal version,
+    /// so a removal could go unnoticed.
+    /// </summary>
+    private bool CanResumeLater(DonorReply reply)
+    {
+        var isSuccessOrThrottled = reply.Error is ErrorCode.None or ErrorCode.ThrottlingQuotaExceeded;
+        return reply.Records.IsEmpty && isSuccessOrThrottled && context.IsInSync(donor);
     }
 
     /// <summary>
@@ -101,7 +108,11 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
         return removals.UpTo != first.UpTo || removals.Version != first.Version;
     }
 
-    private RepairResult MarkFinished(RepairResult result)
+    /// <summary>
+    /// Gives up the partial copy, and ends this attempt with the given result. A later attempt starts a new copy if the
+    /// log is still damaged.
+    /// </summary>
+    private RepairResult AbandonCopy(RepairResult result)
     {
         IsFinished = true;
         return result;

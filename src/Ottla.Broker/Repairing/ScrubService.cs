@@ -12,9 +12,17 @@ using Ottla.Security;
 namespace Ottla.Broker.Repairing;
 
 /// <summary>
-/// Serves `ottla scrub`, which checks the logs for damage, and reports damage to `ottla doctor` and the console. The
-/// scrubbers find the damage, and the lanes repair it from other replicas. Thread-safe.
+/// Serves `ottla scrub`, which checks the logs for corrupt or missing records, and reports such damage to `ottla
+/// doctor` and the console. Thread-safe.
 /// </summary>
+/// <param name="scrubbers">The background tasks that read the logs and find damage.</param>
+/// <param name="lanes">
+/// The background tasks that repair damage from other replicas, one for each kind of repair.
+/// </param>
+/// <param name="acceptedLosses">
+/// Tracks where the operator has allowed the broker to drop records that cannot be repaired.
+/// </param>
+/// <param name="monitor">Keeps the recent damage events, such as completed repairs and losses.</param>
 internal sealed class ScrubService(
     Scrubbers scrubbers,
     RepairLane[] lanes,
@@ -28,7 +36,7 @@ internal sealed class ScrubService(
 
     private const int StatusLinesMax = 1_000;
 
-    /// <summary>About 100,000 topic names.</summary>
+    /// <summary>The largest accepted request, which is enough for about 100,000 topic names.</summary>
     private const int RequestBytesMax = 4 << 20;
 
     private readonly Lock _lock = new();
@@ -50,12 +58,22 @@ internal sealed class ScrubService(
         if (request.Starts)
             Start(request, context);
 
+        return GetStatus(request).Format();
+    }
+
+    /// <summary>
+    /// The caller must hold the lock. Scrubs and repairs continue meanwhile, so the order of the reads matters.
+    /// </summary>
+    private ScrubStatus GetStatus(ScrubRequest request)
+    {
         // Read the progress before the damage. Otherwise a scrub could finish in between, and be reported as complete
         // without its last findings.
         var progress = scrubbers.All.Aggregate(ScrubProgress.None, (sum, scrubber) => sum.Plus(scrubber.Progress));
         var unrepaired = UnrepairedDamage.Where(damage => request.Includes(damage.Partition.Topic)).ToList();
-        // The events are read last, so that a status without running repairs has the results of all of them.
+        // A repair that has removed its damage may not have reported its event yet, so it still counts as running.
         var finishingCount = lanes.Sum(lane => lane.CountFinishing(request.Includes));
+
+        // Read the events last. If the status shows no running repair, it then includes the results of all repairs.
         var events = monitor.Recent.Where(damageEvent =>
             damageEvent.At >= _startedAt && request.Includes(damageEvent.Partition.Topic)
         );
@@ -68,7 +86,7 @@ internal sealed class ScrubService(
             summaries,
             [.. blocked.Take(StatusLinesMax)],
             repairingCount
-        ).Format();
+        );
     }
 
     /// <summary>

@@ -14,11 +14,15 @@ namespace Ottla.Broker.Repairing;
 /// It keeps what it has fetched between attempts, and takes each piece from the first donor that has it. The result is
 /// called a patch. A patch is proven if it is known to equal the lost batches. That is not certain in a compacted log,
 /// whose replicas can differ, so there the patch must match the surviving batch headers or the segment's stored digest.
-/// A result with a text is an obstacle: the reason, for the operator, why the repair cannot continue.
+/// An attempt returns Ended if it has nothing more to do, Paused if the next attempt can follow at once, or an
+/// obstacle: the reason, for the operator, why the repair must wait.
 /// </remarks>
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
+    /// <summary>Decides whether records that no donor has supplied may be given up.</summary>
     private readonly LossCheck _lossCheck = new(context);
+
+    /// <summary>Moves the log start offset past damaged records.</summary>
     private readonly StartRepair _startRepair = new(context.Hosted, context.Log.State);
     private readonly SortedSet<int> _usedDonors = [];
 
@@ -26,6 +30,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// Writes the repaired copy of the segment. It holds the progress between attempts, and is null if there is none.
     /// </summary>
     private SegmentRepair? _repair;
+
+    /// <summary>The result of reading the corrupt bytes a second time. Null before that read.</summary>
     private RecheckOutcome? _recheck;
     private int _unprovenPatchCount;
 
@@ -40,6 +46,9 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     public bool HasFailed => _unprovenPatchCount >= Math.Max(1, context.Donors.BrokersFor(context.Partition).Length);
 
+    /// <summary>
+    /// Starts over and accepts a patch without proof. This is the last resort if no replica is healthy.
+    /// </summary>
     public void WaiveProof()
     {
         NeedsProof = false;
@@ -78,22 +87,33 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private SegmentRepair CreateRepair() => new(context.Hosted, context.Log.State, segment, NeedsProof);
 
     /// <summary>
+    /// Rotates the donors by one for each patch that could not be proven, so that the next patch starts with a
+    /// different replica.
+    /// </summary>
+    private int[] GetDonorsInFetchOrder()
+    {
+        var brokers = context.Donors.BrokersFor(context.Partition);
+        var first = Math.Min(_unprovenPatchCount, brokers.Length);
+        return [.. brokers[first..], .. brokers[..first]];
+    }
+
+    /// <summary>
     /// Fills the damaged ranges with the donors' records, or with a gap where records are given up. Returns null once
     /// all ranges are complete, and otherwise the result with which this attempt ends.
     /// </summary>
     private async Task<RepairResult?> FetchRanges(SegmentRepair repair, bool mayGiveUpRecords)
     {
-        var brokers = context.Donors.BrokersFor(context.Partition);
-        // Each unproven patch moves the next donor to the front.
-        var first = Math.Min(_unprovenPatchCount, brokers.Length);
-        brokers = [.. brokers[first..], .. brokers[..first]];
+        var brokers = GetDonorsInFetchOrder();
         List<DonorReply> unusableReplies = [];
         while (repair.PendingCopy is { } copy)
         {
             var haveAllDonorsFailed = unusableReplies.Count == brokers.Length;
             if (haveAllDonorsFailed)
             {
-                if (await SettleLoss(repair, unusableReplies, mayGiveUpRecords).ConfigureAwait(false) is { } result)
+                if (
+                    await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords).ConfigureAwait(false) is
+                    { } result
+                )
                     return result;
                 unusableReplies.Clear();
                 continue;
@@ -108,10 +128,11 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             if (
                 !reply.Records.IsEmpty && !await CheckSpaceOrRelease(repair, reply.Records.Length).ConfigureAwait(false)
             )
-                return new(RepairContext.NoSpace);
+                return new RepairResult(Obstacle: RepairContext.NoSpace);
 
             var records = reply.AsRecords(context.SharesHistory(broker, copy.Range.To));
-            if (!await context.Disk.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false))
+            var isAppended = await context.Disk.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false);
+            if (!isAppended)
             {
                 unusableReplies.Add(reply);
                 continue;
@@ -134,7 +155,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private async Task<RepairResult> Finish(SegmentRepair repair)
     {
         if (!await CheckSpaceOrRelease(repair, furtherBytes: 0).ConfigureAwait(false))
-            return new(RepairContext.NoSpace);
+            return new RepairResult(Obstacle: RepairContext.NoSpace);
 
         var sources = string.Join(" and ", _usedDonors.Select(broker => $"broker {broker}"));
         var outcome = await context.Disk.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
@@ -164,7 +185,11 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// or leaves a gap. Returns null if the repair can continue after a gap, and otherwise the result with which this
     /// attempt ends.
     /// </summary>
-    private async Task<RepairResult?> SettleLoss(SegmentRepair repair, List<DonorReply> replies, bool mayGiveUpRecords)
+    private async Task<RepairResult?> TryGiveUpRecords(
+        SegmentRepair repair,
+        List<DonorReply> replies,
+        bool mayGiveUpRecords
+    )
     {
         var log = context.Log;
         var copy = repair.PendingCopy!;
@@ -175,13 +200,13 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
         var decision = await _lossCheck.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
         if (decision.Obstacle is not null)
-            return new(decision.Obstacle);
+            return new RepairResult(Obstacle: decision.Obstacle);
         if (!isRemoteContentKnown && !context.IsLossAccepted)
-            return new(
-                $"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}"
+            return new RepairResult(
+                Obstacle: $"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}"
             );
         if (!mayGiveUpRecords)
-            return new("an earlier segment must be repaired first");
+            return new RepairResult(Obstacle: "an earlier segment must be repaired first");
         if (copy.Range.Kind == DamageKind.Corrupt && await RecheckCorruptBytes().ConfigureAwait(false) is { } result)
             return result;
 
@@ -197,6 +222,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             await context
                 .Disk.Call(() => _startRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
                 .ConfigureAwait(false);
+
+            // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
             context.Partition.WaitingFetches.Wake(FetchSignal.Both);
             return segment.IsDeleted ? RepairResult.Ended : RepairResult.Paused;
         }
@@ -224,8 +251,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         // An unreadable file may still be intact, so its records are given up only with the operator's consent.
         if (_recheck != RecheckOutcome.Unreadable || context.IsLossAccepted)
             return null;
-        return new(
-            $"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}"
+        return new RepairResult(
+            Obstacle: $"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}"
         );
     }
 }

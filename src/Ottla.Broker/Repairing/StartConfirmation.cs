@@ -22,6 +22,7 @@ internal sealed class StartConfirmation(Donors donors) : IRepair
     public bool IsNeeded(Partition partition) =>
         partition.Log?.State is { IsStartUnconfirmed: true } or { SuspectedLaterStart: > 0 };
 
+    /// <summary>Reports nothing to the operator, because a doubtful start offset is not known damage.</summary>
     public IEnumerable<string> Describe(Partition partition, string? obstacle) => [];
 
     public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk)
@@ -34,25 +35,26 @@ internal sealed class StartConfirmation(Donors donors) : IRepair
         var responses = Array.FindAll(others, other => other.Error == ErrorCode.None);
         var starts = Array.ConvertAll(responses, other => other.Start.Value);
 
-        // An empty replica starts at 0 without having any of the records.
+        // Find the lowest offset that another replica has. Empty replicas are ignored, because they start at 0 without
+        // having any records.
         var lowestStart = responses
             .Where(other => other.End > other.Start)
             .Select(other => other.Start.Value)
             .DefaultIfEmpty(long.MaxValue)
             .Min();
-        var isUnconfirmed = log.State.IsStartUnconfirmed;
+        var mayHaveLostFirstSegments = log.State.IsStartUnconfirmed;
         // One replica can prove the start wrong: it has earlier records, or it starts at the suspected offset. Without
         // such proof, all replicas must respond before the current start is accepted.
-        var hasEvidence = isUnconfirmed
+        var isStartProvenWrong = mayHaveLostFirstSegments
             ? lowestStart < log.LogStartOffset.Value
             : starts.Contains(log.State.SuspectedLaterStart);
-        if (!hasEvidence && responses.Length < others.Length)
+        if (!isStartProvenWrong && responses.Length < others.Length)
             return new RepairResult(Obstacle: "a replica has not responded");
 
         try
         {
             var repair = new StartRepair(hosted, log.State);
-            Action settle = isUnconfirmed
+            Action settle = mayHaveLostFirstSegments
                 ? () => repair.ResolveUnconfirmedStart(lowestStart)
                 : () => repair.ResolveSuspectedLaterStart(starts);
             await disk.Call(settle).ConfigureAwait(false);
@@ -61,7 +63,7 @@ internal sealed class StartConfirmation(Donors donors) : IRepair
         catch (IOException fault)
         {
             partition.ReportStorageFailure(log, fault, "restoring the log start offset");
-            return new(fault.Message);
+            return new RepairResult(Obstacle: fault.Message);
         }
     }
 }

@@ -177,17 +177,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             scheme == "BEARER"
             && listener.Mechanisms.FirstOrDefault(mechanism => mechanism.Name == "OAUTHBEARER") is { } oauth
         )
-        {
-            using var server = oauth.Begin();
-            // Wrap the token in OAUTHBEARER's initial client message.
-            var step = await server
-                .Evaluate(Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {value}\u0001\u0001"))
-                .ConfigureAwait(false);
-
-            // For an invalid token, the server first sends an error challenge. It throws the reason once the client
-            // acknowledges that with the byte 1 (RFC 7628).
-            return step.Principal is not null ? step : await server.Evaluate([1]).ConfigureAwait(false);
-        }
+            return await VerifyBearerToken(oauth, value).ConfigureAwait(false);
 
         var failure = new SaslException($"listener {listener.Name} enables no mechanism for this Authorization header");
         if (scheme != "BASIC" || !Base64.IsValid(value))
@@ -202,19 +192,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
         {
             try
             {
-                // Run both sides of the SASL exchange in this process, on a worker thread.
-                await listener.Environment.Workers;
-                using var server = mechanism.Begin();
-                SaslStep step = default;
-                var client = SaslMechanisms.CreatePasswordClient(mechanism.Name, user, password, listener.Environment);
-                await client
-                    .Authenticate("", async message =>
-                    {
-                        step = await server.Evaluate(message).ConfigureAwait(false);
-                        return step.Challenge;
-                    })
-                    .ConfigureAwait(false);
-                return step;
+                return await VerifyPassword(listener, mechanism, user, password).ConfigureAwait(false);
             }
             catch (SaslException refused)
             {
@@ -223,5 +201,45 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
         }
 
         throw failure;
+    }
+
+    private static async Task<SaslStep> VerifyBearerToken(EnabledMechanism oauth, string token)
+    {
+        using var server = oauth.Begin();
+
+        // Wrap the token in OAUTHBEARER's initial client message.
+        var step = await server
+            .Evaluate(Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001"))
+            .ConfigureAwait(false);
+
+        // For an invalid token, the server first sends an error challenge. It throws the reason once the client
+        // acknowledges that with the byte 1 (RFC 7628).
+        return step.Principal is not null ? step : await server.Evaluate([1]).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Runs both the client side and the server side of a SASL exchange in this process, and returns the server's last
+    /// step.
+    /// </summary>
+    private static async Task<SaslStep> VerifyPassword(
+        ListenerSecurity listener,
+        EnabledMechanism mechanism,
+        string user,
+        string password
+    )
+    {
+        // Continue on a worker thread for cryptography.
+        await listener.Environment.Workers;
+        using var server = mechanism.Begin();
+        SaslStep step = default;
+        var client = SaslMechanisms.CreatePasswordClient(mechanism.Name, user, password, listener.Environment);
+        await client
+            .Authenticate("", async message =>
+            {
+                step = await server.Evaluate(message).ConfigureAwait(false);
+                return step.Challenge;
+            })
+            .ConfigureAwait(false);
+        return step;
     }
 }

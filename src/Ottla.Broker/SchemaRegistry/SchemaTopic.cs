@@ -111,6 +111,7 @@ internal sealed class SchemaTopic(
         }
     }
 
+    /// <summary>Throws unless the followers confirm that this broker is still the partition's leader.</summary>
     public async Task ConfirmLeadership(CancellationToken cancellation)
     {
         try
@@ -157,6 +158,10 @@ internal sealed class SchemaTopic(
         }
     }
 
+    /// <summary>
+    /// Appends a batch if the log still ends at <paramref name="logEnd"/>, the offset up to which the registry has
+    /// read. Waits until the batch is committed.
+    /// </summary>
     public async Task Append(Uuid topicId, long logEnd, ReadOnlyMemory<byte> batch, CancellationToken cancellation)
     {
         var partition = LedPartition;
@@ -172,8 +177,8 @@ internal sealed class SchemaTopic(
             AppendOrigin.Coordinator,
             expectedLogEnd: new Offset(logEnd)
         );
-        // The log does not end at the offset that the registry has read up to, and the registry reads only committed
-        // records.
+        // This error means that the log does not end at the expected offset. The registry reads only committed records,
+        // so the log has further records that are not committed yet.
         if (appended.Error == ErrorCode.OffsetOutOfRange)
             throw new StoreException($"{Name}-0 has records that are not replicated yet");
         var appendError = appended.Error == ErrorCode.None ? pending.Error : appended.Error;

@@ -8,7 +8,7 @@ namespace Ottla.Broker.Security;
 /// <summary>A certificate that a listener uses.</summary>
 /// <param name="Listener">The listener's name.</param>
 /// <param name="Store">`keystore` or `truststore`.</param>
-/// <param name="Certificate">The one of that store that expires first.</param>
+/// <param name="Certificate">The store's certificate that expires first.</param>
 internal sealed record WatchedCertificate(string Listener, string Store, X509Certificate2 Certificate)
 {
     public DateTimeOffset Expiry => Certificate.NotAfter.ToUniversalTime();
@@ -40,21 +40,26 @@ internal sealed partial class CertificateWatch(TimeProvider time, ILogger log) :
     private RevocationFile? _revocations;
 
     /// <summary>The certificate that expires first in each listener's key store and trust store.</summary>
-    public List<WatchedCertificate> Certificates =>
-        [
-            .. from listener in Listeners
-            from store in new[]
+    public List<WatchedCertificate> Certificates
+    {
+        get
+        {
+            var watched = new List<WatchedCertificate>();
+            foreach (var (listener, tls) in Listeners)
             {
-                (Name: "keystore", All: listener.Value.Current.Chain),
-                (Name: "truststore", All: listener.Value.Current.Trusted),
+                AddFirstToExpire(listener, "keystore", tls.Current.Chain);
+                AddFirstToExpire(listener, "truststore", tls.Current.Trusted);
             }
-            where store.All.Count > 0
-            select new WatchedCertificate(
-                listener.Key,
-                store.Name,
-                store.All.MinBy(certificate => certificate.NotAfter)!
-            ),
-        ];
+
+            return watched;
+
+            void AddFirstToExpire(string listener, string store, IEnumerable<X509Certificate2> certificates)
+            {
+                if (certificates.MinBy(certificate => certificate.NotAfter) is { } first)
+                    watched.Add(new WatchedCertificate(listener, store, first));
+            }
+        }
+    }
 
     public List<KeyValuePair<string, ReloadableTls>> Listeners
     {

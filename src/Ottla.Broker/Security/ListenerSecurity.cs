@@ -31,7 +31,8 @@ internal sealed class ListenerSecurity
     private const string MechanismsName = "sasl.enabled.mechanisms";
 
     /// <summary>
-    /// Holds a thousand concurrent logins with large tokens or Kerberos tickets. Frames below 4 KiB are not counted.
+    /// The memory for the requests of unauthenticated connections. It is enough for a thousand concurrent logins with
+    /// large tokens or Kerberos tickets. Requests below 4 KiB are not counted.
     /// </summary>
     private const int LoginMemoryBytes = 16 << 20;
 
@@ -84,12 +85,12 @@ internal sealed class ListenerSecurity
 
     public SecurityEnvironment Environment { get; }
 
-    /// <summary>For the TLS handshake and the SASL login together.</summary>
+    /// <summary>The time within which a connection must complete both its TLS handshake and its SASL login.</summary>
     public TimeSpan Timeout { get; }
 
     public TimeSpan FailureDelay { get; }
 
-    /// <summary>The largest frame before a login.</summary>
+    /// <summary>The largest request that a connection may send before it has logged in.</summary>
     public int LoginBytesMax { get; }
 
     /// <summary>The bytes of large login frames, which are kept apart from the memory for users' requests.</summary>

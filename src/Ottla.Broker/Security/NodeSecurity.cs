@@ -55,6 +55,8 @@ internal sealed partial class NodeSecurity : IDisposable
             JavaPattern.Translate
         )
         {
+            // Unknown SCRAM users get fake salts, which must be equal on all nodes, so they are derived from the
+            // cluster ID.
             DecoyKey = () => Encoding.UTF8.GetBytes(ClusterId),
         };
         if (AuthorizerCheck.IsConfigured(_config.Static))
@@ -262,11 +264,10 @@ internal sealed partial class NodeSecurity : IDisposable
                     "sasl.mechanism.controller.protocol"
                 ),
             };
-        if (
-            node.IsBroker
-            && node.Listeners.FirstOrDefault(listener => listener.Name == node.InterBrokerListenerName)
-                is { } interBrokerListener
-        )
+        var interBrokerListener = node.IsBroker
+            ? node.Listeners.FirstOrDefault(listener => listener.Name == node.InterBrokerListenerName)
+            : null;
+        if (interBrokerListener is not null)
             ToBrokers = ToBrokers with
             {
                 Security = CreateClientSecurity(

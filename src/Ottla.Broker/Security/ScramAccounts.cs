@@ -25,6 +25,13 @@ internal sealed class ScramAccounts(
     /// </summary>
     private readonly ConditionalWeakTable<DelegationTokenRecord, ScramKeySet?[]> _tokenKeys = [];
 
+    /// <summary>
+    /// Returns the SCRAM keys and the principal for a login. Null if the user or token is unknown, or the token has
+    /// expired.
+    /// </summary>
+    /// <param name="name">
+    /// The user name, or the token ID if <paramref name="isToken"/> is set. A token logs in as its owner.
+    /// </param>
     public async ValueTask<ScramAccount?> Find(ScramHash hash, string name, bool isToken)
     {
         var security = image().Security;

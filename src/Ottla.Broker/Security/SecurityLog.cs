@@ -65,11 +65,19 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
         AccessDecision decision
     )
     {
-        if (decision.IsAllowed && !_grantLimiter.TryAdmit(_authorizerLog, LogLevel.Debug))
-            return;
-        var source = client();
-        if (!decision.IsAllowed)
+        AuditSource source;
+        if (decision.IsAllowed)
         {
+            if (!_grantLimiter.TryAdmit(_authorizerLog, LogLevel.Debug))
+                return;
+
+            source = client();
+        }
+        else
+        {
+            source = client();
+
+            // A schema registry request arrives over HTTP, and has no API key of its own.
             var action = source.Listener == RegistrySettings.ListenerName ? "SchemaRegistry" : api.ToString();
             var detail = $"Denied {operation.ProtocolName()}: {decision.Explanation}";
             audit?.Write(new(AuditKind.Denial, source, action, $"{type}:{name}", "denied", detail));

@@ -29,6 +29,9 @@ internal sealed class LogMaintenanceScheduler : IDisposable
     )
     {
         (_directories, _everySecond) = (directories, everySecond);
+
+        // With one directory, a single task (Tick) does all the work on the shared threads. With several directories,
+        // the work is split into tasks with dedicated threads.
         var tasks = directories.All.Count == 1 ? [directories.Tick] : directories.MaintenanceTasks;
         var threads = tasks.Count == 1 ? loops : loops.ForBlocking("upkeep", tasks.Count);
         _workers = [.. tasks.Select(task => new Worker(new EventLoop("upkeep", fault, threads), task))];

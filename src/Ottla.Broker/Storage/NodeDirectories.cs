@@ -323,16 +323,19 @@ internal sealed class NodeDirectories : IDisposable
                 HasStaticVoters = settings.Node.Voters.Count > 0,
                 IsOneOfSeveral = settings.Node.Voters.Count > 1,
                 Voters = settings.Node.Voters.Count > 0 ? InitialVoters.FromProperties : InitialVoters.Standalone,
-                ControllerEndpoint = settings.Node.AdvertisedControllerListeners is [var controller, ..]
-                    ? new VoterEndpoint(
-                        controller.Name,
-                        controller.Host.Length > 0 ? controller.Host : "localhost",
-                        controller.Port
-                    )
-                    : null,
+                ControllerEndpoint = ControllerEndpointOf(settings.Node),
             }
         );
         if (outcome.Error is { } problem)
             throw new BrokerStartException(problem);
+    }
+
+    private static VoterEndpoint? ControllerEndpointOf(NodeSettings node)
+    {
+        if (node.AdvertisedControllerListeners is not [var listener, ..])
+            return null;
+
+        var hostName = listener.Host.Length > 0 ? listener.Host : "localhost";
+        return new VoterEndpoint(listener.Name, hostName, listener.Port);
     }
 }

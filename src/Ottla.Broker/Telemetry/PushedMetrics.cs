@@ -16,7 +16,9 @@ internal sealed class PushedMetrics : IMetricSource
     /// <summary>The memory that a sample uses apart from its strings, in characters.</summary>
     private const int SampleOverheadCharacters = 64;
 
-    /// <summary>Longer than the longest interval that a subscription can have.</summary>
+    /// <summary>
+    /// How long a client's last push is kept. It is longer than the longest push interval that a subscription can have.
+    /// </summary>
     private static readonly TimeSpan _retention = TimeSpan.FromMinutes(70);
 
     private readonly TimeProvider _time;
@@ -120,6 +122,11 @@ internal sealed class PushedMetrics : IMetricSource
             {
                 foreach (var sample in samples)
                 {
+                    // The client chooses its labels, and Prometheus rejects the whole scrape if one sample has a
+                    // duplicate label.
+                    var clientLabels = sample
+                        .Labels.Select(label => new Label(ToPrometheusLabel(label.Name), label.Value))
+                        .DistinctBy(label => label.Name, StringComparer.Ordinal);
                     output.Add(
                         sample.Value,
                         [
@@ -127,11 +134,7 @@ internal sealed class PushedMetrics : IMetricSource
                             new Label("client_id", client.ClientId),
                             new Label("client_instance_id", client.InstanceId),
                             new Label("client_software_name", client.SoftwareName),
-                            // Prometheus rejects the whole scrape if one sample has a duplicate label, and the client
-                            // chooses the labels.
-                            .. sample
-                                .Labels.Select(label => new Label(ToPrometheusLabel(label.Name), label.Value))
-                                .DistinctBy(label => label.Name, StringComparer.Ordinal),
+                            .. clientLabels,
                         ]
                     );
                 }

@@ -6,8 +6,14 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Wiring;
 
 /// <summary>
-/// Reports to a coordinator which partitions of its topic this broker has started or stopped leading.
+/// Notifies a group, transaction or share coordinator when this broker starts or stops leading a partition of the
+/// coordinator's internal topic.
 /// </summary>
+/// <param name="elected">
+/// Makes the coordinator load a partition. The load is not awaited; an unexpected exception from it is passed to the
+/// node's fault handler.
+/// </param>
+/// <param name="resigned">Makes the coordinator unload a partition.</param>
 internal sealed class CoordinatorLeadership(
     NodeParts node,
     string topic,
@@ -44,16 +50,12 @@ internal sealed class CoordinatorLeadership(
         using var locked = _gate.EnterScope();
         resigned(partition.Name.Partition);
         // A leader is cut off from new records while the broker is isolated from the cluster, or while the end of its
-        // log awaits repair. The load is not awaited; an unexpected exception from it is passed to the node's fault
-        // handler.
+        // log awaits repair.
         if (partition is { IsLeader: true, IsCutOffFromNewRecords: false })
             Unawaited.Watch(elected(partition.Name.Partition, partition.LeaderEpoch), node.Host.Fault);
     }
 
-    /// <summary>
-    /// Applies the leader changes and the deletion of the coordinator's topic from a metadata delta. Loading is not
-    /// awaited; an unexpected exception from it is passed to the node's fault handler.
-    /// </summary>
+    /// <summary>Applies the leader changes and the deletion of the coordinator's topic from a metadata delta.</summary>
     public void Apply(MetadataDelta delta)
     {
         using var locked = _gate.EnterScope();

@@ -20,8 +20,8 @@ internal sealed class MetadataBarrier(ControllerLink controller, PublishedMetada
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
-    private Task<bool> _last = Task.FromResult(false);
-    private bool _hasLastBegun = true;
+    private Task<bool> _latestAllocation = Task.FromResult(false);
+    private bool _hasLatestAllocationBegun = true;
 
     /// <summary>
     /// True once all metadata that were committed before the call are applied; false if that takes too long.
@@ -30,23 +30,27 @@ internal sealed class MetadataBarrier(ControllerLink controller, PublishedMetada
     {
         lock (_gate)
         {
-            if (!_hasLastBegun)
-                return _last;
-            _hasLastBegun = false;
-            return _last = RunAfter(_last);
+            if (!_hasLatestAllocationBegun)
+                return _latestAllocation;
+            _hasLatestAllocationBegun = false;
+            return _latestAllocation = AllocateAndWaitUntilApplied(_latestAllocation);
         }
     }
 
-    private async Task<bool> RunAfter(Task previous)
+    private async Task<bool> AllocateAndWaitUntilApplied(Task previous)
     {
+        // Allocations run one at a time. The forced yield leaves the caller's lock even if the previous allocation has
+        // completed.
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
-            _hasLastBegun = true;
-        if (await new ProducerIdBlocks(controller, cluster).Next().ConfigureAwait(false) is not { } first)
+            _hasLatestAllocationBegun = true;
+        // A new instance has no IDs left over, so it always requests a block from the controller.
+        var allocated = await new ProducerIdBlocks(controller, cluster).Next().ConfigureAwait(false);
+        if (allocated is not { } allocatedId)
             return false;
         for (var check = 0; check < ChecksMax; check++)
         {
-            if (cluster.Image.ProducerIds.NextProducerId > first.Value)
+            if (cluster.Image.ProducerIds.NextProducerId > allocatedId.Value)
                 return true;
             await Task.Delay(_pollInterval, time).ConfigureAwait(false);
         }

@@ -77,9 +77,14 @@ internal sealed partial class TopicCreation(
     /// Whether the topic policy and this broker's partition limit, if it has one, allow the topic. A refusal is
     /// recorded.
     /// </summary>
-    public bool Admits(string topic, RequestContext context) =>
-        FollowsPolicy(topic)
-        && controller.Limits?.AdmitAutoCreatedTopic(DefaultTopicSpec(topic), context.Creator) != false;
+    public bool Admits(string topic, RequestContext context)
+    {
+        if (!FollowsPolicy(topic))
+            return false;
+
+        var limits = controller.Limits;
+        return limits is null || limits.AdmitAutoCreatedTopic(DefaultTopicSpec(topic), context.Creator);
+    }
 
     public void Request(string topic, RequestContext context)
     {
@@ -217,8 +222,9 @@ internal sealed partial class TopicCreation(
     }
 
     /// <summary>
-    /// Checks the topic policy on this broker, because the client would not see the controller's later rejection. A
-    /// violation is logged, because a Metadata response has no error message.
+    /// Checks the topic policy: the operator's rules for the partition count, replication factor and configs of topics.
+    /// The controller checks them too, but only after the client has got its Metadata response. A violation is logged,
+    /// because that response has no error message.
     /// </summary>
     private bool FollowsPolicy(string topic)
     {
@@ -268,29 +274,17 @@ internal sealed partial class TopicCreation(
         CreateTopicsRequest.CreatableTopic spec
     )
     {
-        if (
-            result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists
-            || !_rejectionWarnings.MaySay(out var suppressed)
-        )
+        if (result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists)
+            return;
+
+        var isWithinLogRateLimit = _rejectionWarnings.MaySay(out var suppressed);
+        if (!isWithinLogRateLimit)
             return;
         // The partition limit logs its own warning, with the right advice.
         if (result.ErrorMessage?.Contains(StateKind.Partitions.ConfigName, StringComparison.Ordinal) == true)
             return;
-        // The config to advise changing. There is none if the topic policy has caused the rejection.
-        var property = (result.ErrorCode, spec.Name) switch
-        {
-            _ when result.ErrorMessage?.Contains(TopicRules.Prefix, StringComparison.Ordinal) == true => null,
-            (ErrorCode.InvalidReplicationFactor, TopicNames.ConsumerOffsets) => OffsetsFactorConfig,
-            (ErrorCode.InvalidReplicationFactor, TopicNames.TransactionState) => TransactionsFactorConfig,
-            (ErrorCode.InvalidReplicationFactor, TopicNames.ShareGroupState) => ShareStateFactorConfig,
-            (ErrorCode.InvalidReplicationFactor, _) => "default.replication.factor",
-            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.ConsumerOffsets) =>
-                "offsets.topic.num.partitions",
-            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, TopicNames.TransactionState) =>
-                "transaction.state.log.num.partitions",
-            (ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation, _) => "num.partitions",
-            _ => null,
-        };
+        var violatesTopicPolicy = result.ErrorMessage?.Contains(TopicRules.Prefix, StringComparison.Ordinal) == true;
+        var property = violatesTopicPolicy ? null : FindConfigToChange(result.ErrorCode, spec.Name);
         var advice = property is null
             ? "Create it manually."
             : $"Change {property} (now {settings.Current.Config.ValueOf(property).ToText()}), or create it manually.";
@@ -302,6 +296,35 @@ internal sealed partial class TopicCreation(
             advice,
             suppressed
         );
+    }
+
+    /// <summary>
+    /// Returns the broker config that has caused the controller to reject a topic, or null if the error points to none.
+    /// </summary>
+    private static string? FindConfigToChange(ErrorCode error, string topic)
+    {
+        if (error == ErrorCode.InvalidReplicationFactor)
+        {
+            return topic switch
+            {
+                TopicNames.ConsumerOffsets => OffsetsFactorConfig,
+                TopicNames.TransactionState => TransactionsFactorConfig,
+                TopicNames.ShareGroupState => ShareStateFactorConfig,
+                _ => "default.replication.factor",
+            };
+        }
+
+        if (error is ErrorCode.InvalidPartitions or ErrorCode.PolicyViolation)
+        {
+            return topic switch
+            {
+                TopicNames.ConsumerOffsets => "offsets.topic.num.partitions",
+                TopicNames.TransactionState => "transaction.state.log.num.partitions",
+                _ => "num.partitions",
+            };
+        }
+
+        return null;
     }
 
     private const string OffsetsFactorConfig = "offsets.topic.replication.factor";

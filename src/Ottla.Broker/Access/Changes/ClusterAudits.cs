@@ -35,7 +35,7 @@ internal static class ClusterAudits
                     ]
             ),
 
-            // These two requests identify the token only by its secret.
+            // These two requests identify the token only by its secret, so the audit line does not name the token.
             ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken => ChangeAudit.OfSingle<object>(_ =>
                 "DelegationToken"
             ),
@@ -60,7 +60,7 @@ internal static class ClusterAudits
             request =>
                 request.Creations.Select(
                     (acl, index) =>
-                        OfAcl(
+                        AclChange(
                             index,
                             new AclRule(
                                 (ResourceType)acl.ResourceType,
@@ -84,7 +84,7 @@ internal static class ClusterAudits
             request =>
                 request.Filters.Select(
                     (filter, index) =>
-                        OfAcl(
+                        AclChange(
                             index,
                             prefix: "Filter ",
                             acl: new AclRule(
@@ -98,40 +98,43 @@ internal static class ClusterAudits
                             )
                         )
                 ),
-            response =>
-                response.FilterResults.SelectMany(
-                    (filterResult, index) =>
-                    {
-                        var deletions =
-                            from acl in filterResult.MatchingAcls
-                            select new ChangeResult(
-                                Key: index,
-                                acl.ErrorCode,
-                                Actual: OfAcl(
-                                    index,
-                                    new AclRule(
-                                        (ResourceType)acl.ResourceType,
-                                        acl.ResourceName,
-                                        (PatternType)acl.PatternType,
-                                        acl.Principal,
-                                        acl.Host,
-                                        (Operation)acl.Operation,
-                                        (Effect)acl.PermissionType
-                                    )
-                                )
-                            );
-                        return deletions.DefaultIfEmpty(new ChangeResult(Key: index, filterResult.ErrorCode));
-                    }
-                )
+            AclDeletionResults
         );
+    }
+
+    /// <summary>
+    /// Lists a result for each deleted ACL, and for each filter without a match. The key is the index of the filter.
+    /// </summary>
+    private static IEnumerable<ChangeResult> AclDeletionResults(DeleteAclsResponse response)
+    {
+        for (var index = 0; index < response.FilterResults.Count; index++)
+        {
+            var filterResult = response.FilterResults[index];
+            if (filterResult.MatchingAcls.Count == 0)
+                yield return new ChangeResult(Key: index, filterResult.ErrorCode);
+
+            foreach (var acl in filterResult.MatchingAcls)
+            {
+                var deleted = new AclRule(
+                    (ResourceType)acl.ResourceType,
+                    acl.ResourceName,
+                    (PatternType)acl.PatternType,
+                    acl.Principal,
+                    acl.Host,
+                    (Operation)acl.Operation,
+                    (Effect)acl.PermissionType
+                );
+                yield return new ChangeResult(Key: index, acl.ErrorCode, Actual: AclChange(index, deleted));
+            }
+        }
     }
 
     private static ChangeAudit Users() =>
         ChangeAudit.Of<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(
             request =>
                 request
-                    .Deletions.Select(user => OfUser(user.Name, "Delete", user.Mechanism))
-                    .Concat(request.Upsertions.Select(user => OfUser(user.Name, "Set", user.Mechanism))),
+                    .Deletions.Select(user => CredentialChange(user.Name, "Delete", user.Mechanism))
+                    .Concat(request.Upsertions.Select(user => CredentialChange(user.Name, "Set", user.Mechanism))),
             response => response.Results.Select(result => new ChangeResult(result.User, result.ErrorCode))
         );
 
@@ -155,10 +158,10 @@ internal static class ClusterAudits
             }
         );
 
-    private static Change OfAcl(int index, AclRule acl, string prefix = "") =>
+    private static Change AclChange(int index, AclRule acl, string prefix = "") =>
         new($"{acl.Type}:{acl.Name}", $"{prefix}{acl}", index);
 
-    private static Change OfUser(string name, string operation, sbyte mechanism) =>
+    private static Change CredentialChange(string name, string operation, sbyte mechanism) =>
         new(
             $"User:{name}",
             $"{operation} {(mechanism == ScramHash.Sha512.Code ? "SCRAM-SHA-512" : "SCRAM-SHA-256")}",

@@ -30,21 +30,31 @@ internal static class ConfigAudits
 
     private static ChangeAudit AuditOfAlterConfigs() =>
         ChangeAudit.Of<AlterConfigsRequest, AlterConfigsResponse>(
-            request =>
-                request.ValidateOnly
-                    ? []
-                    : from resource in request.Resources
-                    let type = (ConfigResourceType)resource.ResourceType
-                    from detail in resource
-                        .Configs.Select(config => $"Set {Setting(type, config.Name, config.Value)}")
-                        .Prepend("Replace all")
-                    select OfResource(resource.ResourceType, resource.ResourceName, detail),
+            request => request.ValidateOnly ? [] : ChangesOfAlterConfigs(request),
             response =>
                 response.Responses.Select(result => new ChangeResult(
                     (result.ResourceType, result.ResourceName),
                     result.ErrorCode
                 ))
         );
+
+    /// <summary>
+    /// AlterConfigs also removes the configs that the request does not name, so each resource starts with a "Replace
+    /// all" line.
+    /// </summary>
+    private static IEnumerable<Change> ChangesOfAlterConfigs(AlterConfigsRequest request)
+    {
+        foreach (var resource in request.Resources)
+        {
+            yield return ResourceChange(resource.ResourceType, resource.ResourceName, "Replace all");
+
+            foreach (var config in resource.Configs)
+            {
+                var setting = Setting((ConfigResourceType)resource.ResourceType, config.Name, config.Value);
+                yield return ResourceChange(resource.ResourceType, resource.ResourceName, $"Set {setting}");
+            }
+        }
+    }
 
     private static ChangeAudit AuditOfIncrementalAlterConfigs() =>
         ChangeAudit.Of<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
@@ -54,7 +64,7 @@ internal static class ConfigAudits
                     : from resource in request.Resources
                     from config in resource.Configs
                     let setting = Setting((ConfigResourceType)resource.ResourceType, config.Name, config.Value)
-                    select OfResource(
+                    select ResourceChange(
                         resource.ResourceType,
                         resource.ResourceName,
                         $"{(ConfigOperation)config.ConfigOperation} {setting}"
@@ -72,7 +82,7 @@ internal static class ConfigAudits
                 request.ValidateOnly
                     ? []
                     : from entry in request.Entries
-                    let entity = EntityOf(entry.Entity.Select(part => (part.EntityType, part.EntityName)))
+                    let entity = FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)))
                     from quota in entry.Ops
                     select new Change(
                         entity,
@@ -82,19 +92,23 @@ internal static class ConfigAudits
             response =>
                 from entry in response.Entries
                 select new ChangeResult(
-                    EntityOf(entry.Entity.Select(part => (part.EntityType, part.EntityName))),
+                    FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName))),
                     entry.ErrorCode
                 )
         );
 
-    private static string EntityOf(IEnumerable<(string Type, string? Name)> parts) =>
+    /// <summary>
+    /// Formats a quota entity, such as <c>Quota:client-id=app,user=alice</c>. The parts are sorted, so that the request
+    /// and the response yield the same key.
+    /// </summary>
+    private static string FormatQuotaEntity(IEnumerable<(string Type, string? Name)> parts) =>
         "Quota:"
         + string.Join(
             ',',
             parts.Select(part => $"{part.Type}={part.Name ?? "<default>"}").Order(StringComparer.Ordinal)
         );
 
-    private static Change OfResource(sbyte type, string name, string detail) =>
+    private static Change ResourceChange(sbyte type, string name, string detail) =>
         new($"{(ConfigResourceType)type}:{(name.Length == 0 ? "<default>" : Quote.Of(name))}", detail, (type, name));
 
     private static bool MayLogValue(ConfigResourceType type, string name) =>

@@ -12,13 +12,13 @@ namespace Ottla.Broker.Cluster.Controllers;
 internal sealed class ControllerSearch
 {
     private readonly Lock _gate = new();
-    private readonly ActiveController _known;
+    private readonly ActiveController _knownLeader;
     private readonly BrokerId _self;
     private readonly string _listener;
 
     public ControllerSearch(ActiveController known, BrokerId self, string listener)
     {
-        (_known, _self, _listener) = (known, self, listener);
+        (_knownLeader, _self, _listener) = (known, self, listener);
         Candidate = new() { SharesVersionsWith = known };
         known.Changed += ResetToKnownLeader;
     }
@@ -29,17 +29,23 @@ internal sealed class ControllerSearch
     /// <summary>Moves <see cref="Candidate"/> to the next registered controller other than this node.</summary>
     public void TryNext(ClusterImage cluster)
     {
-        var candidates = (
-            from controller in cluster.Controllers.Values
-            let endpoint = controller.Endpoint(_listener)
-            where controller.Id != _self && endpoint is not null
-            select new ActiveControllerLocation(
-                controller.Id,
-                LeaderEpoch.None,
-                new(endpoint.Host, endpoint.Port),
-                IsSelf: false
-            )
-        ).ToList();
+        var candidates = new List<ActiveControllerLocation>();
+        foreach (var controller in cluster.Controllers.Values)
+        {
+            var endpoint = controller.Endpoint(_listener);
+            if (controller.Id == _self || endpoint is null)
+                continue;
+
+            // A candidate is only a guess at the quorum leader, so it has no leader epoch.
+            candidates.Add(
+                new ActiveControllerLocation(
+                    controller.Id,
+                    LeaderEpoch.None,
+                    new(endpoint.Host, endpoint.Port),
+                    IsSelf: false
+                )
+            );
+        }
         if (candidates.Count == 0)
             return;
         lock (_gate)
@@ -52,6 +58,6 @@ internal sealed class ControllerSearch
     public void ResetToKnownLeader()
     {
         lock (_gate)
-            Candidate.Set(_known.Current);
+            Candidate.Set(_knownLeader.Current);
     }
 }

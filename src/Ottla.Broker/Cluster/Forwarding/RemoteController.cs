@@ -41,6 +41,10 @@ internal sealed class RemoteController(
     /// </summary>
     public bool IsSecured { get; init; }
 
+    /// <summary>
+    /// Returns the controller's response, with a <c>Refusal</c> of None. If the request cannot be delivered or times
+    /// out, <c>Refusal</c> is that error, and the response is an error response built by this broker.
+    /// </summary>
     public async Task<(TResponse Response, ErrorCode Refusal)> Send<TRequest, TResponse, TApi>(
         TRequest request,
         short version,

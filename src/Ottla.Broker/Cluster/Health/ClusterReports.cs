@@ -152,42 +152,70 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
     {
         if (RecentReportOf(broker.Id) is not { WorstDiskLevel: HealthLevel.Sick } report)
             return null;
-        var others = OtherUnfencedBrokers(broker, view).ToList();
-        var fastBrokers = others.FindAll(other => HasFastDisks(other.Id));
         var sickDisks = report.Disks.Where(disk => disk.Level == HealthLevel.Sick).ToList();
         var slowDisks = sickDisks.FindAll(disk => !disk.IsFull);
-        if (slowDisks.Count > 0 && fastBrokers.Count > 0)
-        {
-            var worst = slowDisks.MaxBy(disk => disk.LatencyMs);
-            var othersMedianMs = MedianMs(fastBrokers.SelectMany(other => RecentReportOf(other.Id)?.Disks ?? []));
-            // Without any latency from the other brokers, the median is null and only a hung disk is an outlier.
-            var isOutlier = worst.IsHung || worst.LatencyMs >= HealthTiming.OutlierFactor * othersMedianMs;
-            var brokerCount = others.Count + 1;
-            // The fast brokers must be a majority of all brokers. The first test covers a cluster of two, where one
-            // broker is no majority.
-            var areMostOthersFast = fastBrokers.Count == others.Count || 2 * fastBrokers.Count > brokerCount;
-            var isLastingHang = worst.IsHung && worst.LatencyMs >= LastingHangMs;
-            // The median is a write latency, so the evidence omits it if another kind of call hangs, such as a read.
-            var comparison =
-                othersMedianMs is null || worst.HungCall is not null ? "" : $"; the others take {othersMedianMs} ms";
-            if ((isOutlier && areMostOthersFast) || isLastingHang)
-                return CreateDiagnosis(DemotionState.SlowDisk, sickDisks, worst.Evidence + comparison);
-        }
+        if (FindSlowDiskEvidence(broker, slowDisks, view) is { } evidence)
+            return CreateDiskDiagnosis(DemotionState.SlowDisk, broker, report, sickDisks, evidence);
 
         var fullDisks = sickDisks.FindAll(disk => disk.IsFull);
-        return fullDisks.Count > 0 ? CreateDiagnosis(DemotionState.FullDisk, fullDisks, fullDisks[0].Evidence) : null;
+        if (fullDisks.Count == 0)
+            return null;
 
-        Diagnosis? CreateDiagnosis(DemotionState state, List<DiskReport> disks, string text)
-        {
-            var evidence = string.Concat(text.Where(character => !char.IsControl(character)).Take(EvidenceLengthMax));
-            var affectsWholeBroker = disks.Count == report.Disks.Count;
-            if (affectsWholeBroker)
-                return new Diagnosis(state, Directories: [], evidence);
+        return CreateDiskDiagnosis(DemotionState.FullDisk, broker, report, fullDisks, fullDisks[0].Evidence);
+    }
 
-            // With an old metadata.version, the controller does not know which replicas a directory holds.
-            var directories = broker.Directories.Where(id => disks.Exists(disk => disk.Id == id)).ToList();
-            return directories.Count == 0 ? null : new(state, directories, evidence);
-        }
+    /// <summary>
+    /// Compares the broker's slowest disk with the disks of the other brokers. Returns the explanation for a demotion,
+    /// or null if the comparison does not justify a demotion.
+    /// </summary>
+    private string? FindSlowDiskEvidence(BrokerRegistration broker, List<DiskReport> slowDisks, HealthView view)
+    {
+        var others = OtherUnfencedBrokers(broker, view).ToList();
+        var fastBrokers = others.FindAll(other => HasFastDisks(other.Id));
+        if (slowDisks.Count == 0 || fastBrokers.Count == 0)
+            return null;
+
+        var worst = slowDisks.MaxBy(disk => disk.LatencyMs);
+        var othersMedianMs = MedianMs(fastBrokers.SelectMany(other => RecentReportOf(other.Id)?.Disks ?? []));
+
+        // Without any latency from the other brokers, the median is null and only a hung disk is an outlier.
+        var isOutlier = worst.IsHung || worst.LatencyMs >= HealthTiming.OutlierFactor * othersMedianMs;
+
+        // The fast brokers must be a majority of all brokers. In a cluster of two, the other broker is enough.
+        var brokerCount = others.Count + 1;
+        var areMostOthersFast = fastBrokers.Count == others.Count || 2 * fastBrokers.Count > brokerCount;
+        var isLastingHang = worst.IsHung && worst.LatencyMs >= LastingHangMs;
+        var justifiesDemotion = (isOutlier && areMostOthersFast) || isLastingHang;
+        if (!justifiesDemotion)
+            return null;
+
+        // The median is a write latency, so the evidence omits it if another kind of call hangs, such as a read.
+        var comparison =
+            othersMedianMs is null || worst.HungCall is not null ? "" : $"; the others take {othersMedianMs} ms";
+        return worst.Evidence + comparison;
+    }
+
+    /// <summary>
+    /// Creates a diagnosis for the whole broker if all its disks are faulty, and otherwise for the faulty log
+    /// directories.
+    /// </summary>
+    private static Diagnosis? CreateDiskDiagnosis(
+        DemotionState state,
+        BrokerRegistration broker,
+        HealthReport report,
+        List<DiskReport> faultyDisks,
+        string text
+    )
+    {
+        var evidence = string.Concat(text.Where(character => !char.IsControl(character)).Take(EvidenceLengthMax));
+        var affectsWholeBroker = faultyDisks.Count == report.Disks.Count;
+        if (affectsWholeBroker)
+            return new Diagnosis(state, Directories: [], evidence);
+
+        // With an old metadata.version, a registration lists no directories. The controller then does not know which
+        // replicas a directory holds, and cannot demote a single directory.
+        var directories = broker.Directories.Where(id => faultyDisks.Exists(disk => disk.Id == id)).ToList();
+        return directories.Count == 0 ? null : new Diagnosis(state, directories, evidence);
     }
 
     /// <summary>The median latency, at least 1 ms. Null if no disk has a latency (-1 means no recent write).</summary>

@@ -43,11 +43,19 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
     public HealthAction? NextAction(HealthView view, long now)
     {
         reports.ExpireHeartbeats(view, now);
-        if (
-            view.Demotions.Stored.FirstOrDefault(stored => UpdateTimerAndCheckObsolete(stored, view, now)) is
-            { } obsolete
-        )
-            return Delete(obsolete, view);
+        foreach (var stored in view.Demotions.Stored)
+        {
+            if (!view.Settings.IsEnabled || view.Broker(stored.Broker) is null)
+                return Delete(stored, view);
+
+            var storedTimers = GetOrAddTimers(stored.Broker, now);
+            if (IsInEffect(stored, view))
+                storedTimers.LastDemotedMs = now;
+
+            // An ended demotion is kept only while a new fault would count as a relapse.
+            if (now - storedTimers.LastDemotedMs >= HealthTiming.RelapseMs)
+                return Delete(stored, view);
+        }
         if (!view.Settings.IsEnabled)
             return null;
 
@@ -70,21 +78,9 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
         return next;
     }
 
-    /// <summary>
-    /// Whether a stored demotion can be deleted: demotions are disabled, the broker is unregistered, or the demotion
-    /// ended so long ago that a new fault would not count as a relapse. As a side effect, this notes the time if the
-    /// broker is still demoted.
-    /// </summary>
-    private bool UpdateTimerAndCheckObsolete(Demotion stored, HealthView view, long now)
-    {
-        if (!view.Settings.IsEnabled || view.Broker(stored.Broker) is null)
-            return true;
-        var timers = GetOrAddTimers(stored.Broker, now);
-        // `Stored` includes ended demotions, but `Of` returns only a demotion that is still in effect.
-        if (view.Demotions.Of(stored.Broker.Value) is not null)
-            timers.LastDemotedMs = now;
-        return now - timers.LastDemotedMs >= HealthTiming.RelapseMs;
-    }
+    /// <summary>False for a demotion that has ended but is still stored.</summary>
+    private static bool IsInEffect(Demotion stored, HealthView view) =>
+        view.Demotions.Of(stored.Broker.Value) is not null;
 
     private HealthAction.DeleteDemotion Delete(Demotion stored, HealthView view)
     {
@@ -92,7 +88,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
         // The event is needed only for a demotion that is still in effect. An ended demotion was reported when it
         // ended.
         var text = $"Broker {stored.Broker} is no longer demoted, because ottla.health.enable is false.";
-        var isInEffect = view.Demotions.Of(stored.Broker.Value) is not null;
+        var isInEffect = IsInEffect(stored, view);
         return new HealthAction.DeleteDemotion(
             stored.Broker,
             isInEffect ? new HealthEvent(HealthEventKind.Restored, text) : null
@@ -182,7 +178,8 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
             return null;
         var isReachable = now >= recoveryFromMs && reports.IsReachable(broker, view);
 
-        // A disk that is only suspect does not count here, or a busy broker would never return.
+        // Only a confirmed disk fault (Sick) prevents recovery. A busy broker often shows first signs of slowness
+        // (Suspect), and would otherwise stay demoted forever.
         var isHealthy = isReachable && reports.RecentReportOf(broker.Id)?.WorstDiskLevel != HealthLevel.Sick;
         // The hold-down period runs only while the demotion is in the Recovering state and the broker is healthy.
         var isRecovering = !current.IsUnhealthy;
@@ -224,8 +221,12 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
     {
         private HashSet<Uuid>? _sickDirectories;
 
+        /// <summary>Since when the diagnosis has named the same log directories.</summary>
         public long SameDirectoriesSinceMs { get; private set; }
 
+        /// <summary>
+        /// Since when a fault has been diagnosed without interruption. Null while the broker has no fault.
+        /// </summary>
         public long? SickSinceMs { get; set; }
 
         /// <summary>
@@ -239,7 +240,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
         /// </summary>
         public long LastAppliedMs { get; set; } = long.MinValue / 2;
 
-        /// <summary>When it was last seen to be demoted.</summary>
+        /// <summary>The last time at which the broker's demotion was in effect.</summary>
         public long LastDemotedMs { get; set; }
 
         /// <param name="directories">Null if the broker has no diagnosis.</param>

@@ -34,20 +34,32 @@ internal sealed class FailureDetector
     private readonly List<HealthAction> _actions = [];
     private readonly PeerProbes _probes = new();
     private readonly LocalDiskHealth _disks = new();
+
+    /// <summary>Detects that this broker cannot store or apply metadata, for example on a hung disk.</summary>
     private readonly MetadataStallDetector _metadataStall = new();
     private readonly DeadBrokerDetector _deadBrokers;
     private readonly SlowFollowerDetector _slowFollowers;
+
+    /// <summary>Decides whether this broker requests to be fenced because its disks hang or are full.</summary>
     private readonly VoluntaryFencing _voluntaryFencing;
+
+    /// <summary>This node's latest health report and, on the active controller, the reports of all brokers.</summary>
     private readonly ClusterReports _reports;
+
+    /// <summary>Decides whether this node gives up the quorum leadership because of its disk.</summary>
     private readonly ResignationPolicy _resignation;
+
+    /// <summary>Detects that this broker reaches no other node.</summary>
     private readonly IsolationDetector _isolation;
+
+    /// <summary>The committed metadata, with the demotions and health settings that it contains.</summary>
     private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
     private ReplicaHealthSnapshot _replicaHealth = ReplicaHealthSnapshot.None;
     private ReadOnlyMemory<byte> _lastSentProbeResults = ProbeResultsTag.Empty;
     private IReadOnlyList<ProbeTarget> _brokerTargets = [];
     private ProbeTarget? _quorumLeader;
 
-    /// <summary>Null unless this node is the active controller.</summary>
+    /// <summary>Decides when demotions begin and end. Null unless this node is the active controller.</summary>
     private DemotionPlanner? _planner;
 
     /// <summary>Whether the planner's inputs may have changed since it last ran.</summary>
@@ -150,8 +162,12 @@ internal sealed class FailureDetector
         }
 
         var resultsMayHaveChanged = outputs.Any(output => output is ProbeOutput.Result or ProbeOutput.Disconnect);
-        if (!resultsMayHaveChanged)
-            return;
+        if (resultsMayHaveChanged)
+            QueueProbeResultsIfChanged();
+    }
+
+    private void QueueProbeResultsIfChanged()
+    {
         var probeResults = ProbeResultsTag.Write(_probes.BrokerResults);
         if (probeResults.Span.SequenceEqual(_lastSentProbeResults.Span))
             return;
@@ -166,7 +182,9 @@ internal sealed class FailureDetector
 
         // Comparing all reports takes quadratic time, so only a report of a fault triggers planning at once. Other
         // heartbeats wait for the next tick.
-        _isPlanDue |= heartbeat.Report is { Silences.Count: > 0 } or { WorstDiskLevel: HealthLevel.Sick };
+        var reportsSilentPeer = heartbeat.Report is { Silences.Count: > 0 };
+        if (reportsSilentPeer || heartbeat.Report?.WorstDiskLevel == HealthLevel.Sick)
+            _isPlanDue = true;
         return _deadBrokers.OnHeartbeat(
             heartbeat.Broker,
             heartbeat.Epoch,
@@ -292,6 +310,15 @@ internal sealed class FailureDetector
         var hasSickDisk = _disks.Reports.Any(disk => disk.Level == HealthLevel.Sick);
         if (_metadataStall.Observe(samples, hasSickDisk, now) is { } controllerSearchStep)
             _actions.Add(controllerSearchStep);
+
+        ObserveFollowers(samples, peers, now);
+    }
+
+    /// <summary>
+    /// Decides which slow followers this broker keeps out of the ISRs of the partitions that it leads.
+    /// </summary>
+    private void ObserveFollowers(HealthSamples samples, List<PeerLatency> peers, long now)
+    {
         if (!_view.Settings.ShrinksIsrEarly)
         {
             _slowFollowers.Clear();
@@ -336,11 +363,25 @@ internal sealed class FailureDetector
             _actions.Add(new HealthAction.SetMetadataStale(isStale));
         }
 
-        var silences =
-            from peer in peers
-            where settings.FencesEarly && peer.Target.Role == ProcessRole.Broker && peer.Level != HealthLevel.Healthy
-            select new SilenceReport(peer.Target.Id, new(peer.Target.Epoch), peer.Level);
-        var report = new HealthReport
+        var report = CreateReport(peers);
+        var isUrgent =
+            fencingChange is not null || (NeedsTicks && report.DiffersSignificantlyFrom(_reports.LocalReport));
+        _reports.LocalReport = report;
+        _actions.Add(new HealthAction.SendReport(report, WantsFence: _voluntaryFencing.Alert is not null, isUrgent));
+    }
+
+    private HealthReport CreateReport(List<PeerLatency> peers)
+    {
+        var settings = _view.Settings;
+        var silences = new List<SilenceReport>();
+        foreach (var peer in peers)
+        {
+            var isSilentBroker = peer.Target.Role == ProcessRole.Broker && peer.Level != HealthLevel.Healthy;
+            if (settings.FencesEarly && isSilentBroker)
+                silences.Add(new SilenceReport(peer.Target.Id, new BrokerEpoch(peer.Target.Epoch), peer.Level));
+        }
+
+        return new HealthReport
         {
             AllowsFencing = settings.FencesEarly,
             AllowsIsrShrink = settings.ShrinksIsrEarly,
@@ -349,9 +390,5 @@ internal sealed class FailureDetector
             Disks = _disks.Reports,
             Silences = [.. silences],
         };
-        var isUrgent =
-            fencingChange is not null || (NeedsTicks && report.DiffersSignificantlyFrom(_reports.LocalReport));
-        _reports.LocalReport = report;
-        _actions.Add(new HealthAction.SendReport(report, WantsFence: _voluntaryFencing.Alert is not null, isUrgent));
     }
 }

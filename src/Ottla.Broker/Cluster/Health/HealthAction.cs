@@ -34,6 +34,7 @@ internal abstract record HealthAction
 {
     private HealthAction() { }
 
+    /// <summary>Opens, pings or closes a probe connection.</summary>
     public sealed record Probe(ProbeOutput Output) : HealthAction;
 
     /// <summary>The next heartbeats carry these <see cref="ProbeResults"/>.</summary>
@@ -47,17 +48,23 @@ internal abstract record HealthAction
     /// </param>
     public sealed record SendReport(HealthReport Report, bool WantsFence, bool IsUrgent) : HealthAction;
 
+    /// <summary>Fences a broker whose process has died, without waiting for its session to expire.</summary>
     public sealed record FenceDead(BrokerId Broker, BrokerEpoch Epoch, HealthEvent Event) : HealthAction;
 
-    /// <summary>The outcome must be reported with <see cref="FailureDetector.OnDemotionWriteCompleted"/>.</summary>
+    /// <summary>
+    /// Writes a change of a broker's demotion to the metadata log. The caller must report the outcome with
+    /// <see cref="FailureDetector.OnDemotionWriteCompleted"/>.
+    /// </summary>
     /// <param name="Event">Logged once the change is committed; null if there is nothing to log.</param>
     public sealed record StoreDemotion(Demotion Demotion, bool ShrinksIsr, HealthEvent? Event) : HealthAction;
 
     /// <inheritdoc cref="StoreDemotion"/>
     public sealed record DeleteDemotion(BrokerId Broker, HealthEvent? Event) : HealthAction;
 
+    /// <summary>Notifies the Raft layer that the quorum leader's listener refuses connections.</summary>
     public sealed record QuorumLeaderDead(BrokerId Leader) : HealthAction;
 
+    /// <summary>Notifies the Raft layer that the quorum leader of this epoch does not respond to pings.</summary>
     public sealed record QuorumLeaderSilent(LeaderEpoch Epoch) : HealthAction;
 
     public sealed record ResignFromQuorum(HealthEvent Event) : HealthAction;
@@ -81,6 +88,7 @@ internal abstract record HealthAction
     /// </summary>
     public sealed record SuspendLeadership(IReadOnlyList<PartitionRecord> Partitions, HealthEvent Event) : HealthAction;
 
+    /// <summary>Informs this broker's partition leaders which followers to keep out of their ISRs.</summary>
     public sealed record PublishReplicaHealth(ReplicaHealthSnapshot ReplicaHealth) : HealthAction;
 
     public sealed record Log(HealthEvent Event) : HealthAction;

@@ -33,6 +33,10 @@ internal readonly record struct SilenceReport(BrokerId Broker, BrokerEpoch Epoch
 /// A broker's report on its own disks and on peers that do not respond to it. The broker sends it as a tagged field of
 /// its heartbeats, and the controller compares the reports to find a faulty broker. Apache Kafka ignores the field.
 /// </summary>
+/// <remarks>
+/// Each disk and peer has a <see cref="HealthLevel"/>: Healthy, Suspect (first signs of a fault) or Sick (enough
+/// evidence to act on).
+/// </remarks>
 internal sealed record HealthReport
 {
     public const int Tag = 10_002;
@@ -75,14 +79,21 @@ internal sealed record HealthReport
     /// alone does not justify that. While the broker needs new leaders, even an unchanged report is urgent, because the
     /// response brings them.
     /// </summary>
-    public bool DiffersSignificantlyFrom(HealthReport earlier) =>
-        NeedsLeadersAfter is not null
-        || (AllowsFencing, AllowsIsrShrink, MetadataLogLevel)
-            != (earlier.AllowsFencing, earlier.AllowsIsrShrink, earlier.MetadataLogLevel)
-        || !Silences.SequenceEqual(earlier.Silences)
-        || !Disks
-            .Select(disk => (disk.Level, disk.IsHung))
-            .SequenceEqual(earlier.Disks.Select(disk => (disk.Level, disk.IsHung)));
+    public bool DiffersSignificantlyFrom(HealthReport earlier)
+    {
+        if (NeedsLeadersAfter is not null)
+            return true;
+
+        if (AllowsFencing != earlier.AllowsFencing || AllowsIsrShrink != earlier.AllowsIsrShrink)
+            return true;
+
+        if (MetadataLogLevel != earlier.MetadataLogLevel || !Silences.SequenceEqual(earlier.Silences))
+            return true;
+
+        var diskStates = Disks.Select(disk => (disk.Level, disk.IsHung));
+        var earlierDiskStates = earlier.Disks.Select(disk => (disk.Level, disk.IsHung));
+        return !diskStates.SequenceEqual(earlierDiskStates);
+    }
 
     public UnknownTag ToTag()
     {

@@ -46,10 +46,15 @@ internal sealed class LatencyTracker(LatencyLimits limits)
     /// </summary>
     private const int SuspectTicks = 2;
 
-    /// <summary>A hang must be seen repeatedly, because a single sample can span a jump of the clock.</summary>
+    /// <summary>
+    /// The score from which an overdue operation can count as hung. Several slow samples are required, because a single
+    /// sample can span a jump of the clock.
+    /// </summary>
     private const int HungScoreMin = 4;
 
-    /// <summary>Without any operation for five seconds, the evidence is too old.</summary>
+    /// <summary>
+    /// After this many ticks (five seconds) without an operation, the rating is outdated and is reset to Healthy.
+    /// </summary>
     private const int IdleTicksMax = 20;
 
     private const int SizeAllowanceMsMax = 10_000;
@@ -84,7 +89,9 @@ internal sealed class LatencyTracker(LatencyLimits limits)
     public bool IsHung { get; private set; }
 
     /// <summary>Updates the rating with the sample of one tick.</summary>
-    /// <param name="networkDelayMs">Time that the distance to the other node explains.</param>
+    /// <param name="networkDelayMs">
+    /// The normal network delay to a follower, which is added to the allowed latency.
+    /// </param>
     public void Observe(LatencySample sample, long networkDelayMs = 0)
     {
         // Large operations get extra time, based on the recent size. That size decays by a quarter in each tick, unless
@@ -101,6 +108,11 @@ internal sealed class LatencyTracker(LatencyLimits limits)
             return;
         }
 
+        UpdateRating(sample, networkDelayMs);
+    }
+
+    private void UpdateRating(LatencySample sample, long networkDelayMs)
+    {
         var baseLimitMs = limits.SlowMs + networkDelayMs;
         var sizeAllowanceMs = Math.Min(_recentBytes / limits.BytesPerMs, SizeAllowanceMsMax);
         var allowedMs = baseLimitMs + sizeAllowanceMs;

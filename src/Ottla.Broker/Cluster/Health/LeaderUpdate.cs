@@ -23,12 +23,19 @@ internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord
 
     public static LeaderUpdate For(int broker, MetadataImage image)
     {
-        var records =
-            from topic in image.Topics.ById.Values
-            from number in Enumerable.Range(0, topic.PartitionCount)
-            let partition = topic.Partition(number)
-            where partition is not null && partition.Leader != broker && partition.Replicas.Contains(broker)
-            select partition.ToRecord(topic.Id, number, RecordVersion);
+        var records = new List<PartitionRecord>();
+        foreach (var topic in image.Topics.ById.Values)
+        {
+            for (var number = 0; number < topic.PartitionCount; number++)
+            {
+                if (topic.Partition(number) is not { } partition)
+                    continue;
+
+                var isFollower = partition.Leader != broker && partition.Replicas.Contains(broker);
+                if (isFollower)
+                    records.Add(partition.ToRecord(topic.Id, number, RecordVersion));
+            }
+        }
         return new(image.Provenance.EndOffset, [.. records]);
     }
 
@@ -62,7 +69,11 @@ internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord
     public MetadataImage ApplyTo(MetadataImage image) =>
         Overlay(image, Partitions, static (known, record) => known.LeaderEpoch.Value < record.LeaderEpoch);
 
-    /// <summary>Replaces some partitions of an image, and keeps its offset.</summary>
+    /// <summary>
+    /// Returns a copy of the image in which the records replace existing partitions. The copy keeps the image's offset,
+    /// because the records do not come from the local metadata log.
+    /// </summary>
+    /// <param name="replaces">Decides whether a record replaces the partition's state in the image.</param>
     public static MetadataImage Overlay(
         MetadataImage image,
         IReadOnlyList<PartitionRecord> records,

@@ -96,8 +96,9 @@ internal sealed class MetadataStallDetector
             _attemptStartedMs = _stalledSinceMs = now;
         NeedsLeadersAfter = isStalled ? Offset.Max(_appliedOffset, _leaderUpdateOffset) : null;
 
-        // Only a blocked metadata log hides a change of the active controller, so only that form needs a search.
-        if (!isStalled || logBlockedMs < SearchAfterMs)
+        // While the metadata log works, the broker still learns of a new active controller and need not search for it.
+        var needsSearch = isStalled && logBlockedMs >= SearchAfterMs;
+        if (!needsSearch)
             return EndSearch();
         if (now - _attemptStartedMs < AttemptTimeoutMs)
             return null;

@@ -66,21 +66,35 @@ internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, Cl
     private string? DecideOnSlowDisk(HealthView view)
     {
         var log = disks.MetadataLog;
-        _wasHealthyAsLeader |= log is { Level: HealthLevel.Healthy, LatencyMs: not null };
+        var hasHealthyMeasurement = log.Level == HealthLevel.Healthy && log.LatencyMs is not null;
+        if (hasHealthyMeasurement)
+            _wasHealthyAsLeader = true;
         if (!_wasHealthyAsLeader || log.Level != HealthLevel.Sick)
             return null;
 
-        // Resigning does not help if other nodes are slow too. Brokers already known to be unhealthy do not count.
-        var peers = view.Brokers.Where(other =>
-            other.Id != self && view.Demotions.Of(other.Id.Value) is not { IsUnhealthy: true }
-        );
-        var isAnyPeerSlow = peers.Any(other =>
-            reports.RecentReportOf(other.Id)?.MetadataLogLevel > HealthLevel.Healthy
-        );
-        if (isAnyPeerSlow)
+        // Resigning does not help if other nodes are slow too.
+        if (IsAnyPeerSlow(view))
             return null;
         // Do not try again until the disk has been healthy in between.
         _wasHealthyAsLeader = false;
         return $"writes to its metadata log take {log.LatencyMs} ms";
+    }
+
+    /// <summary>
+    /// Whether another broker reports a slow metadata log. A broker that the controller has already marked as unhealthy
+    /// (demoted) does not count.
+    /// </summary>
+    private bool IsAnyPeerSlow(HealthView view)
+    {
+        foreach (var peer in view.Brokers)
+        {
+            if (peer.Id == self || view.Demotions.Of(peer.Id.Value) is { IsUnhealthy: true })
+                continue;
+
+            if (reports.RecentReportOf(peer.Id)?.MetadataLogLevel > HealthLevel.Healthy)
+                return true;
+        }
+
+        return false;
     }
 }

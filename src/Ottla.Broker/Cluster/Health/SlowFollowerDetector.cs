@@ -4,14 +4,21 @@ using Ottla.Runtime.Files;
 namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>
-/// Finds the one follower that holds up this broker's partitions. Part of the <see cref="FailureDetector"/>.
+/// Finds a follower that is much slower than the others, and so delays acks=all writes to the partitions that this
+/// broker leads. Part of the <see cref="FailureDetector"/>.
 /// </summary>
 /// <remarks>
-/// It needs nothing from the follower or the controller, so it also works when they run Apache Kafka. It measures the
-/// time until a follower makes any progress, not its lag, so a follower that is catching up is not slow. There is one
-/// entry per log directory of a follower.
-/// A slow follower is kept out of this broker's ISRs, where enough members remain, until it has been healthy for a
-/// hold-down period. A demotion by the controller does the same for the whole cluster.
+/// <para>
+/// In each tick (every 250 ms), each log directory of each follower is rated Healthy, Suspect (first signs of slowness)
+/// or Sick (enough evidence to act on). The rating uses the time until the follower makes any progress, not its lag, so
+/// a follower that is catching up is not slow. The detector needs no reports from the follower or the controller, so it
+/// also works when they run Apache Kafka.
+/// </para>
+/// <para>
+/// A slow follower is excluded: this broker keeps it out of each ISR in which enough members remain. The exclusion ends
+/// once the follower has stayed healthy for a while (the hold-down period). A demotion is the controller's decision to
+/// do the same in the whole cluster.
+/// </para>
 /// </remarks>
 internal sealed class SlowFollowerDetector(BrokerId self)
 {
@@ -29,12 +36,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// </summary>
     public void Observe(IReadOnlyList<FollowerSample> samples, List<PeerLatency> peers, HealthView view, long now)
     {
-        _followers.RemoveAll(follower => view.Broker(follower.Id)?.Epoch != follower.Epoch);
-        foreach (var (group, _, _) in samples)
-        {
-            if (view.Broker(new(group.Broker)) is { } broker && !_followers.Exists(follower => follower.Group == group))
-                _followers.Add(new(group, broker.Epoch));
-        }
+        UpdateFollowerList(samples, view);
 
         var samplesByBroker = samples.ToLookup(sample => sample.Group.Broker);
         foreach (var follower in _followers)
@@ -69,7 +71,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// <summary>
     /// Ends and begins exclusions, and returns the events to log. The changes happen only as the result is enumerated.
     /// </summary>
-    /// <param name="isSelfSlow">This broker has a problem itself.</param>
+    /// <param name="isSelfSlow">Whether one of this broker's own disks is slow. No new exclusion begins then.</param>
     public IEnumerable<HealthEvent> Decide(bool isSelfSlow, long now)
     {
         var outlier = isSelfSlow ? null : _followers.Find(IsOutlier);
@@ -111,6 +113,22 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     public void Clear() => _followers.Clear();
 
     /// <summary>
+    /// Removes the followers of past broker epochs, and adds the followers that are sampled for the first time.
+    /// </summary>
+    private void UpdateFollowerList(IReadOnlyList<FollowerSample> samples, HealthView view)
+    {
+        _followers.RemoveAll(follower => view.Broker(follower.Id)?.Epoch != follower.Epoch);
+        foreach (var (group, _, _) in samples)
+        {
+            if (view.Broker(new BrokerId(group.Broker)) is not { } broker)
+                continue;
+
+            if (!_followers.Exists(follower => follower.Group == group))
+                _followers.Add(new Follower(group, broker.Epoch));
+        }
+    }
+
+    /// <summary>
     /// Merges the samples of a follower's broker into one sample. The latency comes only from the follower's own log
     /// directory. The size comes from all directories, because all partitions of a broker share its fetch responses.
     /// </summary>
@@ -135,11 +153,19 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// Whether the follower should be excluded now: it is Sick, the followers on all other brokers are healthy, and it
     /// is several times slower than the slowest of them. False if there is no latency to compare with.
     /// </summary>
-    private bool IsOutlier(Follower follower) =>
-        !follower.HoldDown.IsActive
-        && follower.Tracker.Level == HealthLevel.Sick
-        && _followers.TrueForAll(other => other.Id == follower.Id || other.Tracker.Level == HealthLevel.Healthy)
-        && follower.Tracker.LatencyMs >= HealthTiming.OutlierFactor * SlowestOtherLatencyMs(follower);
+    private bool IsOutlier(Follower follower)
+    {
+        if (follower.HoldDown.IsActive || follower.Tracker.Level != HealthLevel.Sick)
+            return false;
+
+        var areOthersHealthy = _followers.TrueForAll(other =>
+            other.Id == follower.Id || other.Tracker.Level == HealthLevel.Healthy
+        );
+        if (!areOthersHealthy)
+            return false;
+
+        return follower.Tracker.LatencyMs >= HealthTiming.OutlierFactor * SlowestOtherLatencyMs(follower);
+    }
 
     /// <summary>Null if there is no other follower to compare with.</summary>
     private long? SlowestOtherLatencyMs(Follower follower) =>

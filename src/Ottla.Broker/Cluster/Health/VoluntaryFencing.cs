@@ -16,13 +16,13 @@ namespace Ottla.Broker.Cluster.Health;
 /// </remarks>
 internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
 {
-    private const int RankDelayMs = 500;
+    private const int DelayPerLowerBrokerIdMs = 500;
 
     /// <summary>Keeps the broker fenced until its disks have been healthy for a while.</summary>
     private readonly RecoveryHoldDown _holdDown = new();
     private long _lastUsableMs;
 
-    /// <summary>Not null while the broker wants to be fenced.</summary>
+    /// <summary>The message for operators while the broker requests to be fenced; otherwise null.</summary>
     public string? Alert { get; private set; }
 
     /// <summary>
@@ -36,28 +36,35 @@ internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
         var isUnusable = disks.Count > 0 && disks.All(disk => disk.IsHung || disk.IsFull);
         if (!isUnusable)
             _lastUsableMs = now;
-        if (_holdDown.IsActive)
-        {
-            if (disks.Any(disk => disk.Level == HealthLevel.Sick))
-                _holdDown.RecordFault(now);
-            // The request also ends before the disks have recovered if an ISR has become too small without this broker.
-            var staysFenced = isAllowed && !_holdDown.HasElapsed(now) && CanLeaveAllIsrs(view);
-            if (staysFenced)
-                return null;
-            _holdDown.End(now);
-            Alert = null;
-            return new(HealthEventKind.Restored, $"Broker {self} no longer asks to be fenced.");
-        }
+        var isFencingRequested = _holdDown.IsActive;
+        if (isFencingRequested)
+            return MaybeEndRequest(disks, isAllowed, view, now);
 
         if (!isAllowed || !isUnusable)
             return null;
         var activeBrokersWithLowerId = view.Brokers.Count(broker => broker.IsActive && broker.Id.Value < self.Value);
-        var hasWaitedItsTurn = now - _lastUsableMs >= activeBrokersWithLowerId * RankDelayMs;
+        var hasWaitedItsTurn = now - _lastUsableMs >= activeBrokersWithLowerId * DelayPerLowerBrokerIdMs;
         if (!hasWaitedItsTurn || !CanLeaveAllIsrs(view))
             return null;
         _holdDown.Begin(now);
         Alert = $"Broker {self} asked to be fenced: {disks[0].Evidence}.";
         return new(disks[0].IsFull ? HealthEventKind.FullDisk : HealthEventKind.SlowDisk, Alert);
+    }
+
+    private HealthEvent? MaybeEndRequest(IReadOnlyList<DiskReport> disks, bool isAllowed, HealthView view, long now)
+    {
+        // A disk that is still slow, hung or full (Sick) restarts the period for which the disks must stay healthy.
+        if (disks.Any(disk => disk.Level == HealthLevel.Sick))
+            _holdDown.RecordFault(now);
+
+        // The request also ends before the disks have recovered if an ISR has become too small without this broker.
+        var staysFenced = isAllowed && !_holdDown.HasElapsed(now) && CanLeaveAllIsrs(view);
+        if (staysFenced)
+            return null;
+
+        _holdDown.End(now);
+        Alert = null;
+        return new(HealthEventKind.Restored, $"Broker {self} no longer asks to be fenced.");
     }
 
     /// <summary>

@@ -6,12 +6,18 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Cluster.Restarts;
 
-/// <summary>Tests with new connections whether this node and another one can reach each other.</summary>
+/// <summary>
+/// Tests whether this node and another node can reach each other. Each test (a probe) opens a new connection, because
+/// after a restart a DNS cache can still hold a node's old address.
+/// </summary>
 /// <remarks>
-/// Thread-safe. It connects only to the addresses in the metadata. Concurrent probes of one node share an attempt, so
-/// the registered nodes bound the connections that requests can cause.
+/// Thread-safe. Other nodes can request probes, so the number of connections is bounded: only addresses from the
+/// metadata are probed, and concurrent probes of the same node share one connection attempt.
 /// </remarks>
-/// <param name="routeTo">How this node connects to another; null if it has no listener that this node can use.</param>
+/// <param name="routeTo">
+/// Returns the address and security settings for a connection to a node, or null if that node has no listener that this
+/// node can use.
+/// </param>
 internal sealed class ReachabilityProbes(
     BrokerId self,
     string clusterId,
@@ -20,7 +26,9 @@ internal sealed class ReachabilityProbes(
 {
     private const int ConnectTimeoutMs = 2_000;
 
-    /// <summary>It includes the peer's own connection attempt.</summary>
+    /// <summary>
+    /// Longer than a connection attempt, because the peer responds only after its own attempt to connect to this node.
+    /// </summary>
     private const int RequestTimeoutMs = 3 * ConnectTimeoutMs;
 
     private readonly Dictionary<BrokerId, Task<bool>> _attempts = [];
@@ -39,7 +47,7 @@ internal sealed class ReachabilityProbes(
 
         async Task<bool> Connect()
         {
-            // The caller holds the lock, and may be a thread that polls sockets.
+            // Move to the thread pool first, because the caller holds the lock and may be a thread that polls sockets.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var opened = await Connection
                 .Open(route.Address, OptionsFor(node), route.Platform, CancellationToken.None)
@@ -49,7 +57,10 @@ internal sealed class ReachabilityProbes(
         }
     }
 
-    /// <summary>Has the peer connect to this node.</summary>
+    /// <summary>
+    /// Requests a peer to connect to this node, and returns the peer's result. The request is a tagged field of
+    /// ApiVersions. A peer that ignores the field (Apache Kafka) or has no usable listener counts as no failure.
+    /// </summary>
     public async Task<Reachability> RequestProbeFrom(BrokerId peer, CancellationToken cancellation)
     {
         if (routeTo(peer) is not { } route)
@@ -70,7 +81,10 @@ internal sealed class ReachabilityProbes(
             : Reachability.NoFailure;
     }
 
-    /// <summary>The IDs are checked, because a stale address may belong to another node by now.</summary>
+    /// <summary>
+    /// Includes the expected cluster ID and node ID for the peer to check, because a stale address may belong to
+    /// another node by now.
+    /// </summary>
     private LinkOptions OptionsFor(BrokerId node) =>
         new()
         {

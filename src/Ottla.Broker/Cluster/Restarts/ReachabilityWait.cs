@@ -12,12 +12,16 @@ internal enum Reachability
     NoResponse,
 }
 
-/// <summary>Holds back `/health/in-sync` after a start, while a live peer cannot connect to this node.</summary>
+/// <summary>
+/// Keeps the HTTP check `/health/in-sync` failing after startup until all live peers can connect to this node, for at
+/// most a minute. A rolling restart waits for that check before it stops the next node.
+/// </summary>
 /// <remarks>
-/// A node that returns at a new address rejoins its ISRs through its own connections, while the others still get the
-/// old address from a DNS cache. If the next node stopped then, this one would lead partitions that no follower can
-/// fetch. Any thread may read <see cref="Reason"/>.
+/// A node that restarts with a new IP address rejoins its ISRs through its outgoing connections, while its peers may
+/// still get the old address from a DNS cache. If the next node stopped at that time, this node would become the leader
+/// of partitions that no follower can fetch. Any thread may read <see cref="Reason"/>.
 /// </remarks>
+/// <param name="requestProbe">Requests a peer to connect to this node, and returns the peer's result.</param>
 internal sealed partial class ReachabilityWait(
     BrokerId self,
     Func<BrokerId, CancellationToken, Task<Reachability>> requestProbe,
@@ -41,9 +45,12 @@ internal sealed partial class ReachabilityWait(
         _reason = $"Node {self} is checking that the other nodes can connect to it.";
         try
         {
-            IEnumerable<BrokerId>? peers;
-            while ((peers = getPeers()) is null)
+            var peers = getPeers();
+            while (peers is null)
+            {
                 await Task.Delay(_pollInterval, time, stopping).ConfigureAwait(false);
+                peers = getPeers();
+            }
             await Poll([.. peers.Where(peer => peer != self)], stopping).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
@@ -62,7 +69,8 @@ internal sealed partial class ReachabilityWait(
             var results = await Task.WhenAll(peers.Select(peer => requestProbe(peer, stopping))).ConfigureAwait(false);
             var failing = string.Join(", ", peers.Where((_, index) => results[index] == Reachability.Failure));
 
-            // A peer without a response holds nothing back. It gets another request, because it may only be slow.
+            // Only a reported failure makes the health check fail. A peer that did not respond is polled again too,
+            // because it may only be slow.
             peers = [.. peers.Where((_, index) => results[index] != Reachability.NoFailure)];
             if (peers.Count == 0 || time.GetElapsedTime(started).TotalSeconds >= WaitSecondsMax)
             {

@@ -6,12 +6,18 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Cluster.Restarts;
 
 /// <summary>
-/// This broker's copy of the tickets of `ottla cluster safe-to-stop --queue`: the nodes that want to stop.
+/// Tracks which nodes are waiting to stop, so that they can take turns. For each such node, the tool `ottla cluster
+/// safe-to-stop --queue` repeatedly sends a ticket (the node's place in the queue) to the brokers, and gets all known
+/// tickets back.
 /// </summary>
 /// <remarks>
-/// Thread-safe. It is kept in memory, so that it works without a quorum, and has at most one ticket for each
-/// registered node. A ticket ends when its node registers again, or when the tool no longer renews it.
+/// Thread-safe. The tickets are kept in memory, so that the queue works without a controller quorum. Each registered
+/// node has at most one ticket. A ticket is removed when its node has restarted and registered again, or when the tool
+/// no longer renews the ticket.
 /// </remarks>
+/// <param name="ownWait">
+/// Has a <c>Reason</c> while this broker waits after its start for the other nodes to be able to connect to it.
+/// </param>
 internal sealed class StopQueue(
     BrokerId self,
     Func<ClusterImage> getCluster,
@@ -22,6 +28,10 @@ internal sealed class StopQueue(
 {
     private readonly List<(StopTicket Ticket, Uuid Incarnation, long RenewedAt)> _entries = [];
 
+    /// <summary>
+    /// Stores the request's ticket. The JSON response lists all tickets, the nodes with the same role as the ticket's
+    /// node, and the unreachable nodes.
+    /// </summary>
     public async Task<byte[]> Serve(ReadOnlyMemory<byte> request)
     {
         var ticket = StopTicket.Parse(request.Span);
@@ -40,16 +50,17 @@ internal sealed class StopQueue(
         return JsonSerializer.SerializeToUtf8Bytes(state, StopQueueJson.Default.StopQueueState);
     }
 
-    /// <summary>Returns all valid tickets.</summary>
+    /// <summary>Adds or replaces the node's ticket, removes outdated tickets, and returns the remaining ones.</summary>
     private List<StopTicket> Renew(StopTicket ticket, ClusterImage cluster)
     {
         lock (_entries)
         {
             _entries.RemoveAll(entry =>
-                entry.Ticket.Node == ticket.Node
-                || entry.Incarnation != IncarnationOf(entry.Ticket.Node, cluster)
-                || time.GetElapsedTime(entry.RenewedAt) >= StopTicket.Lifetime
-            );
+            {
+                var isReplaced = entry.Ticket.Node == ticket.Node;
+                var hasNodeRestarted = entry.Incarnation != IncarnationOf(entry.Ticket.Node, cluster);
+                return isReplaced || hasNodeRestarted || time.GetElapsedTime(entry.RenewedAt) >= StopTicket.Lifetime;
+            });
             if (IncarnationOf(ticket.Node, cluster) is { } incarnation)
                 _entries.Add((ticket, incarnation, time.GetTimestamp()));
             return _entries.ConvertAll(entry => entry.Ticket);
@@ -58,6 +69,7 @@ internal sealed class StopQueue(
 
     private async Task<List<int>> FindUnreachable(List<BrokerId> nodes)
     {
+        // Reaches returns null if a node has no listener that this broker can use. Such a node counts as reachable.
         var attempts = nodes.Select(node => probes.Reaches(node) ?? Task.FromResult(true));
         var isReached = await Task.WhenAll(attempts).ConfigureAwait(false);
         return [.. nodes.Where((_, index) => !isReached[index]).Select(node => node.Value)];

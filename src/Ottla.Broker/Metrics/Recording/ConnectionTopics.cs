@@ -10,8 +10,14 @@ namespace Ottla.Broker.Metrics.Recording;
 /// </remarks>
 internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long> nowMs)
 {
+    /// <summary>
+    /// The most entries of one connection. Producing to a topic and fetching from it are separate entries.
+    /// </summary>
     public const int UsesMax = 1_000;
 
+    /// <summary>
+    /// How long an entry must be idle before it can be evicted, and also the shortest interval between evictions.
+    /// </summary>
     private const int EvictionMs = 5 * 60_000;
 
     private readonly Dictionary<(string Topic, bool Writes), TopicUse> _uses = [];

@@ -11,6 +11,9 @@ namespace Ottla.Broker.Metrics.Recording;
 /// </remarks>
 internal sealed class RequestMeter(TimeProvider time)
 {
+    /// <summary>
+    /// One array per processor, indexed by request kind. <c>Mine</c> is the array of the current processor.
+    /// </summary>
     private readonly Striped<ApiTimes?[]> _times = new(static () => new ApiTimes?[(int)RequestKind.Count]);
     private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
 
@@ -48,7 +51,10 @@ internal sealed class RequestMeter(TimeProvider time)
         _times.All.Select(table => Volatile.Read(ref table[(int)kind])).OfType<ApiTimes>();
 }
 
-/// <summary>An API key for metrics, with separate values for consumer and follower fetches.</summary>
+/// <summary>
+/// The kind of a request in metrics. For most requests, it is the API key cast to this type. Consumer and follower
+/// fetches are counted separately, under two numbers above all API keys.
+/// </summary>
 internal enum RequestKind
 {
     FetchConsumer = 126,

@@ -32,7 +32,9 @@ internal sealed class DeadLetterBatch(
     long nowMs
 ) : IDisposable
 {
-    /// <summary>The framing of a record or a header at its longest.</summary>
+    /// <summary>
+    /// An upper bound on the bytes that a record or a header needs besides its key and value, such as length fields.
+    /// </summary>
     private const int FramingBytes = 36;
 
     /// <summary>A batch is filled up to this size; a single letter can be as large as its topic allows.</summary>
@@ -123,23 +125,10 @@ internal sealed class DeadLetterBatch(
         {
             if (record.Offset.Value <= LastProcessedOffset || record.Offset.Value > range.Last)
                 continue;
-            // A source record that is itself a dead letter has the dead-letter headers already. They are replaced, not
-            // copied.
-            var headers = !settings.DeadLettersCopyHeaders
-                ? []
-                : Array.FindAll(record.Headers.ToArray(), static header =>
-                    !header.Key.StartsWith(DeadLetters.HeaderPrefix, StringComparison.Ordinal)
-                );
-            var copiesContents = settings.DeadLettersCopyRecord;
-            if (
-                !TryAdd(
-                    range,
-                    record.Offset.Value,
-                    copiesContents ? record.Key : default,
-                    copiesContents ? record.Value : default,
-                    headers
-                )
-            )
+            var headers = settings.DeadLettersCopyHeaders ? WithoutDeadLetterHeaders(record.Headers.ToArray()) : [];
+            var recordKey = settings.DeadLettersCopyRecord ? record.Key : default;
+            var value = settings.DeadLettersCopyRecord ? record.Value : default;
+            if (!TryAdd(range, record.Offset.Value, recordKey, value, headers))
                 return false;
         }
 
@@ -171,13 +160,7 @@ internal sealed class DeadLetterBatch(
                 range.IsRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."
             ),
         ];
-        var size =
-            (long)FramingBytes
-            + recordKey.Span.Length
-            + value.Span.Length
-            + headers.Sum(static header =>
-                (long)FramingBytes + Encoding.UTF8.GetByteCount(header.Key) + (header.Value?.Length ?? 0)
-            );
+        var size = MaxRecordSize(recordKey, value, headers);
         if (Count > 0 && _bytes + size > Math.Min(bytesMax, TargetBatchBytes))
             return false;
         var hasContents = !recordKey.IsNull || !value.IsNull || originalHeaders.Length > 0;
@@ -191,6 +174,24 @@ internal sealed class DeadLetterBatch(
 
     private bool TryAddWithoutContents(in InFlightRange range, long offset) =>
         TryAdd(range, offset, recordKey: default, value: default, []);
+
+    /// <summary>
+    /// A source record can itself be a dead letter. Its old dead-letter headers are dropped, because the new letter
+    /// gets its own.
+    /// </summary>
+    private static RecordHeader[] WithoutDeadLetterHeaders(RecordHeader[] headers) =>
+        Array.FindAll(headers, static header =>
+            !header.Key.StartsWith(DeadLetters.HeaderPrefix, StringComparison.Ordinal)
+        );
+
+    private static long MaxRecordSize(NullableBytes recordKey, NullableBytes value, RecordHeader[] headers)
+    {
+        var size = (long)FramingBytes + recordKey.Span.Length + value.Span.Length;
+        foreach (var header in headers)
+            size += (long)FramingBytes + Encoding.UTF8.GetByteCount(header.Key) + (header.Value?.Length ?? 0);
+
+        return size;
+    }
 
     private static RecordHeader Header(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
 }

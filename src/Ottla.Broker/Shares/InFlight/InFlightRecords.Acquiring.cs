@@ -239,30 +239,39 @@ internal sealed partial class InFlightRecords
             if (size <= 0)
                 return false;
             Remaining -= size;
-            // Extend the previous range if possible. Once that has the preferred size, a new range begins at the next
-            // batch.
-            var previous = Ranges.Count > 0 ? Ranges[^1] : null;
-            var continuesPrevious =
-                previous is not null
-                && previous.LastOffset + 1 == range.First
-                && previous.DeliveryCount == deliveryCount;
-            var isPreviousFull =
-                previous is not null
-                && !isStrict
-                && startsBatch
-                && range.First - previous.FirstOffset >= request.BatchSize;
-            if (continuesPrevious && !isPreviousFull)
-                previous!.LastOffset += size;
-            else
-                Ranges.Add(
-                    new()
-                    {
-                        FirstOffset = range.First,
-                        LastOffset = range.First + size - 1,
-                        DeliveryCount = deliveryCount,
-                    }
-                );
+            AddOffsets(range.First, size, deliveryCount, maySplitHere: !isStrict && startsBatch);
             return size == range.Size;
+        }
+
+        /// <summary>
+        /// Extends the previous range if the offsets follow it with the same delivery count, and otherwise adds a
+        /// range.
+        /// </summary>
+        /// <param name="maySplitHere">
+        /// Whether to begin a new range anyway if the previous range has reached the request's preferred size.
+        /// </param>
+        private readonly void AddOffsets(long first, long size, short deliveryCount, bool maySplitHere)
+        {
+            if (Ranges.Count > 0)
+            {
+                var previous = Ranges[^1];
+                var continuesPrevious = previous.LastOffset + 1 == first && previous.DeliveryCount == deliveryCount;
+                var isPreviousFull = maySplitHere && first - previous.FirstOffset >= request.BatchSize;
+                if (continuesPrevious && !isPreviousFull)
+                {
+                    previous.LastOffset += size;
+                    return;
+                }
+            }
+
+            Ranges.Add(
+                new()
+                {
+                    FirstOffset = first,
+                    LastOffset = first + size - 1,
+                    DeliveryCount = deliveryCount,
+                }
+            );
         }
 
         /// <summary>

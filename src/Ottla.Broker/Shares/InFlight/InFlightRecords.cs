@@ -35,12 +35,10 @@ internal sealed partial class InFlightRecords
                 state switch
                 {
                     DeliveryState.Acknowledged or DeliveryState.Archived => range,
-                    // An archiving record was rejected or reached the delivery limit, but which is not stored. Below
-                    // the limit, it can only have been rejected.
-                    DeliveryState.Archiving => range with
-                    {
-                        IsRejected = deliveryCount < settings.DeliveryCountLimit,
-                    },
+
+                    // The stored state does not show whether an archiving record was rejected or reached the delivery
+                    // limit. A record below the limit can only have been rejected.
+                    DeliveryState.Archiving => range with { IsRejected = deliveryCount < settings.DeliveryCountLimit },
                     _ => range with
                     {
                         State = DeliveryState.Available,
@@ -89,16 +87,7 @@ internal sealed partial class InFlightRecords
             {
                 var held = _ranges.PieceAt(offset, last);
                 offset = held.Last + 1;
-                if (type == AcknowledgeType.Renew)
-                    Put(held with { DueMs = nowMs + settings.RecordLockDurationMs });
-                else if (type == AcknowledgeType.Release)
-                    Release(held, settings, nowMs);
-                else if (type == AcknowledgeType.Reject)
-                    ArchiveOrDeadLetter(held, isRejected: true, settings);
-                else if (type == AcknowledgeType.Accept)
-                    PutAndMarkChanged(held.WithState(DeliveryState.Acknowledged));
-                else // Gap: the offsets have no records.
-                    PutAndMarkChanged(held.WithState(DeliveryState.Archived));
+                ApplyAcknowledgement(held, type, settings, nowMs);
             }
         }
 
@@ -262,6 +251,29 @@ internal sealed partial class InFlightRecords
                 DueMs = delayMs > 0 ? nowMs + delayMs : 0,
             }
         );
+    }
+
+    private void ApplyAcknowledgement(InFlightRange held, AcknowledgeType type, ShareGroupSettings settings, long nowMs)
+    {
+        switch (type)
+        {
+            case AcknowledgeType.Renew:
+                Put(held with { DueMs = nowMs + settings.RecordLockDurationMs });
+                break;
+            case AcknowledgeType.Release:
+                Release(held, settings, nowMs);
+                break;
+            case AcknowledgeType.Reject:
+                ArchiveOrDeadLetter(held, isRejected: true, settings);
+                break;
+            case AcknowledgeType.Accept:
+                PutAndMarkChanged(held.WithState(DeliveryState.Acknowledged));
+                break;
+            default:
+                // Gap: the offsets have no records.
+                PutAndMarkChanged(held.WithState(DeliveryState.Archived));
+                break;
+        }
     }
 
     private void ArchiveOrDeadLetter(InFlightRange held, bool isRejected, ShareGroupSettings settings) =>

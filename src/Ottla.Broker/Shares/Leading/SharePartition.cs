@@ -9,17 +9,16 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Shares.Leading;
 
 /// <summary>
-/// One share partition at its leader: drives <see cref="InFlightRecords"/> with the log, timers and the share
-/// coordinator.
+/// One share group's delivery state for a partition that this broker leads (KIP-932). <see cref="InFlightRecords"/>
+/// tracks the state of each record. This class does the I/O: it reads the log, runs the timer for record locks, and
+/// writes state changes to the share coordinator. It also writes archiving records, which were rejected or reached the
+/// delivery limit, to the group's dead-letter topic.
 /// </summary>
 /// <remarks>
-/// Any thread, under one lock. It is loaded at the first fetch, and closed when this broker stops leading, when the
-/// coordinator fences it, or when no session uses it and nothing is pending. A closed instance is never reused: the
-/// next fetch loads a new one.
+/// Thread-safe, with one lock. The state is loaded at the first fetch. The instance is closed when this broker stops
+/// leading, when the coordinator fences a write, or when no share session uses the partition and no work is pending. A
+/// closed instance is never reused: the next fetch loads a new instance.
 /// </remarks>
-/// <param name="key">The group, topic and partition.</param>
-/// <param name="partition">The partition, which this broker leads.</param>
-/// <param name="services">Shared by all share partitions.</param>
 /// <param name="onClosed">Called once, without the lock.</param>
 internal sealed class SharePartition(
     SharePartitionKey key,
@@ -151,12 +150,20 @@ internal sealed class SharePartition(
             try
             {
                 var emptyReads = 0;
-                while (
-                    emptyReads < EmptyReadsMax
-                    && !_reader!.TryAcquire(log, request, maxBytes, atLeastOneBatch, settings, out acquisition)
-                )
+                while (emptyReads < EmptyReadsMax)
                 {
-                    // TryAcquire returns false if it only skipped offsets without deliverable records, so read again.
+                    var isDone = _reader!.TryAcquire(
+                        log,
+                        request,
+                        maxBytes,
+                        atLeastOneBatch,
+                        settings,
+                        out acquisition
+                    );
+                    if (isDone)
+                        break;
+
+                    // The read only skipped offsets without deliverable records, so read again.
                     emptyReads++;
                 }
 
@@ -270,7 +277,8 @@ internal sealed class SharePartition(
     /// <summary>Wakes waiting fetches if records have become available.</summary>
     public void WakeWaiters()
     {
-        // Pairs with the increment in ShareWaiters.Add: either this sees the waiter, or the waiter sees the change.
+        // The check below takes no lock. This barrier and the interlocked increment in ShareWaiters.Add ensure that
+        // either this thread sees a new waiter, or that waiter sees the available records.
         Interlocked.MemoryBarrier();
         if (_waiters.IsEmpty)
             return;
@@ -440,9 +448,9 @@ internal sealed class SharePartition(
     {
         lock (_gate)
         {
-            var isPending =
-                _stored.IsWriting
-                || _records is { HasChanges: true } or { ArchivingCount: > 0 } or { DelayedCount: > 0 };
+            var hasUnstoredChanges = _stored.IsWriting || _records is { HasChanges: true };
+            var hasTimerWork = _records is not null && (_records.ArchivingCount > 0 || _records.DelayedCount > 0);
+            var isPending = hasUnstoredChanges || hasTimerWork;
             if (_isClosed || _sessionCount > 0 || isPending)
                 return;
             MarkClosed();

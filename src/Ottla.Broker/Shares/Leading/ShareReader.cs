@@ -82,8 +82,10 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         if (records.NextRangeToRead(request.MaxRecords, readableEnd, settings) is not { } next)
             return true;
         var (from, through) = next;
+
+        // The read ends with the batch that contains this offset.
         _listing.Through = new(through);
-        partition.Cache.NoteRead(new(from));
+        partition.Cache.NoteRead(new Offset(from));
         var slice = log.ReadBatches(
             new(from),
             maxBytes,
@@ -115,11 +117,8 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
                     ? partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower)
                     : slice.Error
             );
-            // A read that has advanced without finding records has crossed a hole.
-            if (slice.NextOffset.Value <= from)
-                return true;
-            records.SkipHole(from, slice.NextOffset.Value - 1);
-            return false;
+            var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
+            return !hasSkippedHole;
         }
 
         if (AcquireListed(request, from, aborted, settings) is not { } acquired)
@@ -151,10 +150,8 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         acquisition = default;
         if (slice.Records is not { } batches)
         {
-            if (slice.NextOffset.Value <= from)
-                return true;
-            records.SkipHole(from, slice.NextOffset.Value - 1);
-            return false;
+            var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
+            return !hasSkippedHole;
         }
 
         _listing.ListFrom(batches.Span);
@@ -192,6 +189,19 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= lastAcquiredOffset); i++)
             length += _listing.Headers[i].SizeInBytes;
         return (ranges, length);
+    }
+
+    /// <summary>
+    /// Handles a read that found no records. If the read has advanced anyway, it has crossed a hole, whose offsets are
+    /// archived.
+    /// </summary>
+    private bool TrySkipHole(long from, long nextOffset)
+    {
+        if (nextOffset <= from)
+            return false;
+
+        records.SkipHole(from, nextOffset - 1);
+        return true;
     }
 
     private static bool IsAborted(in BatchHeader batch, IReadOnlyList<AbortedTransaction> aborted)

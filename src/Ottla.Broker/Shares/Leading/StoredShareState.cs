@@ -76,6 +76,9 @@ internal sealed class StoredShareState(SharePartitionKey key, Partition partitio
     public bool HasSameStateEpoch(ShareStateResult stored) => stored.StateEpoch == _stateEpoch;
 
     /// <summary>Takes the changes for a write, which must be followed by <see cref="EndWrite"/>.</summary>
+    /// <param name="mayRunInline">
+    /// Whether a share coordinator on this node may execute the write on the calling thread.
+    /// </param>
     public ShareStateOperation BeginWrite(InFlightRecords records, bool mayRunInline)
     {
         Invariant.That(!IsWriting && records.HasChanges);
@@ -110,18 +113,19 @@ internal sealed class StoredShareState(SharePartitionKey key, Partition partitio
         Invariant.That(IsWriting);
         IsWriting = false;
         _currentWriteCompletion?.SetResult(error);
-        (_currentWriteCompletion, _nextWriteCompletion) = (_nextWriteCompletion, null);
+        var nextWriteCompletion = _nextWriteCompletion;
+        _nextWriteCompletion = null;
         if (error == ErrorCode.None)
         {
             StartOffset = write.StartOffset;
+            _currentWriteCompletion = nextWriteCompletion;
 
-            // The next write does not run inline, because this thread has a response of its own to send.
+            // The next write must not run on this thread, because this thread has a response of its own to send.
             return records.HasChanges ? BeginWrite(records, mayRunInline: false) : null;
         }
 
-        // These are the waiters of the next write, which moved up above. No next write begins after a failure, so they
-        // fail too.
-        _currentWriteCompletion?.SetResult(error);
+        // No next write begins after a failure, so the callers that wait for it get the same error.
+        nextWriteCompletion?.SetResult(error);
         _currentWriteCompletion = null;
         records.OnWriteFailed();
         return null;

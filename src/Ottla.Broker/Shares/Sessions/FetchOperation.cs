@@ -32,7 +32,9 @@ internal sealed class FetchOperation(
 {
     private const sbyte RecordLimitMode = 1;
 
-    /// <summary>As for Fetch: no client waits this long in one request.</summary>
+    /// <summary>
+    /// The upper bound for a request's MaxWaitMs, the same as for Fetch. Real clients request much shorter waits.
+    /// </summary>
     private const int WaitMsMax = 10 * 60_000;
 
     private readonly SessionPartition[] _entries = session.PartitionsToFetch;
@@ -83,10 +85,7 @@ internal sealed class FetchOperation(
 
                 // TryComplete may have attached a share partition that does not know this waiter yet. If so, loop at
                 // once to register with it.
-                var hasNewAttachment = registrations
-                    .Where((registration, i) => _entries[i].Attached is { } attached && attached != registration.At)
-                    .Any();
-                if (!hasNewAttachment)
+                if (!HasNewAttachment(registrations))
                     await waiter;
             }
         }
@@ -123,14 +122,28 @@ internal sealed class FetchOperation(
         }
     }
 
+    private bool HasNewAttachment(WaiterRegistration[] registrations)
+    {
+        for (var i = 0; i < registrations.Length; i++)
+        {
+            if (_entries[i].Attached is { } attached && attached != registrations[i].Partition)
+                return true;
+        }
+
+        return false;
+    }
+
     private void RegisterWaiter(FetchWaiter waiter, WaiterRegistration[] registrations)
     {
         for (var i = 0; i < registrations.Length; i++)
         {
             if (_entries[i].Attached is not { } attached)
                 continue;
-            if (registrations[i].At != attached)
+            if (registrations[i].Partition != attached)
                 registrations[i] = new WaiterRegistration(attached, new(waiter));
+
+            // A share partition normally wakes one fetch at a time. A fetch that may leave the records untouched is
+            // registered as selective, so that another fetch is woken too.
             var mayDeclineRecords = _minBytes > 1 || !WantsRecords;
             attached.AddWaiter(registrations[i].Node!, isSelective: mayDeclineRecords);
         }
@@ -225,5 +238,5 @@ internal sealed class FetchOperation(
     }
 
     /// <summary>A waiter's place in a share partition's list. Both values are null until it is registered.</summary>
-    private readonly record struct WaiterRegistration(SharePartition? At, LinkedListNode<FetchWaiter>? Node);
+    private readonly record struct WaiterRegistration(SharePartition? Partition, LinkedListNode<FetchWaiter>? Node);
 }

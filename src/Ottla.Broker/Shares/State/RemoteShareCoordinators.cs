@@ -76,15 +76,15 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
     {
         while (TakeOperationsForRequest(broker, lane) is { } operations)
         {
-            var results = links.GetLink(broker) is { } link
-                ? await ShareStateMessages
-                    .Send(link, [.. operations.Values.Select(static pending => pending.Operation)])
-                    .ConfigureAwait(false)
-                : [];
-            foreach (var (topic, partition, result) in results)
+            if (links.GetLink(broker) is { } link)
             {
-                if (operations.Remove((topic, partition), out var pending))
-                    pending.Done.SetResult(result);
+                var toSend = operations.Values.Select(static pending => pending.Operation).ToList();
+                var results = await ShareStateMessages.Send(link, toSend).ConfigureAwait(false);
+                foreach (var (topic, partition, result) in results)
+                {
+                    if (operations.Remove((topic, partition), out var pending))
+                        pending.Done.SetResult(result);
+                }
             }
 
             // The remaining operations got no result.

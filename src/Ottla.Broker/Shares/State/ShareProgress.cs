@@ -50,29 +50,26 @@ internal sealed class ShareProgress(
     public async Task<List<PartitionProgress>> Describe(IEnumerable<SharePartitionKey> keys)
     {
         var topics = cluster.Image.Topics;
-        var named = keys.Where(key => topics.Find(key.TopicId) is not null)
+        var existing = keys.Where(key => topics.Find(key.TopicId) is not null)
             .Select(key => (Key: key, Partition: new TopicPartition(topics.Find(key.TopicId)!.Name, key.Partition)))
             .ToList();
 
         // The end offsets are read last, so that they are not below the start offsets.
         var stored = await Task.WhenAll(
-                named.Select(entry => store.Execute(new(ShareStateAction.ReadSummary, entry.Key)))
+                existing.Select(entry => store.Execute(new(ShareStateAction.ReadSummary, entry.Key)))
             )
             .ConfigureAwait(false);
         var endOffsets = await lookups
-            .ListOffsets(named.Select(static entry => entry.Partition), PartitionLookups.Latest)
+            .ListOffsets(existing.Select(static entry => entry.Partition), PartitionLookups.Latest)
             .ConfigureAwait(false);
-        return
-        [
-            .. named.Zip(stored, (entry, state) =>
-                new PartitionProgress(
-                    entry.Key,
-                    entry.Partition,
-                    state,
-                    endOffsets.TryGetValue(entry.Partition, out var end) ? end : null
-                )
-            ),
-        ];
+        var progress = new List<PartitionProgress>(existing.Count);
+        for (var i = 0; i < existing.Count; i++)
+        {
+            long? endOffset = endOffsets.TryGetValue(existing[i].Partition, out var end) ? end : null;
+            progress.Add(new PartitionProgress(existing[i].Key, existing[i].Partition, stored[i], endOffset));
+        }
+
+        return progress;
     }
 
     /// <summary>
@@ -105,26 +102,37 @@ internal sealed class ShareProgress(
                 PartitionLookups.Latest => [],
                 _ => await lookups.ListOffsets(unstarted, timestamp).ConfigureAwait(false),
             };
-            foreach (var (key, partition, stored, endOffset) in group)
+            foreach (var progress in group)
             {
-                var end = endOffset!.Value;
-                var start = stored.StartOffset;
-                if (start < 0)
-                {
-                    var resetOffset = resetOffsets.GetValueOrDefault(partition, -1);
-                    start = resetOffset >= 0 ? resetOffset : end;
-                }
-
-                // Retention can have deleted records since the state was stored.
-                var retainedStart = Math.Max(start, logStarts.GetValueOrDefault(partition));
-                // CompleteCount is the number of records above the start offset that are already acknowledged or
-                // archived, or negative if unknown.
-                var incomplete = end - start - Math.Max(0, stored.CompleteCount);
-                var lag = Math.Max(0, Math.Min(end - retainedStart, incomplete));
-                backlogs.Add(new(key, partition, retainedStart, lag));
+                var resetOffset = resetOffsets.GetValueOrDefault(progress.Partition, -1);
+                backlogs.Add(ComputeBacklog(progress, resetOffset, logStarts.GetValueOrDefault(progress.Partition)));
             }
         }
 
         return backlogs;
+    }
+
+    /// <summary>
+    /// Computes the lag of one share partition. For example, with start offset 100, end offset 150 and 20 complete
+    /// (acknowledged or archived) records in between, the lag is 30.
+    /// </summary>
+    /// <param name="resetOffset">
+    /// The start offset to assume if none is stored. If it is negative, the end offset is assumed.
+    /// </param>
+    private static Backlog ComputeBacklog(PartitionProgress progress, long resetOffset, long logStartOffset)
+    {
+        var end = progress.EndOffset!.Value;
+        var start = progress.Stored.StartOffset;
+        if (start < 0)
+            start = resetOffset >= 0 ? resetOffset : end;
+
+        // CompleteCount is negative if it is unknown.
+        var incomplete = end - start - Math.Max(0, progress.Stored.CompleteCount);
+
+        // Retention can have deleted records since the state was stored, so the lag is capped at the records that
+        // remain.
+        var retainedStart = Math.Max(start, logStartOffset);
+        var lag = Math.Max(0, Math.Min(end - retainedStart, incomplete));
+        return new Backlog(progress.Key, progress.Partition, retainedStart, lag);
     }
 }

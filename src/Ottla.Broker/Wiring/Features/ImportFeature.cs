@@ -104,7 +104,9 @@ internal sealed class ImportFeature(
                     ClusterId = node.Cluster.ClusterId,
                     View = new MirrorViews(node.Cluster).GetCurrentView,
                     Lead = FindLeaderReplica,
-                    ConnectToDestination = Connect,
+                    ConnectToDestination = ConnectToThisCluster,
+                    // Marks a mirror's offset commits as sent by a broker, so that they are not audited as offset
+                    // resets.
                     BrokerProof = BrokerProof.Of(node.Member.Incarnation),
                     // The client calls this node's registry in process, so the URL is only a placeholder.
                     Registry = () =>
@@ -131,7 +133,7 @@ internal sealed class ImportFeature(
         return (short)Math.Max(configured, usual);
     }
 
-    private AdminClient Connect()
+    private AdminClient ConnectToThisCluster()
     {
         var brokers = node.Cluster.Brokers(node.Settings.Node.InterBrokerListenerName, includeFenced: true);
         var options = new ClientOptions

@@ -25,7 +25,17 @@ internal sealed class RecordsFeature(
         node.Host.Random
     );
     private readonly ExpirationCounters _expirations = new();
+
+    /// <summary>
+    /// Tracks whether the followers allow a leader to append several Produce requests of a connection before the first
+    /// is acknowledged. Followers report that in their fetches.
+    /// </summary>
     private readonly PipeliningSupport _pipelining = new(node.Cluster);
+
+    /// <summary>
+    /// Limits the Produce requests that wait for a hung log to a third of the request memory, so that requests for
+    /// healthy logs keep the rest.
+    /// </summary>
     private readonly AppendBackPressure _backPressure = new(
         ConnectionLimits.RequestBytesMax(node.Settings.Network, node.Host.Memory) / 3,
         node.Host.Time
@@ -70,13 +80,13 @@ internal sealed class RecordsFeature(
             Pipelining = _pipelining,
             ProducerLimit = node.Limits[StateKind.ProducerIds],
         };
-        var validated = new ProduceValidated(
+        var withSchemaValidation = new ProduceValidated(
             produce,
             replication.Finder,
             replication.Policies,
             registry.Service,
             node.Host.Time
         );
-        return new(Produce.Versions, validated.Handle);
+        return new(Produce.Versions, withSchemaValidation.Handle);
     }
 }

@@ -30,13 +30,15 @@ internal sealed class RepairFeature : BrokerFeature
     private readonly BrokerLinks _links;
     private readonly RepairLane[] _lanes;
     private readonly Scrubbers _scrubbers;
-    private readonly AlterPartitionManager _withdrawals;
-    private volatile bool _hasPartitions;
+    private readonly AlterPartitionManager _withdrawalSender;
+    private volatile bool _hasAppliedFirstImage;
 
     public RepairFeature(NodeParts node, ReplicationFeature replication)
     {
         var logs = replication.Logs;
         _monitor = logs.DamageMonitor;
+
+        // Report damage of the metadata log together with the damage of partitions.
         node.Controller.DamageReporter.Subscribe(
             (kind, text) => _monitor.Record(kind, new(TopicName.ClusterMetadata, 0), text)
         );
@@ -44,8 +46,8 @@ internal sealed class RepairFeature : BrokerFeature
         var time = node.Host.Time;
         var donors = new Donors(_links, node.Cluster, time, _stopping.Token);
         var send = AlterPartitionManager.CreateSender(node.Member.BrokerChannel, node.Stopping);
-        _withdrawals = new(send, () => (node.Settings.NodeId, node.OwnEpoch()), time, node.Host.Fault);
-        var withdrawals = new Withdrawals(_withdrawals);
+        _withdrawalSender = new(send, () => (node.Settings.NodeId, node.OwnEpoch()), time, node.Host.Fault);
+        var withdrawals = new Withdrawals(_withdrawalSender);
         var acceptedLosses = new AcceptedLosses(replication.Partitions);
         IRepair[] repairs =
         [
@@ -71,7 +73,7 @@ internal sealed class RepairFeature : BrokerFeature
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
-        _hasPartitions = true;
+        _hasAppliedFirstImage = true;
 
         // A newly elected replica is unavailable until its log has been compared with the other replicas. Start a
         // requested repair now instead of at the next tick.
@@ -83,14 +85,14 @@ internal sealed class RepairFeature : BrokerFeature
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(_lanes.Select(lane => lane.Stop())).ConfigureAwait(false);
-        _withdrawals.Stop();
+        _withdrawalSender.Stop();
         await _scrubbers.Stop().ConfigureAwait(false);
         _links.Dispose();
     }
 
     private void Tick()
     {
-        if (!_hasPartitions)
+        if (!_hasAppliedFirstImage)
             return;
         _scrubbers.Tick();
         Service.Tick();

@@ -78,19 +78,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             AttachRemote = attachRemote,
         };
         IsrChangeCounters = replicaContext.IsrChangeCounters;
-        var window = QuotaWindow.Of(settings.Replication.QuotaWindowNum, settings.Replication.QuotaWindowSizeSeconds);
-        var throttles = new ReplicationThrottles(
-            Leader: new(
-                budget: new(host.Time, window),
-                () => dynamic.Current.Replication.LeaderThrottledRate,
-                policy => policy.ThrottledLeaders
-            ),
-            Follower: new(
-                budget: new(host.Time, window),
-                () => dynamic.Current.Replication.FollowerThrottledRate,
-                policy => policy.ThrottledFollowers
-            )
-        );
+        var throttles = CreateThrottles(node);
         _fetchers = new ReplicaFetchers(
             FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnEpoch, throttles),
             settings.Node.InterBrokerListenerName,
@@ -152,6 +140,10 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public LogDirectories Logs => _storage.Logs;
 
+    /// <summary>
+    /// Fails the requests that are stuck when this broker loses a leadership, so that their clients move to the new
+    /// leader.
+    /// </summary>
     public StalledRequests StalledRequests { get; }
 
     public Partitions Partitions { get; }
@@ -239,6 +231,24 @@ internal sealed class ReplicationFeature : BrokerFeature
         _deferredRetryTimer?.Dispose();
         await _fetchers.Stop().ConfigureAwait(false);
         _logMaintenance.Dispose();
+    }
+
+    private static ReplicationThrottles CreateThrottles(NodeParts node)
+    {
+        var replication = node.Settings.Replication;
+        var window = QuotaWindow.Of(replication.QuotaWindowNum, replication.QuotaWindowSizeSeconds);
+        return new ReplicationThrottles(
+            Leader: new(
+                budget: new(node.Host.Time, window),
+                () => node.Dynamic.Current.Replication.LeaderThrottledRate,
+                policy => policy.ThrottledLeaders
+            ),
+            Follower: new(
+                budget: new(node.Host.Time, window),
+                () => node.Dynamic.Current.Replication.FollowerThrottledRate,
+                policy => policy.ThrottledFollowers
+            )
+        );
     }
 
     private void OnLeadershipAbandoned(Partition partition)

@@ -54,8 +54,7 @@ internal sealed class ShareFeature : BrokerFeature
                 TopicNames.ShareGroupState,
                 config.ValueOf("share.coordinator.load.buffer.size").AsInt()
             ),
-            (partition, offset) =>
-                _finder.Find(TopicNames.ShareGroupState, partition)?.Leader.DeleteRecords(offset.Value, out _, out _),
+            (partition, offset) => DeleteStateRecordsBefore(partition, offset.Value),
             new TopicCatalog(cluster),
             host.Time,
             logger,
@@ -171,6 +170,8 @@ internal sealed class ShareFeature : BrokerFeature
             _coordinator.OnTopicsDeleted(delta.Topics.Deleted.Select(static topic => topic.Id).ToHashSet());
         if (!delta.Topics.IsEmpty)
             _partitions.CheckLeadership();
+
+        // A change of a group's isolation level or record lock limit can make records available to waiting fetches.
         if (delta.ChangedConfigs.Count > 0)
             _partitions.WakeWaiters();
     }
@@ -182,4 +183,11 @@ internal sealed class ShareFeature : BrokerFeature
         _deadLetterLinks.Dispose();
         return _coordinator.Stop();
     }
+
+    /// <summary>
+    /// Advances the log start offset of a `__share_group_state` partition past the records that the coordinator's
+    /// snapshots have replaced.
+    /// </summary>
+    private void DeleteStateRecordsBefore(int partition, long offset) =>
+        _finder.Find(TopicNames.ShareGroupState, partition)?.Leader.DeleteRecords(offset, out _, out _);
 }

@@ -37,34 +37,39 @@ internal sealed class TieringFeature : BrokerFeature
         var store = settings.S3 is { } bucket
             ? host.OpenBucket?.Invoke(bucket)
             : new DirectoryStore(host.Files, settings.Directory!, host.Loops, host.Fault);
-        _manager = store is null
-            ? null
-            : new RemoteLogManager(
-                new()
-                {
-                    Self = node.Settings.NodeId,
-                    Settings = () => node.Dynamic.Current.Tiering!,
-                    Image = () => node.Cluster.Image,
-                    CatchUpWithController = new MetadataBarrier(controller, node.Cluster, host.Time).WaitUntilCurrent,
-                    ReadLinks = _readLinks.GetLink,
-                    WriteLinks = _writeLinks.GetLink,
-                    CreateTopic = topic => topics.Creation.Create(topic, client: null),
-                    Files = host.Files,
-                    Directory = storage.Logs.All[0].Path,
-                    HeapBytes = host.Memory.HeapBytes,
-                    Time = host.Time,
-                    NewId = NewId,
-                    Loops = host.Loops,
-                    Log = node.Logger(nameof(RemoteLogManager)),
-                    Fault = host.Fault,
-                },
-                store
-            );
+        if (store is null)
+            return;
+
+        _manager = new RemoteLogManager(
+            new()
+            {
+                Self = node.Settings.NodeId,
+                Settings = () => node.Dynamic.Current.Tiering!,
+                Image = () => node.Cluster.Image,
+                CatchUpWithController = new MetadataBarrier(controller, node.Cluster, host.Time).WaitUntilCurrent,
+                ReadLinks = _readLinks.GetLink,
+                WriteLinks = _writeLinks.GetLink,
+                CreateTopic = topic => topics.Creation.Create(topic, client: null),
+                Files = host.Files,
+                Directory = storage.Logs.All[0].Path,
+                HeapBytes = host.Memory.HeapBytes,
+                Time = host.Time,
+                NewId = NewId,
+                Loops = host.Loops,
+                Log = node.Logger(nameof(RemoteLogManager)),
+                Fault = host.Fault,
+            },
+            store
+        );
     }
 
-    /// <summary>Set once before the first image: partitions and their remote tiers refer to each other.</summary>
+    /// <summary>
+    /// The hosted partitions, set once before the first metadata image. They cannot be passed to the constructor,
+    /// because creating them needs <see cref="Attach"/>.
+    /// </summary>
     public Partitions? Partitions { get; set; }
 
+    /// <summary>Creates the object through which a partition accesses its segments in remote storage.</summary>
     public RemoteReplica Attach(Partition partition) => new(partition, _manager!);
 
     public override IEnumerable<IMetricSource> MetricSources() =>

@@ -14,10 +14,15 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
             Audit = node.Security.Audit,
         };
 
-    /// <summary>Connections for requests to which partition leaders respond without waiting.</summary>
+    /// <summary>
+    /// Connections to other brokers, shared by several features for quick requests such as ListOffsets. A request that
+    /// waits at the other broker must not use them, because it would delay the requests behind it.
+    /// </summary>
     public BrokerLinks LeaderLinks { get; } = node.LinksFor("offsets");
 
-    /// <summary>Served on the controller's listeners too.</summary>
+    /// <summary>
+    /// The topic APIs that the active controller handles. Both broker listeners and controller listeners serve them.
+    /// </summary>
     public static IEnumerable<Endpoint> ControllerEndpoints(ControllerLink link) =>
         [
             Serve.ByController<DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopics>(link),
