@@ -320,6 +320,7 @@ internal sealed partial class TopicCreation(
             {
                 TopicNames.ConsumerOffsets => "offsets.topic.num.partitions",
                 TopicNames.TransactionState => "transaction.state.log.num.partitions",
+                TopicNames.ShareGroupState => "share.coordinator.state.topic.num.partitions",
                 _ => "num.partitions",
             };
         }
