@@ -16,6 +16,9 @@ internal sealed class LabCommandListener : IDisposable
     /// <summary>The longest command has a dozen letters.</summary>
     public const int LineBytesMax = 256;
 
+    /// <summary>Begins the response to an invalid command.</summary>
+    public const string ErrorPrefix = "error: ";
+
     private const int Backlog = 8;
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
@@ -74,7 +77,8 @@ internal sealed class LabCommandListener : IDisposable
                     var line = await ReadLine(connection).WaitAsync(ReadTimeout, _time).ConfigureAwait(false);
                     if (line is null)
                         continue;
-                    var response = await _cluster.Run(line).ConfigureAwait(false);
+                    var isValid = LabCommand.Parse(line, _cluster.Nodes.Count, out var problem) is not null;
+                    var response = isValid ? await _cluster.Run(line).ConfigureAwait(false) : ErrorPrefix + problem;
                     await connection.Send(Encoding.UTF8.GetBytes(response + "\n")).ConfigureAwait(false);
                 }
                 catch (Exception failure) when (failure is IOException or TimeoutException)

@@ -138,10 +138,19 @@ public sealed class LabVerb(
                 .ConfigureAwait(false)
             : null;
         if (response is null)
+        {
             context.Error.WriteLine("You have no lab running on this machine. Start one with ottla lab.");
-        else
-            context.Out.Write(response);
-        return response is null ? FailureExitCode : 0;
+            return FailureExitCode;
+        }
+
+        if (response.StartsWith(LabCommandListener.ErrorPrefix, StringComparison.Ordinal))
+        {
+            context.Error.Write(response[LabCommandListener.ErrorPrefix.Length..]);
+            return FailureExitCode;
+        }
+
+        context.Out.Write(response);
+        return 0;
     }
 
     /// <summary>

@@ -27,6 +27,7 @@ public sealed class LabVerbTests
         _files.Replace("/tmp/ottla-lab-me", Encoding.UTF8.GetBytes($"{listener.Port}"));
         Assert.Equal((0, "Node 1 is starting as process 100.\n", ""), await Run("start", "1"));
         Assert.Equal((0, "Node 1 was killed.\n", ""), await Run("kill", "1"));
+        Assert.Equal((1, "", "There is no node '7': nodes are numbered from 1 to 1.\n"), await Run("kill", "7"));
         var (status, _, error) = await Run("3");
         Assert.Equal(
             (1, "A lab is already running: ottla lab status shows it, ottla lab quit stops it.\n"),
@@ -71,7 +72,7 @@ public sealed class LabVerbTests
             )
         );
         Assert.Equal(
-            "status takes no arguments.\n",
+            "error: status takes no arguments.\n",
             await LabCommandListener.SendCommand(transport, listener.Port, "status 1", CancellationToken.None)
         );
     }
