@@ -93,11 +93,7 @@ internal static class ManifestDelta
             if (!oldText[position..].StartsWith(piece))
                 position = LiteralPosition;
 
-            // A literal piece extends a literal range, and a copied piece extends the copied range that it follows.
-            var extendsLastRange =
-                ranges.Count > 0
-                && position == (ranges[^1].Position == LiteralPosition ? LiteralPosition : endOfLastMatch);
-            if (extendsLastRange)
+            if (ranges.Count > 0 && ContinuesRange(ranges[^1], position))
                 ranges[^1] = (ranges[^1].Position, ranges[^1].Length + piece.Length);
             else
                 ranges.Add((position, piece.Length));
@@ -107,6 +103,18 @@ internal static class ManifestDelta
         }
 
         return ranges;
+    }
+
+    /// <summary>
+    /// Whether a piece can be merged into the range before it: either both are literal, or they are adjacent in the old
+    /// text.
+    /// </summary>
+    private static bool ContinuesRange((int Position, int Length) range, int piecePosition)
+    {
+        if (range.Position == LiteralPosition)
+            return piecePosition == LiteralPosition;
+
+        return piecePosition == range.Position + range.Length;
     }
 
     /// <summary>The text up to and including the next opening brace. This is the unit of comparison.</summary>

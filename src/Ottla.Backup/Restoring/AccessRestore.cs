@@ -137,45 +137,47 @@ internal sealed class AccessRestore(
                     "ACLs except the topics' Deny ACLs, because they may have been revoked. Use --only acls."
                 )
             );
-        // For each selected or renamed topic, compare the access under its name in the backup with the access under its
-        // restored name.
         foreach (var topic in plan.Topics.Where(topic => isSelective || topic.Name != topic.Saved.Name))
-        {
-            var oldNameEntries = EntriesForTopic(topic.Saved.Name, saved.Concat(existing)).ToList();
-            var newNameEntries = EntriesForTopic(topic.Name, existing.Concat(AclsToAdd)).ToList();
-            // A restore of records adds only the missing Deny entries. A restore without records (`--only acls`) also
-            // adds the Allow entries.
-            var entriesToAdd = oldNameEntries
-                .Except(newNameEntries)
-                .Where(entry => !options.RestoresRecords || entry.Permission == AclPermission.Deny)
-                .ToList();
-            AclsToAdd.UnionWith(
-                entriesToAdd.Select(entry => new Acl(
-                    new(AclResourceType.Topic, topic.Name, AclPatternType.Literal),
-                    entry
-                ))
+            PlanTopicAcls(topic, saved, existing);
+    }
+
+    /// <summary>
+    /// Compares the ACLs that apply to a topic's name in the backup with those that will apply to its restored name.
+    /// Plans the missing entries, and warns if users gain access.
+    /// </summary>
+    private void PlanTopicAcls(PlannedTopic topic, IReadOnlyList<Acl> saved, IReadOnlyList<Acl> existing)
+    {
+        var oldNameEntries = EntriesForTopic(topic.Saved.Name, saved.Concat(existing)).ToList();
+        var newNameEntries = EntriesForTopic(topic.Name, existing.Concat(AclsToAdd)).ToList();
+        // A restore of records adds only the missing Deny entries. A restore without records (`--only acls`) also
+        // adds the Allow entries.
+        var entriesToAdd = oldNameEntries
+            .Except(newNameEntries)
+            .Where(entry => !options.RestoresRecords || entry.Permission == AclPermission.Deny)
+            .ToList();
+        AclsToAdd.UnionWith(
+            entriesToAdd.Select(entry => new Acl(new(AclResourceType.Topic, topic.Name, AclPatternType.Literal), entry))
+        );
+        var principalsGainingAccess = newNameEntries
+            .Except(oldNameEntries)
+            .Where(entry => entry.Permission == AclPermission.Allow)
+            .Select(entry => entry.Principal!);
+        var users = Note.JoinSorted(principalsGainingAccess.Distinct());
+        if (users.Length > 0)
+            notes.Add(
+                new(
+                    Note.AtRisk,
+                    $"These users have rights on {topic.Name} that they lack on {topic.Saved.Name}: {users}."
+                )
             );
-            var principalsGainingAccess = newNameEntries
-                .Except(oldNameEntries)
-                .Where(entry => entry.Permission == AclPermission.Allow)
-                .Select(entry => entry.Principal!);
-            var users = Note.JoinSorted(principalsGainingAccess.Distinct());
-            if (users.Length > 0)
-                notes.Add(
-                    new(
-                        Note.AtRisk,
-                        $"These users have rights on {topic.Name} that they lack on {topic.Saved.Name}: {users}."
-                    )
-                );
-            var losesAllAcls = oldNameEntries.Count > 0 && newNameEntries.Count + entriesToAdd.Count == 0;
-            if (losesAllAcls)
-                notes.Add(
-                    new(
-                        Note.AtRisk,
-                        $"{topic.Name} has no ACL, so with allow.everyone.if.no.acl.found, every user can read it."
-                    )
-                );
-        }
+        var losesAllAcls = oldNameEntries.Count > 0 && newNameEntries.Count + entriesToAdd.Count == 0;
+        if (losesAllAcls)
+            notes.Add(
+                new(
+                    Note.AtRisk,
+                    $"{topic.Name} has no ACL, so with allow.everyone.if.no.acl.found, every user can read it."
+                )
+            );
     }
 
     private bool AllowsAccessToExcludedTopic(Acl acl) =>

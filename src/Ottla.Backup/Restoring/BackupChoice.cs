@@ -3,11 +3,13 @@ using Ottla.Backup.Storage;
 
 namespace Ottla.Backup.Restoring;
 
-/// <summary>Chooses the backup to restore, and names older ones that have what it lacks.</summary>
+/// <summary>
+/// Chooses the backup to restore, and adds notes about older backups that have data which the chosen one lacks.
+/// </summary>
 /// <remarks>
 /// The newest backup is not always the right one: several clusters and topic selections can share a store, and
 /// scheduled backups continue after a topic was deleted by mistake. A series is the set of backups with the same
-/// cluster and selection.
+/// cluster and selection. A backup is partial if its run could not read everything that was selected.
 /// </remarks>
 internal sealed class BackupChoice(
     BackupStore store,
@@ -88,21 +90,23 @@ internal sealed class BackupChoice(
     private void ReportUnreadable(RunObject stored, BackupException unreadable) =>
         notes.Add(new(Note.NotRestored, $"Any topics that only backup {stored.Id} has. {unreadable.Message}"));
 
-    /// <summary>
-    /// Chooses the backup for a point-in-time restore (`--until`). Among the backups that started at or after that
-    /// time, an older one is preferred if it may have records that retention or compaction removed later. A backup from
-    /// before that time lacks the last records, so it is chosen only if the later choice has no record up to that time.
-    /// </summary>
+    /// <summary>Chooses the backup for a point-in-time restore (`--until`).</summary>
+    /// <remarks>
+    /// Suppose that there are backups from 09:00, 11:00 and 13:00, and `--until` is 10:00. The last two both reach that
+    /// time. The one from 11:00 is preferred if it may have records that retention or compaction had removed by 13:00.
+    /// The one from 09:00 lacks the last hour, so it is chosen only if the later backup has no record up to 10:00.
+    /// </remarks>
     private async Task<Manifest?> ChooseForTime(long untilMs)
     {
         Manifest? chosen = null;
         await foreach (var candidate in ReadMatchingBackups())
         {
-            // Stay in the series of the newest backup, and never go from a complete backup to a partial one.
-            if (chosen is not null && (candidate.Series != chosen.Series || (candidate.IsPartial && !chosen.IsPartial)))
-                continue;
             // The backups come newest first, so the newest one is the initial choice.
             chosen ??= candidate;
+
+            var isLessComplete = candidate.IsPartial && !chosen.IsPartial;
+            if (candidate.Series != chosen.Series || isLessComplete)
+                continue;
             var topics = options.Select(candidate);
             if (candidate.Started.ToUnixTimeMilliseconds() >= untilMs)
             {
@@ -114,28 +118,42 @@ internal sealed class BackupChoice(
             }
 
             // This is the newest backup from before the requested time, so the search ends here.
-            var topicsWithLostRecords = topics
-                .FindAll(topic => HasOlderRecords(topic, chosen))
-                .ConvertAll(topic => topic.Name);
-            if (topicsWithLostRecords.Count == 0)
-                return chosen;
-            // Prefer this earlier backup only if the chosen one has none of its records, and no other record up to the
-            // time.
-            var chosenLacksAllRecords = topics
-                .SelectMany(topic => PairWithNewerStartOffsets(topic, chosen))
-                .All(pair => pair.NewStart >= pair.Old.End);
-            if (chosenLacksAllRecords && !await HasRecordsUntil(chosen, untilMs))
-                return candidate;
-            notes.Add(
-                new(
-                    Note.NotRestored,
-                    $"Older records of {Note.JoinSorted(topicsWithLostRecords)}, which this backup lacks. Use --backup {candidate.Id}."
-                )
-            );
-            return chosen;
+            return await ChooseBetween(candidate, topics, chosen, untilMs);
         }
 
         return chosen;
+    }
+
+    /// <summary>
+    /// Decides between a backup from before the requested time and the best later one. If the later backup is kept
+    /// although it lacks old records, a note names the earlier backup.
+    /// </summary>
+    private async Task<Manifest> ChooseBetween(
+        Manifest earlier,
+        List<SavedTopic> earlierTopics,
+        Manifest later,
+        long untilMs
+    )
+    {
+        var topicsWithLostRecords = earlierTopics
+            .FindAll(topic => HasOlderRecords(topic, later))
+            .ConvertAll(topic => topic.Name);
+        if (topicsWithLostRecords.Count == 0)
+            return later;
+
+        var laterLacksAllEarlierRecords = earlierTopics
+            .SelectMany(topic => PairWithNewerStartOffsets(topic, later))
+            .All(pair => pair.NewStart >= pair.Old.End);
+        if (laterLacksAllEarlierRecords && !await HasRecordsUntil(later, untilMs))
+            return earlier;
+
+        notes.Add(
+            new(
+                Note.NotRestored,
+                $"Older records of {Note.JoinSorted(topicsWithLostRecords)}, which this backup lacks. Use --backup {earlier.Id}."
+            )
+        );
+        return later;
     }
 
     /// <summary>Whether a restore of this backup up to that time would yield any record.</summary>

@@ -68,17 +68,7 @@ internal sealed class GroupRestore(
             {
                 if (!partitions.TryGetValue(PartitionOf(saved), out var partition))
                     continue;
-                // Keep the offset within the restored range.
-                var offset = Math.Min(Math.Max(saved.Offset, partition.Saved.Start), partition.End);
-                if (offsetsBeforeCut is not null && !group.IsShareGroup)
-                {
-                    // A group without an earlier offset is rewound to the log start offset.
-                    var rewound = Math.Max(
-                        offsetsBeforeCut.GetValueOrDefault((group.Id, PartitionOf(saved))),
-                        partition.Saved.Start
-                    );
-                    offset = Math.Min(offset, rewound);
-                }
+                var offset = OffsetToRestore(group, saved, partition, offsetsBeforeCut);
 
                 // The commit metadata describes the saved offset, so it is dropped if the offset has changed.
                 offsets.Add(new(partition.Target, offset, offset == saved.Offset ? saved.Metadata : ""));
@@ -87,6 +77,30 @@ internal sealed class GroupRestore(
             Groups.Add(new(group.Id, group.IsShareGroup, offsets) { Configs = group.Configs });
         }
 
+        return await FindCommitProblems();
+    }
+
+    /// <summary>Limits a saved offset to the restored range, and rewinds it if the cut removes transactions.</summary>
+    private static long OffsetToRestore(
+        SavedGroup group,
+        SavedOffset saved,
+        PlannedPartition partition,
+        Dictionary<(string Group, TopicPartition Partition), long>? offsetsBeforeCut
+    )
+    {
+        var logStartOffset = partition.Saved.Start;
+        var offset = Math.Min(Math.Max(saved.Offset, logStartOffset), partition.End);
+        if (offsetsBeforeCut is null || group.IsShareGroup)
+            return offset;
+
+        // A group without an earlier offset is rewound to the log start offset.
+        var earlierOffset = offsetsBeforeCut.GetValueOrDefault((group.Id, PartitionOf(saved)));
+        return Math.Min(offset, Math.Max(earlierOffset, logStartOffset));
+    }
+
+    /// <summary>Returns a message for each planned group whose offsets cannot be committed.</summary>
+    private async Task<IEnumerable<string>> FindCommitProblems()
+    {
         // Offsets cannot be committed for a group with members. That is no problem if an earlier run has committed
         // them.
         var groupsWithMembers = await GroupOffsetCopy.ListGroupsWithMembers(admin, cancellation);

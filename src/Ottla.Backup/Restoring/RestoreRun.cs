@@ -30,10 +30,16 @@ internal sealed record RestoreResult(
 /// destination is.
 /// </summary>
 /// <remarks>
-/// It only reads the store and keeps no state of its own: the topics carry the restore's owner ID until the last step,
-/// and their end offsets show where to resume. Until then, the brokers serve them to neither producers nor consumers.
-/// The records are imported, which means appended with their original offsets. Then the topics are sealed, so that they
-/// accept no further batches, and made writable. A run that finds them sealed skips the records, groups and schemas.
+/// <para>
+/// A restored topic passes through three states. While it is importing, the brokers append the backup's batches at
+/// their original offsets. Once it is sealed, it accepts no further batches. Finally it is made writable, and only then
+/// can producers and consumers use it.
+/// </para>
+/// <para>
+/// A run only reads the store and keeps no state of its own. Until a topic is writable, it is marked with an owner ID
+/// that is derived from the backup and the options. A repeated command recognizes its topics by that ID, and resumes at
+/// their end offsets. If they are already sealed, it skips the records, groups and schemas.
+/// </para>
 /// </remarks>
 internal sealed class RestoreRun(
     AdminClient admin,
@@ -92,7 +98,9 @@ internal sealed class RestoreRun(
         BackupException.ThrowIfAny(problems);
         // A run without records, such as `--only groups`, reports no restored topics.
         var restored = options.RestoresRecords ? plan : plan with { Topics = [] };
-        var bytes = options.IsDryRun ? restored.Partitions.Sum(partition => partition.Bytes) : await Write();
+        var bytes = options.IsDryRun
+            ? restored.Partitions.Sum(partition => partition.Bytes)
+            : await WriteToDestination(plan, import, topics, groups, access, schemas);
         var warningsFromBackup = plan.Manifest.Notes.Where(note =>
             note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk
         );
@@ -106,30 +114,38 @@ internal sealed class RestoreRun(
             access.QuotasToAdd.Count,
             [.. notes]
         );
+    }
 
-        async Task<long> Write()
-        {
-            var writesRecords = options.RestoresRecords && !topics.IsSealed;
-            if (writesRecords)
-                await WriteAclsBeforeRecords(access, topics, groups);
-            _destinationStateMessage = options.RestoresRecords
-                ? UnfinishedMessage
-                : "The restore is unfinished. Run the same command again.";
+    /// <summary>Makes all planned changes. Returns the record bytes that were sent.</summary>
+    private async Task<long> WriteToDestination(
+        RestorePlan plan,
+        ImportClient import,
+        TopicRestore topics,
+        GroupRestore groups,
+        AccessRestore access,
+        SchemaImport? schemas
+    )
+    {
+        var writesRecords = options.RestoresRecords && !topics.IsSealed;
+        if (writesRecords)
+            await WriteAclsBeforeRecords(access, topics, groups);
+        _destinationStateMessage = options.RestoresRecords
+            ? UnfinishedMessage
+            : "The restore is unfinished. Run the same command again.";
 
-            // The schemas come before the records, so that no other client takes their IDs during a long restore.
-            if (schemas is not null)
-                await schemas.Apply(cancellation);
-            var sent = writesRecords ? await WriteRecords(plan, import, topics, groups) : 0;
-            // This skips the groups whose offsets WriteRecords has already committed.
-            await groups.ApplyConsumerGroups();
-            await groups.ApplyShareGroups();
-            if (writesRecords)
-                await topics.RestoreDeletionProtection();
-            if (options.RestoresRecords)
-                await SealAndMakeWritable(plan, import);
-            await access.ApplyQuotasAndRemainingAcls();
-            return sent;
-        }
+        // The schemas come before the records, so that no other client takes their IDs during a long restore.
+        if (schemas is not null)
+            await schemas.Apply(cancellation);
+        var sent = writesRecords ? await WriteRecords(plan, import, topics, groups) : 0;
+        // This skips the groups whose offsets WriteRecords has already committed.
+        await groups.ApplyConsumerGroups();
+        await groups.ApplyShareGroups();
+        if (writesRecords)
+            await topics.RestoreDeletionProtection();
+        if (options.RestoresRecords)
+            await SealAndMakeWritable(plan, import);
+        await access.ApplyQuotasAndRemainingAcls();
+        return sent;
     }
 
     private async Task WriteAclsBeforeRecords(AccessRestore access, TopicRestore topics, GroupRestore groups)
@@ -226,7 +242,14 @@ internal sealed class RestoreRun(
 
         _destinationStateMessage =
             "The topics were restored. If the backup has quotas or ACLs on the cluster, add them with --only acls,quotas.";
-        // Wait for the leaders: a leader serves ListOffsets only once it knows that the restore has finished.
+        await WaitUntilLeadersServe(plan);
+    }
+
+    /// <summary>
+    /// Waits by sending ListOffsets, which a leader serves only once it knows that the restore has finished.
+    /// </summary>
+    private async Task WaitUntilLeadersServe(RestorePlan plan)
+    {
         const long latestTimestamp = -1;
         var ends = await admin.ListOffsets(
             plan.Partitions.ToDictionary(partition => partition.Target, _ => latestTimestamp),

@@ -6,6 +6,10 @@ namespace Ottla.Backup.Restoring;
 /// <summary>Selects the schemas that belong to a restore, by the subject names that serializers use. No I/O.</summary>
 internal static class SchemaSelection
 {
+    /// <summary>
+    /// Returns the schema versions to import, with the registry configs that apply to them. Adds notes about the
+    /// versions that the restore does not bring back.
+    /// </summary>
     /// <param name="isSelective">
     /// Whether only the subjects of the restored topics are wanted, with their references.
     /// </param>
@@ -30,16 +34,20 @@ internal static class SchemaSelection
         var absent = saved.Versions.ExceptBy(selectedKeys.Concat(existing.Select(version => version.Key)), version =>
             version.Key
         );
-        Report(absent, "Versions of subjects that are named after no restored topic, which --only schemas adds");
+        NoteNotRestored(
+            absent,
+            "Versions of subjects that are named after no restored topic, which --only schemas adds"
+        );
         var deleted = existing.Where(version => version.IsDeleted).Select(version => version.Key);
-        Report(
+        NoteNotRestored(
             versions.Where(version => !version.IsDeleted).IntersectBy(deleted, version => version.Key),
             "Versions that are soft-deleted at the destination. Their IDs work, but producers must register them again"
         );
+        // A scope is what a registry config is set on, such as a subject.
         var scopes = SchemaExport.ScopesOf(versions).ToHashSet();
         return new(versions, saved.Configs.Where(config => scopes.Contains(config.Key)).ToDictionary());
 
-        void Report(IEnumerable<ExportedSchema> affected, string what)
+        void NoteNotRestored(IEnumerable<ExportedSchema> affected, string what)
         {
             var subjects = Note.JoinSorted(affected.Select(version => version.Subject).Distinct());
             if (subjects.Length > 0)
@@ -53,7 +61,10 @@ internal static class SchemaSelection
     /// </summary>
     private static bool BelongsTo(ExportedSchema version, HashSet<string> topics)
     {
+        // Strip the registry context, such as ":.staging:" in ":.staging:orders-value".
         var subject = version.Subject[version.Context.Length..];
-        return topics.Contains(subject[..Math.Max(subject.LastIndexOf('-'), 0)]);
+        var lastHyphen = subject.LastIndexOf('-');
+        var topic = lastHyphen < 0 ? "" : subject[..lastHyphen];
+        return topics.Contains(topic);
     }
 }

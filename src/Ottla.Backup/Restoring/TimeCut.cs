@@ -12,23 +12,30 @@ namespace Ottla.Backup.Restoring;
 internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken cancellation)
 {
     /// <summary>
-    /// Returns the offset of the first record at or above <paramref name="start"/> whose timestamp is too late (`End`),
-    /// or null if there is no such record. Timestamps can be out of order, so `Earlier` counts the offsets beyond `End`
-    /// that are left out although their timestamps are known to be in range.
+    /// Finds the cut: the offset of the first record whose timestamp is after `--until`. Returns null if there is no
+    /// such record.
     /// </summary>
+    /// <param name="start">The log start offset. Records below it are ignored.</param>
+    /// <returns>
+    /// `End` is the cut. Timestamps can be out of order, so `Earlier` counts the offsets beyond the cut that are left
+    /// out although their timestamps are known to be in range. If offsets 0 to 2 have the timestamps 10, 30 and 15, and
+    /// `--until` is 20, then `End` is 1, and `Earlier` counts offset 2.
+    /// </returns>
     public async Task<(long End, long Earlier)?> Find(List<StoredFile> files, long start)
     {
         foreach (var file in files.Where(file => file.File.MaxTimestamp > untilMs))
         {
             var contents = await buffer.Read([file], cancellation);
+
+            // Convert message formats v0 and v1 to record batches.
             var batches = BatchEdits.Upgrade(contents[0]);
             if (Scan(batches.Span, start) is not { } cut)
                 continue;
-            var (end, earlier) = cut;
+            var (end, inRangeAfterCut) = cut;
             var laterFilesWithEarlierTimes = files
                 .Select(other => other.File)
                 .Where(other => other.Start > end && other.MaxTimestamp <= untilMs);
-            return (end, earlier + laterFilesWithEarlierTimes.Sum(other => other.End - other.Start));
+            return (end, inRangeAfterCut + laterFilesWithEarlierTimes.Sum(other => other.End - other.Start));
         }
 
         return null;
@@ -41,7 +48,7 @@ internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken
     private (long End, long Earlier)? Scan(ReadOnlySpan<byte> batches, long start)
     {
         long? end = null;
-        var earlier = 0L;
+        var inRangeAfterCut = 0L;
         for (var reader = new BatchReader(batches); reader.Next(); )
         {
             if (end is null && reader.Header.MaxTimestamp <= untilMs)
@@ -51,11 +58,11 @@ internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken
                 if (timestamp > untilMs && offset >= start)
                     end ??= offset;
                 else if (end is not null)
-                    earlier++;
+                    inRangeAfterCut++;
             }
         }
 
-        return end is null ? null : (end.Value, earlier);
+        return end is null ? null : (end.Value, inRangeAfterCut);
     }
 
     /// <summary>

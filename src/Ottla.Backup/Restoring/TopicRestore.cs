@@ -159,6 +159,8 @@ internal sealed class TopicRestore(
             );
         }
 
+        // OmittedConfigs are the overrides that the backup set aside because they depend on the source cluster.
+        // Deletion protection is among them, but is restored later.
         var omitted = saved
             .OmittedConfigs.Where(config => config.Key != TopicSettings.DeletionProtectionName)
             .Concat(saved.Configs.Where(config => !configs.ContainsKey(config.Key)))
@@ -197,16 +199,8 @@ internal sealed class TopicRestore(
     private async Task<List<string>> SendCreateTopics(bool validateOnly)
     {
         var problems = new List<string>();
-        for (var next = 0; next < _topicsToCreate.Count; )
+        foreach (var request in SplitIntoRequests(_topicsToCreate))
         {
-            // A request has at least one topic, however large, and then as many as fit.
-            var request = new List<NewTopic> { _topicsToCreate[next++] };
-            while (
-                next < _topicsToCreate.Count
-                && request.Sum(MetadataRecordCount) + MetadataRecordCount(_topicsToCreate[next])
-                    <= MetadataRecordsPerRequest
-            )
-                request.Add(_topicsToCreate[next++]);
             foreach (var (name, error, message) in await admin.CreateTopics(request, validateOnly, cancellation))
             {
                 // TOPIC_ALREADY_EXISTS is tolerated, because a retried request finds the topic that its first attempt
@@ -219,7 +213,28 @@ internal sealed class TopicRestore(
         }
 
         return problems;
+    }
 
-        static int MetadataRecordCount(NewTopic topic) => 1 + topic.Partitions + topic.Configs.Count;
+    /// <summary>Each request has at least one topic, however large, and then as many as fit.</summary>
+    private static IEnumerable<List<NewTopic>> SplitIntoRequests(List<NewTopic> topics)
+    {
+        List<NewTopic> request = [];
+        var recordsInRequest = 0;
+        foreach (var topic in topics)
+        {
+            var records = 1 + topic.Partitions + topic.Configs.Count;
+            if (request.Count > 0 && recordsInRequest + records > MetadataRecordsPerRequest)
+            {
+                yield return request;
+                request = [];
+                recordsInRequest = 0;
+            }
+
+            request.Add(topic);
+            recordsInRequest += records;
+        }
+
+        if (request.Count > 0)
+            yield return request;
     }
 }

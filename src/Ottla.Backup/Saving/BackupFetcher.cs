@@ -8,27 +8,34 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Backup.Saving;
 
-/// <summary>Fetches raw batches, transaction markers included. One request at a time.</summary>
-/// <remarks>It keeps only one connection, because each holds megabytes of spare buffers.</remarks>
+/// <summary>
+/// Sends the Fetch requests of a backup, one at a time. The responses have raw batches, transaction markers included. A
+/// copy (<see cref="PartitionCopy"/>) is the progress of one partition's backup, and supplies the offset to fetch.
+/// </summary>
+/// <remarks>
+/// The fetcher keeps only the connection to the latest leader, because each connection holds megabytes of spare
+/// buffers.
+/// </remarks>
 internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
 {
     private const int WaitMs = 500;
 
-    private NodeLink? _link;
+    private NodeLink? _leaderLink;
 
     public static Dictionary<TopicPartition, FetchResponse.PartitionData> ByPartition(
         FetchResponse response,
         IEnumerable<PartitionCopy> copies
     )
     {
-        var names = copies
+        var topicNamesById = copies
             .Select(copy => copy.Topic)
             .DistinctBy(topic => topic.Id)
             .ToDictionary(topic => topic.Id, topic => topic.Name);
         var partitions = new Dictionary<TopicPartition, FetchResponse.PartitionData>();
         foreach (var topic in response.Responses)
         {
-            var name = names.GetValueOrDefault(topic.TopicId.ToString(), topic.Topic);
+            // Since Fetch v13, a response identifies a topic by its ID instead of its name.
+            var name = topicNamesById.GetValueOrDefault(topic.TopicId.ToString(), topic.Topic);
             foreach (var partition in topic.Partitions)
                 partitions[new(name, partition.PartitionIndex)] = partition;
         }
@@ -36,8 +43,10 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         return partitions;
     }
 
-    /// <summary>The copies must have the same leader. The caller disposes the response.</summary>
-    /// <exception cref="BrokerException">The leader did not respond.</exception>
+    /// <summary>
+    /// Fetches the next batches of partitions that have the same leader. The caller disposes the response.
+    /// </summary>
+    /// <exception cref="BrokerException">There is no leader, or it did not respond.</exception>
     public async Task<Answer<FetchResponse>> Fetch(
         ClusterMetadata metadata,
         List<PartitionCopy> copies,
@@ -47,10 +56,10 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         var leaderId = metadata.Partition(copies[0].Partition)?.Leader ?? -1;
         if (!metadata.Brokers.TryGetValue(leaderId, out var leader))
             throw new BrokerException(ErrorCode.LeaderNotAvailable, "it has no leader");
-        if (_link?.Address != leader.Address)
+        if (_leaderLink?.Address != leader.Address)
         {
-            _link?.Dispose();
-            _link = new(leader.Address, cluster.Options.LinkOptions(), cluster.Platform);
+            _leaderLink?.Dispose();
+            _leaderLink = new(leader.Address, cluster.Options.LinkOptions(), cluster.Platform);
         }
 
         var offsets = copies.ToDictionary(
@@ -65,7 +74,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
                 partition.CurrentLeaderEpoch = EpochOf(new(topic.Topic, partition.Partition)).Value;
         }
 
-        var connection = await _link!.GetConnection(
+        var connection = await _leaderLink!.GetConnection(
             Deadline.In(cluster.Platform.Time, cluster.Options.RequestTimeoutMs),
             cancellation
         );
@@ -79,5 +88,5 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         LeaderEpoch EpochOf(TopicPartition partition) => metadata.Partition(partition)!.LeaderEpoch;
     }
 
-    public void Dispose() => _link?.Dispose();
+    public void Dispose() => _leaderLink?.Dispose();
 }

@@ -122,11 +122,7 @@ internal sealed class CopyLoop(
         var response = await fetcher.Fetch(metadata, copies, cancellation);
         BrokerException.ThrowIf(response.Message.ErrorCode);
         var partitions = BackupFetcher.ByPartition(response.Message, copies);
-        var isEmpty =
-            partitions.Count > 0
-            && partitions.Values.All(one => one is { ErrorCode: ErrorCode.None, Records.Length: 0 });
-        _consecutiveEmptyResponses =
-            isEmpty && response.Message.ThrottleTimeMs == 0 ? _consecutiveEmptyResponses + 1 : 0;
+        CountEmptyResponses(partitions, response.Message.ThrottleTimeMs);
         var files = new List<NewFile>();
         var outOfRange = new List<PartitionCopy>();
         foreach (var copy in copies)
@@ -148,8 +144,16 @@ internal sealed class CopyLoop(
         CopiedBytes += files.Sum(file => (long)file.Bytes.Length);
         // The files point into the response's memory, so the upload queue takes over the response.
         await uploads.Add(files, response);
-        if (outOfRange.Count == 0)
-            return;
+        if (outOfRange.Count > 0)
+            await RefreshOffsetRanges(outOfRange);
+    }
+
+    /// <summary>
+    /// Handles OFFSET_OUT_OF_RANGE: gives each copy its partition's current start and end offsets, so that it can skip
+    /// deleted records or restart after a truncation.
+    /// </summary>
+    private async Task RefreshOffsetRanges(List<PartitionCopy> outOfRange)
+    {
         var ranges = await copySet.ReadOffsetRanges(outOfRange.Select(copy => copy.Partition));
         foreach (var copy in outOfRange)
         {
@@ -158,6 +162,22 @@ internal sealed class CopyLoop(
             else
                 copySet.FailForUnreadableOffsets(copy);
         }
+    }
+
+    private void CountEmptyResponses(
+        Dictionary<TopicPartition, FetchResponse.PartitionData> partitions,
+        int throttleTimeMs
+    )
+    {
+        var isEmpty =
+            partitions.Count > 0
+            && partitions.Values.All(one => one is { ErrorCode: ErrorCode.None, Records.Length: 0 });
+
+        // A throttled response is empty even if the log has further batches.
+        if (isEmpty && throttleTimeMs == 0)
+            _consecutiveEmptyResponses++;
+        else
+            _consecutiveEmptyResponses = 0;
     }
 
     private void RunOrFailCopy(PartitionCopy copy, Action step)

@@ -48,9 +48,10 @@ internal sealed class CopySet(
             var copy = new PartitionCopy(topic, name.Partition, ranges.GetValueOrDefault(name), random, notes);
             if (!ranges.ContainsKey(name))
                 FailForUnreadableOffsets(copy);
-            // Every copy continues from the earlier run's files, except one of a deleted topic (no range, but not
-            // failed). A failed copy needs those files too, because the backup falls back to them.
-            if (ranges.ContainsKey(name) || copy.HasFailed)
+            // Backups are incremental, so the copy continues after the files of an earlier run. A failed copy needs
+            // those files too, because the backup falls back to them.
+            var isTopicDeleted = !ranges.ContainsKey(name) && !copy.HasFailed;
+            if (!isTopicDeleted)
                 earlier.ReuseFilesFor(copy, NowMs, notes);
             _copiesByTopic.TryAdd(topic.Name, []);
             _copiesByTopic[topic.Name].Add(copy);
@@ -91,15 +92,14 @@ internal sealed class CopySet(
         var metadata = await offsets.Admin.DescribeAll(offsets.Cancellation);
         foreach (var (name, copies) in _copiesByTopic.ToList())
         {
-            // A topic stays if all its copies have ended and it was not recreated. A copy is left unfinished only if
-            // its topic seemed to be deleted during the run, so in every other case the new metadata must confirm that
-            // the topic is gone.
-            var haveAllCopiesEnded = copies.TrueForAll(copy =>
-                copy.HasFailed || (copy.IsDone && !offsets.Failures.ContainsKey(copy.Partition))
-            );
-            if (haveAllCopiesEnded && !SourceTopics.IsReplaced(copies[0].Topic, metadata))
+            var topic = copies[0].Topic;
+            var wasRecreated = SourceTopics.IsReplaced(topic, metadata);
+            if (copies.TrueForAll(HasEnded) && !wasRecreated)
                 continue;
-            if (!SourceTopics.IsGone(copies[0].Topic, metadata))
+
+            // The run abandons a copy only when a broker reports that the topic is gone. The fresh metadata must
+            // confirm that.
+            if (!SourceTopics.IsGone(topic, metadata))
                 throw new BackupException($"The brokers disagree whether topic {name} exists.");
             _copiesByTopic.Remove(name);
             notes.Add(SourceTopics.Deleted(name));
@@ -139,4 +139,15 @@ internal sealed class CopySet(
                 }
             ),
         ];
+
+    /// <summary>
+    /// Whether the copy has failed or finished, rather than been abandoned because its topic seemed to be deleted.
+    /// </summary>
+    private bool HasEnded(PartitionCopy copy)
+    {
+        if (copy.HasFailed)
+            return true;
+
+        return copy.IsDone && !offsets.Failures.ContainsKey(copy.Partition);
+    }
 }

@@ -59,8 +59,9 @@ internal sealed class FinalCut(
             var progress = await order.ReadProgress(partitions, () => groups.Read(partitions));
             var hasNewPartitions = await copies.Refresh(includes);
             PartitionWithOpenTransaction = null;
-            // Saved group offsets or positions count some transactional output as done. So once the cut has any, each
-            // later stage must wait for the commit markers of that output.
+            // A transaction's offsets can become visible before its commit markers reach the output partitions. If the
+            // backup had the offsets but not the markers, a restore would abort the output and still skip the input. So
+            // once offsets or positions have been read, each later stage waits for the markers.
             var needsCommitMarkers = progress.Groups.Count > 0 || groups.HasShareGroups;
             var stages = copies.All.Where(copy => !copy.HasFailed).GroupBy(StageOf).OrderBy(stage => stage.Key);
             foreach (var stage in stages)
@@ -69,6 +70,8 @@ internal sealed class FinalCut(
                 needsCommitMarkers |= stage.Key == Stage.Positions;
             }
 
+            // If records were deleted during this pass, the group offsets that it read may point at records that the
+            // backup lacks.
             var hasLogStartAdvanced = copies.All.Any(copy =>
                 copy.Start > progress.Starts.GetValueOrDefault(copy.Partition, copy.Start)
             );

@@ -11,19 +11,30 @@ internal readonly record struct SourceRange(long Start, long End, long ReadAtMs)
 internal readonly record struct NewFile(StoredFile Name, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// Decides what to fetch from one partition, and which files make up its backup. A state machine without I/O; one
-/// thread.
+/// Decides what to fetch from one partition, and which files make up its backup. A state machine without I/O; not
+/// thread-safe.
 /// </summary>
 /// <remarks>
-/// A backup is incremental: it continues after the files of an earlier run. It restarts from the log start offset
-/// whenever the saved batches may not fit the rest of the source's log:
-/// - Truncation. Under each new leader, the last saved batch is fetched again and compared. Unlike a comparison of
+/// <para>
+/// A backup is incremental: it continues after the files of an earlier run. The caller fetches at
+/// <see cref="FetchOffset"/>, passes the batches to <see cref="Accept"/>, and calls <see cref="FinishIfComplete"/>,
+/// until <see cref="IsDone"/>. The copy restarts from the log start offset if the saved batches may no longer fit the
+/// source's log. That has two main causes.
+/// </para>
+/// <para>
+/// Truncation: under each new leader, the last saved batch is fetched again and compared. Unlike a comparison of
 /// epochs, this also detects a log that lost its tail without an election.
-/// - Expired tombstones. After `delete.retention.ms`, the source may have removed the tombstone for a saved record, and
-/// a restore would revive that key.
-/// A pass is one attempt to copy the partition. A full pass that itself takes longer than `delete.retention.ms` is a
-/// slow pass. It is confirmed if the next pass finds the same number of records up to the same offset, which shows that
-/// compaction removed none of them.
+/// </para>
+/// <para>
+/// Expired tombstones: suppose that the backup has a record for key K, and K is then deleted. After
+/// `delete.retention.ms`, compaction removes the tombstone. A copy that continues only then never sees the tombstone,
+/// and a restore would revive K.
+/// </para>
+/// <para>
+/// A pass is one attempt to copy the partition. A full pass that itself takes longer than `delete.retention.ms` (a slow
+/// pass) has the same risk, and is repeated. If the next pass finds the same number of records up to the same offset,
+/// compaction has removed none of them. The slow pass is then confirmed, and the copy may end.
+/// </para>
 /// </remarks>
 internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange range, Random random, List<Note> notes)
 {
@@ -49,7 +60,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// The lowest delete.retention.ms that applied to the saved records; <see cref="long.MaxValue"/> if the topic was
     /// not compacted.
     /// </summary>
-    private long _tombstoneLifeMs = topic.TombstoneLifeMs;
+    private long _deleteRetentionMs = topic.TombstoneLifeMs;
 
     /// <summary>
     /// When the saved records were last known to match the source. A tombstone written since then may expire before it
@@ -67,7 +78,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private int _restarts;
 
     /// <summary>What the backup has of this partition if the copy fails.</summary>
-    private SavedPartition? _fallback;
+    private SavedPartition? _snapshotIfFailed;
 
     /// <summary>
     /// The files of the earlier run, keyed by their description with the random name tag zeroed, so that a repeated
@@ -116,7 +127,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     {
         Invariant.That(_files.Count == 0);
         var earlier = earlierTopic.Partitions[index];
-        _fallback = earlier;
+        _snapshotIfFailed = earlier;
         if (HasFailed)
             return;
         if (topic.IsCompacted)
@@ -128,7 +139,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _lastMarkerOffset = earlier.LastMarker;
         _caughtUpMs = earlier.CaughtUpMs;
         _fullCopyBytes = earlier.FullCopyBytes;
-        _tombstoneLifeMs = Math.Min(_tombstoneLifeMs, earlierTopic.TombstoneLifeMs);
+        _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.TombstoneLifeMs);
         UpdateRange(_range);
 
         // The log start offset can move back in an unclean election.
@@ -150,7 +161,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         Invariant.That(!HasFailed);
         var wasDone = IsDone;
         if (wasDone)
-            _fallback = Snapshot();
+            _snapshotIfFailed = Snapshot();
         _restarts = 0;
         _slowPass = null;
         UpdateRange(cut);
@@ -240,9 +251,23 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             _caughtUpMs = sentAtMs;
         var bytes = batches[firstByte..endByte];
         file = file with { End = _nextOffset, Bytes = bytes.Length, Crc32c = Crc32C.Compute(bytes.Span) };
-        var hasIdenticalEarlierFile = _earlierFilesByContent.TryGetValue(file with { Tag = 0 }, out var earlierFile);
-        _files.Add(hasIdenticalEarlierFile ? earlierFile : file);
-        return hasIdenticalEarlierFile ? null : new NewFile(new StoredFile(topic.Id, Partition, file), bytes);
+        return AddFile(file, bytes);
+    }
+
+    /// <summary>
+    /// Adds a file to the backup. Returns null if an earlier run has stored the same content, so that no upload is
+    /// needed.
+    /// </summary>
+    private NewFile? AddFile(DataFile file, ReadOnlyMemory<byte> bytes)
+    {
+        if (_earlierFilesByContent.TryGetValue(file with { Tag = 0 }, out var identicalFile))
+        {
+            _files.Add(identicalFile);
+            return null;
+        }
+
+        _files.Add(file);
+        return new NewFile(new StoredFile(topic.Id, Partition, file), bytes);
     }
 
     /// <summary>
@@ -284,7 +309,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     public SavedPartition Snapshot()
     {
         if (HasFailed)
-            return _fallback
+            return _snapshotIfFailed
                 ?? new(Start, End: Start, CaughtUpMs: 0, FullCopyBytes: 0, LastMarker: -1, LastBatch: null, Files: []);
         Invariant.That(_nextOffset >= _range.Start && (_lastBatch is null) == (_files.Count == 0));
         var saved = new SavedPartition(
@@ -352,7 +377,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         // truncation.
         var hasOtherEpoch =
             header.BaseOffset.Value <= expected.LastOffset && header.PartitionLeaderEpoch.Value != expected.LeaderEpoch;
-        var mayBeCompacted = _tombstoneLifeMs != long.MaxValue || topic.IsCompacted;
+        var mayBeCompacted = _deleteRetentionMs != long.MaxValue || topic.IsCompacted;
         if (mayBeCompacted && !hasOtherEpoch)
         {
             Report(Note.CopiedAgain, "copied again, because the last saved batch has been compacted or replaced");
@@ -367,7 +392,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     }
 
     private bool MayMissTombstones(long nowMs) =>
-        _caughtUpMs is { } since && Math.Abs(nowMs - since) >= _tombstoneLifeMs;
+        _caughtUpMs is { } since && Math.Abs(nowMs - since) >= _deleteRetentionMs;
 
     /// <summary>
     /// Whether the last full copy is older than `delete.retention.ms`. The saved files may then hold values that
@@ -414,7 +439,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _caughtUpMs = null;
         _fullCopyBytes = null;
         _fullCopyMs = _range.ReadAtMs;
-        _tombstoneLifeMs = topic.TombstoneLifeMs;
+        _deleteRetentionMs = topic.TombstoneLifeMs;
         _pass = default;
         _slowPass = null;
         _recordsUpToSlowPassEnd = 0;

@@ -2,7 +2,10 @@ using Ottla.Backup.Format;
 
 namespace Ottla.Backup.Storage;
 
-/// <summary>Reusable memory for data files. One read at a time; its result is valid until the next.</summary>
+/// <summary>
+/// Reads a backup's data files, which hold record batches, into one reusable array. Only one read may run at a time,
+/// and its result is valid until the next read.
+/// </summary>
 internal sealed class FileBuffer(BackupStore store)
 {
     /// <summary>The most that is fetched or read at once, unless a single batch is larger.</summary>
@@ -10,9 +13,12 @@ internal sealed class FileBuffer(BackupStore store)
 
     private const int ReadsAtOnce = 16;
 
-    private byte[] _spare = [];
+    private byte[] _reusableArray = [];
 
-    /// <summary>Null if the file is intact.</summary>
+    /// <summary>
+    /// Checks that the store lists the file and that its checksum matches. Returns the failure, or null if the file is
+    /// intact.
+    /// </summary>
     public async Task<BackupException?> Check(StoredFile file, DataListing listing, CancellationToken cancellation)
     {
         if (listing.ProblemOf(file) is { } problem)
@@ -32,8 +38,13 @@ internal sealed class FileBuffer(BackupStore store)
     public async Task<List<Memory<byte>>> Read(IReadOnlyList<StoredFile> files, CancellationToken cancellation)
     {
         var bytes = files.Sum(file => file.File.Bytes);
-        var memory = _spare.Length >= bytes ? _spare : GC.AllocateUninitializedArray<byte>(Math.Max(bytes, StepBytes));
-        _spare = [];
+        var memory =
+            _reusableArray.Length >= bytes
+                ? _reusableArray
+                : GC.AllocateUninitializedArray<byte>(Math.Max(bytes, StepBytes));
+        // Give up the array for now, so that it is not reused if a read throws.
+        _reusableArray = [];
+
         var contents = new List<Memory<byte>>();
         var position = 0;
         foreach (var chunk in files.Chunk(ReadsAtOnce))
@@ -51,7 +62,7 @@ internal sealed class FileBuffer(BackupStore store)
         // Keep the buffer for reuse only if no read was retried, because the failed attempt may still write to it. A
         // retry returns its bytes in another buffer.
         if (contents.TrueForAll(content => content.Span.Overlaps(memory)))
-            _spare = memory;
+            _reusableArray = memory;
         return contents;
     }
 }

@@ -74,18 +74,8 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
             MarkAsKept(stored, manifest);
         }
 
-        // A checkpoint lets an interrupted backup resume, so it stays until a backup of its series replaces it.
         var checkpoints = await store.List(BackupStore.CheckpointsFolder, cancellation);
-        foreach (var stored in checkpoints)
-        {
-            var checkpoint = await ReadOrRefuse(stored, NothingDeleted);
-            // Backup IDs sort by time.
-            var isSuperseded = kept.Exists(one =>
-                one.Series == checkpoint.Series && string.CompareOrdinal(one.Id, stored.Id) >= 0
-            );
-            if (!isSuperseded)
-                MarkAsKept(stored, checkpoint);
-        }
+        await MarkResumableCheckpoints(checkpoints, kept);
 
         List<string> deletedBackupIds = [.. manifests.Except(_marked).Select(stored => stored.Id)];
         if (!isDryRun)
@@ -109,6 +99,27 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
             unused.Sum(file => file.Value),
             retention.Notes
         );
+    }
+
+    /// <summary>
+    /// A checkpoint lets an interrupted backup resume, so it stays until a backup of its series replaces it.
+    /// </summary>
+    private async Task MarkResumableCheckpoints(
+        List<RunObject> checkpoints,
+        List<(Series Series, string Id)> keptBackups
+    )
+    {
+        foreach (var stored in checkpoints)
+        {
+            var checkpoint = await ReadOrRefuse(stored, NothingDeleted);
+
+            // Backup IDs sort by time.
+            var isSuperseded = keptBackups.Exists(backup =>
+                backup.Series == checkpoint.Series && string.CompareOrdinal(backup.Id, stored.Id) >= 0
+            );
+            if (!isSuperseded)
+                MarkAsKept(stored, checkpoint);
+        }
     }
 
     private static PrunedRange RangeOf(IGrouping<TopicPartition, DataFile> files) =>

@@ -14,11 +14,19 @@ namespace Ottla.Backup.Storage;
 internal sealed record KeepPolicy(int Last, int Daily = 0, int Weekly = 0, int Monthly = 0, int DeletedDays = 0);
 
 /// <summary>
-/// Decides which backups to keep. A state machine without I/O, which must be given the backups newest first.
+/// Decides which backups to keep when old ones are pruned. A state machine without I/O, which must be given the backups
+/// newest first.
 /// </summary>
 /// <remarks>
-/// A series is the set of backups with the same cluster and selection of topics. The policy is applied once to all
-/// backups and once to the complete ones, so a partial backup never displaces a complete one.
+/// <para>
+/// A backup is kept if the policy selects it, if it is being restored, or if it is the last one that has a recently
+/// deleted topic.
+/// </para>
+/// <para>
+/// The policy applies to each series: the backups with the same cluster and selection of topics. A backup is partial if
+/// its run could not read everything. The policy is applied once to all backups and once to the complete ones. So with
+/// `Last` = 1, a partial backup from today and the complete one from yesterday are both kept.
+/// </para>
 /// </remarks>
 internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
 {
@@ -69,6 +77,16 @@ internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
         if (topicsMissingInNewerBackups.Count == 0)
             return false;
 
+        return DecideToKeepForDeletedTopics(backup, nextNewer, topicsMissingInNewerBackups);
+    }
+
+    /// <summary>Decides about a backup that is the last one with some topics, and adds a note either way.</summary>
+    private bool DecideToKeepForDeletedTopics(
+        Manifest backup,
+        (string Id, DateTimeOffset Started) nextNewer,
+        List<string> topicsMissingInNewerBackups
+    )
+    {
         // The topics count as deleted at the start of the next newer backup. Use this backup's start if that is later,
         // because the newer one may have run on a machine whose clock was behind.
         var deletionSeenAt = nextNewer.Started > backup.Started ? nextNewer.Started : backup.Started;
@@ -98,9 +116,10 @@ internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
         var unseenTopics = backup
             .Topics.Where(topic => !seenTopicIds.Contains(topic.Id) && topic.Name != RegistryLocator.Topic)
             .ToList();
-        // A complete backup updates both sets. For a partial one, both lines update the same set.
-        _topicIdsInNewerBackups.UnionWith(unseenTopics.Select(topic => topic.Id));
-        seenTopicIds.UnionWith(unseenTopics.Select(topic => topic.Id));
+        var unseenIds = unseenTopics.ConvertAll(topic => topic.Id);
+        _topicIdsInNewerBackups.UnionWith(unseenIds);
+        if (!backup.IsPartial)
+            _topicIdsInNewerCompleteBackups.UnionWith(unseenIds);
         return unseenTopics.ConvertAll(topic => topic.Name);
     }
 

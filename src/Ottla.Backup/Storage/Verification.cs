@@ -10,12 +10,16 @@ internal sealed record VerifiedBackup(string Id, int Files, long Bytes, IReadOnl
 internal sealed class Verification(BackupStore store, TransferObserver observer, CancellationToken cancellation)
 {
     /// <summary>Every file that was checked. The value is null if it is intact.</summary>
-    private readonly Dictionary<StoredFile, BackupException?> _problems = [];
+    private readonly Dictionary<StoredFile, BackupException?> _problemByDataFile = [];
+
+    /// <summary>
+    /// The same for index parts: the files in which a large manifest (the list of a backup's contents) is stored.
+    /// </summary>
     private readonly Dictionary<IndexPart, List<BackupException>> _indexProblems = [];
     private readonly FileBuffer _buffer = new(store);
-    private long _bytes;
+    private long _checkedBytes;
 
-    /// <param name="id">Null for all backups.</param>
+    /// <summary>Verifies one backup, or all backups from oldest to newest if the ID is null.</summary>
     public async Task<List<VerifiedBackup>> Run(string? id)
     {
         var manifests = await store.FindManifests(id, cancellation);
@@ -29,17 +33,19 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
                 var manifest = await store.ReadManifest(stored, cancellation);
                 var files = manifest.Files.ToList();
                 var bytes = files.Sum(file => (long)file.File.Bytes);
-                double total = id is null ? listing.Sizes.Values.Sum() : bytes;
-                foreach (var file in files.Where(file => !_problems.ContainsKey(file)))
+
+                // The progress of all backups is measured against the whole store, because they share files.
+                double totalBytesToCheck = id is null ? listing.Sizes.Values.Sum() : bytes;
+                foreach (var file in files.Where(file => !_problemByDataFile.ContainsKey(file)))
                 {
-                    _problems[file] = await _buffer.Check(file, listing, cancellation);
-                    _bytes += file.File.Bytes;
-                    await observer(_bytes, _bytes / Math.Max(total, 1));
+                    _problemByDataFile[file] = await _buffer.Check(file, listing, cancellation);
+                    _checkedBytes += file.File.Bytes;
+                    await observer(_checkedBytes, _checkedBytes / Math.Max(totalBytesToCheck, 1));
                 }
 
                 foreach (var part in manifest.Index.Where(part => !_indexProblems.ContainsKey(part)))
                     _indexProblems[part] = await store.Index.ProblemsOf([part], cancellation);
-                var dataProblems = files.Select(file => _problems[file]).OfType<BackupException>();
+                var dataProblems = files.Select(file => _problemByDataFile[file]).OfType<BackupException>();
                 results.Add(
                     new(
                         stored.Id,
