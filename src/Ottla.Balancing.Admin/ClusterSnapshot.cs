@@ -36,16 +36,7 @@ public sealed class ClusterSnapshot
         _registered = registered;
         _logDirsByBroker = directories;
         var copies = new ReplicaCopies(directories);
-        _partitions =
-        [
-            .. from topic in metadata.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            from described in topic.Partitions
-            let partition = new TopicPartition(topic.Name, described.Index)
-            let replicas = reassignments.TryGetValue(partition, out var move)
-                ? [.. move.Replicas.Except(move.Removing)]
-                : described.Replicas
-            select new PartitionLayout(partition, replicas, copies.SizeOf(partition)),
-        ];
+        _partitions = BuildPartitionLayouts(metadata, reassignments, copies);
         Active = copies.ActiveMoves(reassignments, metadata);
         OfflineBrokers =
         [
@@ -178,6 +169,33 @@ public sealed class ClusterSnapshot
         return open.Count > 0 && open.TrueForAll(directory => directory.UsableBytes >= 0)
             ? open.Sum(directory => directory.UsableBytes)
             : null;
+    }
+
+    /// <summary>
+    /// Lists each partition with its size, and with the replicas that it will have once a running reassignment
+    /// completes.
+    /// </summary>
+    private static List<PartitionLayout> BuildPartitionLayouts(
+        ClusterMetadata metadata,
+        IReadOnlyDictionary<TopicPartition, Reassignment> reassignments,
+        ReplicaCopies copies
+    )
+    {
+        List<PartitionLayout> layouts = [];
+        foreach (var topic in metadata.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        {
+            foreach (var described in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.Name, described.Index);
+                var replicas = described.Replicas;
+                if (reassignments.TryGetValue(partition, out var move))
+                    replicas = [.. move.Replicas.Except(move.Removing)];
+
+                layouts.Add(new PartitionLayout(partition, replicas, copies.SizeOf(partition)));
+            }
+        }
+
+        return layouts;
     }
 
     private static IEnumerable<string> TopicsIn(IEnumerable<LogDirDescription> directories) =>

@@ -102,18 +102,9 @@ internal sealed class ClusterThrottles
         bool IsForOfflineBroker(ThrottleChange change) =>
             change.Config.Topic is null && !online.ContainsKey(change.Config.Broker);
 
-        var request = new List<ThrottleChange>();
-        foreach (var change in changes.Where(change => !IsForOfflineBroker(change)))
-        {
-            // Consecutive changes for the same broker share a request. So do consecutive topic changes, whose Broker is
-            // always -1.
-            if (request is [var first, ..] && first.Config.Broker != change.Config.Broker)
-                await SendAndClear(request, cancellation).ConfigureAwait(false);
-            request.Add(change);
-        }
+        await SendInOrder(changes.FindAll(change => !IsForOfflineBroker(change)), cancellation).ConfigureAwait(false);
 
-        if (request.Count > 0)
-            await SendAndClear(request, cancellation).ConfigureAwait(false);
+        // A change with a null value deletes the config.
         var unremovedRates = changes
             .Where(change => IsForOfflineBroker(change) && change.Value is null)
             .Select(change => change.Config)
@@ -151,6 +142,25 @@ internal sealed class ClusterThrottles
             foreach (var entry in described.Entries.Where(entry => !entry.IsDefault && names.Contains(entry.Name)))
                 _current[byResource[described.Resource] with { Name = entry.Name }] = entry.Value ?? "";
         }
+    }
+
+    /// <summary>
+    /// Sends the changes in their given order, which ensures that a rate never exists without its marker. Consecutive
+    /// changes for the same broker share a request. So do consecutive topic changes, whose broker ID is always -1.
+    /// </summary>
+    private async Task SendInOrder(List<ThrottleChange> changes, CancellationToken cancellation)
+    {
+        var request = new List<ThrottleChange>();
+        foreach (var change in changes)
+        {
+            if (request.Count > 0 && request[0].Config.Broker != change.Config.Broker)
+                await SendAndClear(request, cancellation).ConfigureAwait(false);
+
+            request.Add(change);
+        }
+
+        if (request.Count > 0)
+            await SendAndClear(request, cancellation).ConfigureAwait(false);
     }
 
     private async Task SendAndClear(List<ThrottleChange> changes, CancellationToken cancellation)

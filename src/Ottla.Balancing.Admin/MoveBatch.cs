@@ -61,27 +61,34 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
             .Replicas.DescribeLogDirs([.. onlineReceivers], [.. _running.Select(move => move.Partition)], cancellation)
             .ConfigureAwait(false);
         var copies = new ReplicaCopies(logDirs);
-        // Of the partitions that are not being reassigned, each was deleted, has other replicas than planned, is
-        // complete, or is not yet in its planned log directories.
         var inWrongDirectory = new List<PartitionMove>();
-        foreach (var move in _running.Where(move => !reassigning.ContainsKey(move.Partition)).ToList())
+        var notReassigning = _running.FindAll(move => !reassigning.ContainsKey(move.Partition));
+        foreach (var move in notReassigning)
         {
             if (!partitions.TryGetValue(move.Partition, out var current))
-                _running.Remove(move);
-            else if (!current.Replicas.ToHashSet().SetEquals(move.To))
             {
-                var mismatches = _mismatchedPolls.GetValueOrDefault(move.Partition) + 1;
-                _mismatchedPolls[move.Partition] = mismatches;
-                if (mismatches > MismatchedPollsMax)
-                    _running.Remove(move);
+                // The topic was deleted.
+                _running.Remove(move);
+                continue;
             }
-            else if (move.Disks.All(disk => copies.HasArrived(move.Partition, disk)))
+
+            var hasPlannedReplicas = current.Replicas.ToHashSet().SetEquals(move.To);
+            if (!hasPlannedReplicas)
+            {
+                CountMismatchAndDropIfSuperseded(move);
+                continue;
+            }
+
+            var isInPlannedDirectories = move.Disks.All(disk => copies.HasArrived(move.Partition, disk));
+            if (isInPlannedDirectories)
             {
                 _running.Remove(move);
                 Completed.Add(move);
             }
             else if (move.Disks.All(disk => online.ContainsKey(disk.Broker)))
+            {
                 inWrongDirectory.Add(move);
+            }
         }
 
         // Request the directories again, because a broker forgets the directory for a new replica when it restarts.
@@ -125,6 +132,14 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
                 (topic, partition) => (Key: new TopicPartition(topic.Name, partition.Index), Value: partition)
             )
             .ToDictionary(partition => partition.Key, partition => partition.Value);
+    }
+
+    private void CountMismatchAndDropIfSuperseded(PartitionMove move)
+    {
+        var mismatches = _mismatchedPolls.GetValueOrDefault(move.Partition) + 1;
+        _mismatchedPolls[move.Partition] = mismatches;
+        if (mismatches > MismatchedPollsMax)
+            _running.Remove(move);
     }
 
     private async Task MoveToDirectories(List<PartitionMove> movesToPlace, CancellationToken cancellation)

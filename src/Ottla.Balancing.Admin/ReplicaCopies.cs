@@ -6,8 +6,12 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Balancing.Admin;
 
 /// <summary>
-/// DescribeLogDirs responses, indexed by partition: each partition's size, and the progress of its new copies.
+/// Indexes DescribeLogDirs responses by partition, to find each partition's size and the progress of its reassignment.
 /// </summary>
+/// <remarks>
+/// A copy is a partition's log in one log directory. While a replica moves between a broker's directories, that broker
+/// has two copies: the current one and the future one (KIP-113).
+/// </remarks>
 internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDirDescription>> directories)
 {
     private readonly ILookup<TopicPartition, Copy> _copies = (
@@ -40,9 +44,14 @@ internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDi
         _copies[partition].Where(copy => copy.Broker == broker).Select(copy => copy.Bytes).DefaultIfEmpty().Min();
 
     /// <summary>Whether the replica is in its target directory and nowhere else on that broker.</summary>
-    public bool HasArrived(TopicPartition partition, DiskMove move) =>
-        _copies[partition].Where(copy => copy.Broker == move.Broker).ToList() is [{ IsFuture: false } only]
-        && only.Path == move.To;
+    public bool HasArrived(TopicPartition partition, DiskMove move)
+    {
+        var copiesOnBroker = _copies[partition].Where(copy => copy.Broker == move.Broker).ToList();
+        if (copiesOnBroker.Count != 1)
+            return false;
+
+        return !copiesOnBroker[0].IsFuture && copiesOnBroker[0].Path == move.To;
+    }
 
     /// <summary>The reassignments, and the moves between log directories.</summary>
     public List<ActiveMove> ActiveMoves(
@@ -51,19 +60,22 @@ internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDi
     )
     {
         var changingDirectory = _copies.Where(copies => copies.Any(copy => copy.IsFuture)).Select(copies => copies.Key);
-        return
-        [
-            .. from partition in reassignments.Keys.Union(changingDirectory)
-            let described = metadata.Partition(partition)
-            where described is not null
-            orderby partition.Topic, partition.Partition
-            let move = MoveOf(
-                partition,
-                reassignments.GetValueOrDefault(partition)
-                    ?? new Reassignment(described.Replicas, Adding: [], Removing: [])
-            )
-            select new ActiveMove(move, CopiedBytes(move)),
-        ];
+        var moving = reassignments.Keys.Union(changingDirectory);
+
+        List<ActiveMove> moves = [];
+        foreach (var partition in moving.OrderBy(one => one.Topic).ThenBy(one => one.Partition))
+        {
+            if (metadata.Partition(partition) is not { } described)
+                continue;
+
+            // A partition that only changes its log directory keeps its replicas.
+            var reassignment = reassignments.GetValueOrDefault(partition)
+                ?? new Reassignment(described.Replicas, Adding: [], Removing: []);
+            var move = MoveOf(partition, reassignment);
+            moves.Add(new ActiveMove(move, CopiedBytes(move)));
+        }
+
+        return moves;
     }
 
     private PartitionMove MoveOf(TopicPartition partition, Reassignment reassignment)

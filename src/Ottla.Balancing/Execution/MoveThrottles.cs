@@ -98,19 +98,7 @@ public sealed class MoveThrottles
             .SelectMany(RateConfigsOf)
             .Where(rate => _ownRates.Contains(rate) || !current.ContainsKey(rate))
             .ToHashSet();
-        var replicaLists = new Dictionary<ThrottleConfig, string>();
-        foreach (var topic in copyingMoves.GroupBy(move => move.Partition.Topic))
-        {
-            var markers = topic.SelectMany(RateConfigsOf).Where(ratesToSet.Contains).Select(MarkerOf).ToList();
-            AddReplicaList(
-                ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.LeaderReplicas),
-                markers.Concat(topic.SelectMany(move => Entries(move, move.From)))
-            );
-            AddReplicaList(
-                ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.FollowerReplicas),
-                markers.Concat(topic.SelectMany(move => Entries(move, move.Adding)))
-            );
-        }
+        var replicaLists = BuildReplicaLists(current, copyingMoves, ratesToSet, replicasOf);
 
         var rateValue = bytesPerSecond.ToString(CultureInfo.InvariantCulture);
         var obsoleteLists = current.Where(config =>
@@ -133,6 +121,35 @@ public sealed class MoveThrottles
             .ToList();
         OverrideWarning = DescribeOverrides(overridingRates, current, rateValue);
         return changes.FindAll(change => change.Value != current.GetValueOrDefault(change.Config));
+    }
+
+    /// <summary>
+    /// Builds the new leader and follower lists of throttled replicas for each topic that has a move.
+    /// </summary>
+    private static Dictionary<ThrottleConfig, string> BuildReplicaLists(
+        IReadOnlyDictionary<ThrottleConfig, string> current,
+        List<PartitionMove> copyingMoves,
+        HashSet<ThrottleConfig> ratesToSet,
+        Func<string, IEnumerable<(int Partition, int Broker)>>? replicasOf
+    )
+    {
+        var replicaLists = new Dictionary<ThrottleConfig, string>();
+        foreach (var topic in copyingMoves.GroupBy(move => move.Partition.Topic))
+        {
+            var markers = topic.SelectMany(RateConfigsOf).Where(ratesToSet.Contains).Select(MarkerOf).ToList();
+            var existingReplicas = topic.SelectMany(move => Entries(move, move.From));
+            var newReplicas = topic.SelectMany(move => Entries(move, move.Adding));
+            AddReplicaList(
+                ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.LeaderReplicas),
+                markers.Concat(existingReplicas)
+            );
+            AddReplicaList(
+                ThrottleConfig.OfTopic(topic.Key, ThrottleConfig.FollowerReplicas),
+                markers.Concat(newReplicas)
+            );
+        }
+
+        return replicaLists;
 
         void AddReplicaList(ThrottleConfig config, IEnumerable<string> entries)
         {

@@ -86,20 +86,24 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
         if (!held.Exists(partition => assignment.CanMove(partition, heavy, light)))
             return default;
         var mayMoveWithoutSwap = assignment.ReplicaCounts[heavy] > assignment.ReplicaCounts[light];
+        // These two steps consider all replicas, so they have the best possible gains. A default step has no gain and
+        // is never chosen.
+        var bestMove = mayMoveWithoutSwap ? BestMove(held, heavy, light) : default;
+        var bestSwap = BestSwap(held, assignment.HeldBy(light), heavy, light);
+
         // The candidates are in ascending order of the copies that they add to the plan. An arrived replica is one that
-        // the plan already moves to that node, so sending it elsewhere adds no copy. A default step has no gain and is
-        // never chosen.
+        // the plan already moves to that node, so sending it elsewhere adds no copy.
         ReadOnlySpan<Step> steps =
         [
             mayMoveWithoutSwap ? BestMove(arrived, heavy, light) : default,
             BestSwap(arrived, assignment.ArrivedAt(light), heavy, light),
-            mayMoveWithoutSwap ? BestMove(held, heavy, light) : default,
+            bestMove,
             BestSwap(held, assignment.ArrivedAt(light), heavy, light),
             BestSwap(arrived, assignment.HeldBy(light), heavy, light),
-            BestSwap(held, assignment.HeldBy(light), heavy, light),
+            bestSwap,
         ];
-        // These two steps consider all replicas, so they have the best gain of a move and of a swap.
-        var bestGain = Math.Max(steps[2].Gain, steps[^1].Gain);
+
+        var bestGain = Math.Max(bestMove.Gain, bestSwap.Gain);
         var requiredGain = Math.Max(_gainMin, bestGain / 2);
         foreach (var step in steps)
         {
@@ -160,12 +164,17 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
         var above = IndexOfFirstAtLeast(partitions, bytes);
         for (var below = above - 1; below >= 0 || above < partitions.Count; )
         {
-            var isBelow =
+            var isSmallerNeighborCloser =
                 above == partitions.Count
                 || (below >= 0 && bytes - Size(partitions[below]) <= Size(partitions[above]) - bytes);
-            var partition = partitions[isBelow ? below-- : above++];
+            var partition = partitions[isSmallerNeighborCloser ? below : above];
             if (assignment.CanMove(partition, from, to))
                 return partition;
+
+            if (isSmallerNeighborCloser)
+                below--;
+            else
+                above++;
         }
 
         return NoPartition;

@@ -10,7 +10,9 @@ namespace Ottla.Balancing.Planning;
 /// </summary>
 internal static class DiskPlanner
 {
+    /// <summary>Chooses a log directory for each new replica of a broker, and evens out the directories.</summary>
     /// <param name="brokers">The assignment after the moves between brokers.</param>
+    /// <param name="node">The broker's index in the layout.</param>
     /// <returns>Each move with its partition's position in the layout.</returns>
     public static IEnumerable<(int Index, DiskMove Move)> Plan(
         ClusterLayout cluster,
@@ -23,26 +25,11 @@ internal static class DiskPlanner
         var disks = broker.Disks;
         if (disks.Count < 2 || disks.All(disk => disk.IsDraining))
             yield break;
-        var current = new Dictionary<TopicPartition, int[]>(brokers.ReplicaCounts[node]);
-        for (var disk = 0; disk < disks.Count; disk++)
-        {
-            int[] place = [disk];
-            foreach (var partition in disks[disk].Replicas)
-                current[partition] = place;
-        }
 
         // The replicas that the plan adds to this broker have no directory yet. They start on an imaginary draining
         // node, so they fill the emptier directories before any existing replica moves.
-        var incoming = disks.Count;
-        var items = new List<PlannerPartition>(brokers.ReplicaCounts[node]);
-        foreach (var partition in brokers.HeldBy(node))
-        {
-            var item = brokers.Partitions[partition];
-            if (!item.OriginalNodes.Contains(node))
-                items.Add(item with { OriginalNodes = [incoming] });
-            else if (current.TryGetValue(cluster.Partitions[item.Index].Partition, out var place))
-                items.Add(item with { OriginalNodes = place });
-        }
+        var incomingNodeIndex = disks.Count;
+        var items = ReplicasWithTheirDisks(cluster, brokers, node, incomingNodeIndex);
 
         var incomingNode = new Node(Rack: 0, AcceptsReplicas: false);
         var assignment = new Assignment(
@@ -58,8 +45,42 @@ internal static class DiskPlanner
             if (from != to)
                 yield return (
                     item.Index,
-                    new DiskMove(broker.Id, from == incoming ? null : disks[from].Path, disks[to].Path)
+                    new DiskMove(broker.Id, from == incomingNodeIndex ? null : disks[from].Path, disks[to].Path)
                 );
         }
+    }
+
+    /// <summary>
+    /// Describes each replica of the broker as a partition whose only node is the replica's current log directory.
+    /// </summary>
+    private static List<PlannerPartition> ReplicasWithTheirDisks(
+        ClusterLayout cluster,
+        Assignment brokers,
+        int node,
+        int incomingNodeIndex
+    )
+    {
+        var disks = cluster.Brokers[node].Disks;
+        var diskByPartition = new Dictionary<TopicPartition, int[]>(brokers.ReplicaCounts[node]);
+        for (var disk = 0; disk < disks.Count; disk++)
+        {
+            // All partitions of a directory share this array, which the planner never changes.
+            int[] onlyThisDisk = [disk];
+            foreach (var partition in disks[disk].Replicas)
+                diskByPartition[partition] = onlyThisDisk;
+        }
+
+        var items = new List<PlannerPartition>(brokers.ReplicaCounts[node]);
+        foreach (var partition in brokers.HeldBy(node))
+        {
+            var item = brokers.Partitions[partition];
+            var isNewOnBroker = !item.OriginalNodes.Contains(node);
+            if (isNewOnBroker)
+                items.Add(item with { OriginalNodes = [incomingNodeIndex] });
+            else if (diskByPartition.TryGetValue(cluster.Partitions[item.Index].Partition, out var currentDisk))
+                items.Add(item with { OriginalNodes = currentDisk });
+        }
+
+        return items;
     }
 }

@@ -67,7 +67,7 @@ internal sealed class TopicLeaderBalancer
             hasMoved = false;
             foreach (var (partition, follower) in StartRound())
             {
-                if (Surplus(partition, follower) >= 2 && TryStep(partition, follower))
+                if (TopicLeaderSurplus(partition, follower) >= 2 && TryStep(partition, follower))
                     hasMoved = true;
             }
         }
@@ -86,7 +86,7 @@ internal sealed class TopicLeaderBalancer
                 continue;
             foreach (var follower in _replicas[partition].AsSpan(1))
             {
-                var surplus = Surplus(partition, follower);
+                var surplus = TopicLeaderSurplus(partition, follower);
                 // With a surplus of 1, a transfer leaves the topic equally even, so it can be part of a chain. With
                 // more, it is an improvement.
                 if (surplus == 1)
@@ -136,10 +136,14 @@ internal sealed class TopicLeaderBalancer
         return true;
     }
 
-    /// <summary>A breadth-first search for the last node of a chain.</summary>
+    /// <summary>
+    /// Searches breadth-first for the last node of a chain. The follower has gained a leadership, and the source has
+    /// lost one. The totals stay even if the extra leadership is passed back to the source, or ends up on a node that
+    /// had fewer leaders than the source. Returns <see cref="NoNode"/> if neither is possible.
+    /// </summary>
     private int FindChainEnd(int source, int follower)
     {
-        if (TryReach(follower, source))
+        if (TryExtendChain(follower, source))
             return source;
         if (_leaderCountByNode[follower] < _leaderCountByNode[source])
             return follower;
@@ -147,11 +151,14 @@ internal sealed class TopicLeaderBalancer
         {
             foreach (var to in _assignment.OpenNodes)
             {
-                if (_reachedBy[to] is not null || _isDeadEnd[source, to] || !TryReach(_reached[next], to))
+                if (_reachedBy[to] is not null || _isDeadEnd[source, to])
+                    continue;
+
+                if (!TryExtendChain(_reached[next], to))
                     continue;
                 if (_leaderCountByNode[to] < _leaderCountByNode[source])
                     return to;
-                if (TryReach(to, source))
+                if (TryExtendChain(to, source))
                     return source;
             }
         }
@@ -162,12 +169,12 @@ internal sealed class TopicLeaderBalancer
     /// <summary>
     /// Extends the search to a node, if a leadership can pass to it without making its topic less even.
     /// </summary>
-    private bool TryReach(int from, int to)
+    private bool TryExtendChain(int from, int to)
     {
         for (var stack = _transferablePartitions[from, to]; stack is { Count: > 0 }; stack.Pop())
         {
             var partition = stack.Peek();
-            if (_replicas[partition][0] != from || Surplus(partition, to) < 1)
+            if (_replicas[partition][0] != from || TopicLeaderSurplus(partition, to) < 1)
                 continue;
             _reachedBy[to] = new Link(from, partition);
             _reached.Add(to);
@@ -178,7 +185,7 @@ internal sealed class TopicLeaderBalancer
     }
 
     /// <summary>How many more partitions of the topic the partition's leader leads than the follower does.</summary>
-    private int Surplus(int partition, int follower)
+    private int TopicLeaderSurplus(int partition, int follower)
     {
         var topic = _assignment.TopicOf(partition);
         return _leaderCountByTopicAndNode[topic, _replicas[partition][0]] - _leaderCountByTopicAndNode[topic, follower];
