@@ -31,8 +31,16 @@ internal enum ImportStep : sbyte
 /// One step of an import, for partitions that one broker leads. After <see cref="Read"/>, the batches point into the
 /// request's buffer, and are valid only as long as that buffer is.
 /// </summary>
+/// <param name="Owner">
+/// Identifies the mirror or restore. A topic accepts batches only from the owner that created it.
+/// </param>
+/// <param name="Chunks">One entry per partition, with the batches to append, if any.</param>
 internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutMs, IReadOnlyList<ImportChunk> Chunks)
 {
+    /// <summary>
+    /// The encoded size of a chunk with an empty topic name and no batches: two lengths, the partition index and four
+    /// offsets.
+    /// </summary>
     private const int ChunkBytesMin = 38;
 
     /// <exception cref="MalformedMessageException">The bytes are not a valid request.</exception>
@@ -64,6 +72,7 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
     /// <summary>The caller disposes the result.</summary>
     public MessageWriter Write()
     {
+        // The capacity is a generous estimate, so that the buffer need not grow.
         var writer = new MessageWriter(
             Chunks.Sum(chunk => chunk.Batches.Length + chunk.Partition.Topic.Length + 2 * ChunkBytesMin) + 256
         );

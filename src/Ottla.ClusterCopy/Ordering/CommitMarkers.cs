@@ -27,14 +27,19 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
     /// </summary>
     public async Task<List<TopicPartition>> Await(IEnumerable<TopicPartition> partitions, int timeoutMs)
     {
-        var ends = await offsets.Ends(partitions).ConfigureAwait(false);
+        var initialHighWatermarks = await offsets.Ends(partitions).ConfigureAwait(false);
         var deadline = Deadline.In(Cluster.Platform.Time, timeoutMs);
-        var waiting = ends.Keys.ToList();
+        var waiting = initialHighWatermarks.Keys.ToList();
         while (true)
         {
-            var stable = await offsets.StableEnds(waiting).ConfigureAwait(false);
-            List<TopicPartition> unstable = [.. stable.Keys.Where(partition => stable[partition] < ends[partition])];
-            waiting = await MayBeCommitting(unstable, ends).ConfigureAwait(false);
+            var lastStableOffsets = await offsets.StableEnds(waiting).ConfigureAwait(false);
+            List<TopicPartition> unstable =
+            [
+                .. lastStableOffsets.Keys.Where(partition =>
+                    lastStableOffsets[partition] < initialHighWatermarks[partition]
+                ),
+            ];
+            waiting = await MayBeCommitting(unstable, initialHighWatermarks).ConfigureAwait(false);
             if (waiting.Count == 0 || deadline.Passed)
                 return waiting;
             await Task.Delay(_pause, Cluster.Platform.Time, offsets.Cancellation).ConfigureAwait(false);
@@ -47,14 +52,14 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
     /// </summary>
     private async Task<List<TopicPartition>> MayBeCommitting(
         List<TopicPartition> unstable,
-        Dictionary<TopicPartition, long> ends
+        Dictionary<TopicPartition, long> initialHighWatermarks
     )
     {
         if (unstable.Count == 0)
             return unstable;
         try
         {
-            var ongoing = await ProducersIn("Ongoing").ConfigureAwait(false);
+            var ongoing = await ProducerIdsInState("Ongoing").ConfigureAwait(false);
             List<TopicPartition> committing = [];
             foreach (
                 var leaderPartitions in unstable.GroupBy(partition =>
@@ -62,18 +67,12 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
                 )
             )
             {
-                var producers =
-                    leaderPartitions.Key < 0
-                        ? []
-                        : await offsets
-                            .Admin.Transactions.Producers(leaderPartitions.Key, leaderPartitions, offsets.Cancellation)
-                            .ConfigureAwait(false);
-                // The producer IDs, by partition, of the open transactions that began before the wait.
-                var open = producers
-                    .Where(one =>
-                        one.Producer.TransactionStart >= 0 && one.Producer.TransactionStart < ends[one.Partition]
+                var open = await ReadProducersWithOpenTransactions(
+                        leaderPartitions.Key,
+                        [.. leaderPartitions],
+                        initialHighWatermarks
                     )
-                    .ToLookup(one => one.Partition, one => one.Producer.Id);
+                    .ConfigureAwait(false);
 
                 // A partition may be committing if one of its open transactions is not ongoing, or if it shows none at
                 // all. The latter happens when a marker is written but not yet replicated: it closes its transaction
@@ -87,7 +86,7 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
 
             // A transaction that was listed as ongoing may have begun to commit since. While any is in PrepareCommit,
             // keep waiting for all unstable partitions.
-            var preparingCommit = await ProducersIn("PrepareCommit").ConfigureAwait(false);
+            var preparingCommit = await ProducerIdsInState("PrepareCommit").ConfigureAwait(false);
             return preparingCommit.Count > 0 ? unstable : committing;
         }
         catch (BrokerException)
@@ -97,7 +96,31 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
         }
     }
 
-    private async Task<HashSet<long>> ProducersIn(string state)
+    /// <summary>
+    /// The producer IDs, by partition, of the open transactions that began before the wait. Empty if the partitions
+    /// have no leader.
+    /// </summary>
+    private async Task<ILookup<TopicPartition, long>> ReadProducersWithOpenTransactions(
+        int leaderId,
+        List<TopicPartition> partitions,
+        Dictionary<TopicPartition, long> initialHighWatermarks
+    )
+    {
+        var producers =
+            leaderId < 0
+                ? []
+                : await offsets
+                    .Admin.Transactions.Producers(leaderId, partitions, offsets.Cancellation)
+                    .ConfigureAwait(false);
+        return producers
+            .Where(one =>
+                one.Producer.TransactionStart >= 0
+                && one.Producer.TransactionStart < initialHighWatermarks[one.Partition]
+            )
+            .ToLookup(one => one.Partition, one => one.Producer.Id);
+    }
+
+    private async Task<HashSet<long>> ProducerIdsInState(string state)
     {
         var listed = await offsets
             .Admin.Transactions.List(states: [state], cancellation: offsets.Cancellation)
