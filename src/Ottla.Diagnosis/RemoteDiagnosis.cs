@@ -10,7 +10,8 @@ using Ottla.Runtime;
 namespace Ottla.Diagnosis;
 
 /// <summary>
-/// One run of `ottla doctor`: it checks the way to the cluster and the controller quorum, and then the cluster.
+/// One run of `ottla doctor`. It probes the bootstrap addresses, and examines the cluster through the first that
+/// responds. Concurrently, it checks the controller quorum. If the quorum is down, that is the only finding.
 /// </summary>
 internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform platform, DiagnosisOptions options)
 {
@@ -18,13 +19,13 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
 
     public async Task<IReadOnlyList<Finding>> Run(CancellationToken cancellation)
     {
-        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var examination = Examine(abandoned.Token);
+        using var examinationCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var examination = Examine(examinationCancellation.Token);
         if (await new QuorumCheck(_platform, cancellation).FindOutage(connection.BootstrapServers) is not { } outage)
             return await examination;
 
         // Every other check would time out or report a consequence of the outage.
-        await abandoned.CancelAsync();
+        await examinationCancellation.CancelAsync();
         await ((Task)examination).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return [QuorumRules.OfOutage(outage)];
     }
@@ -46,17 +47,17 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
         var probes = connection
             .BootstrapServers.Select(address => AddressProber.Probe(address, expected: null, _platform, cancellation))
             .ToList();
-        var ofCluster = await FirstResponding(probes) is { } responding
-            ? await ExamineCluster(responding, startedMs, cancellation)
-            : [];
+        IReadOnlyList<Finding> clusterFindings = [];
+        if (await FirstResponding(probes) is { } responding)
+            clusterFindings = await ExamineCluster(responding, startedMs, cancellation);
 
         var clientCertificate = _platform.Security?.Tls?.Invoke().Certificate;
-        var ofBootstrap = AddressRules.OfBootstrap(
+        var bootstrapFindings = AddressRules.OfBootstrap(
             await Task.WhenAll(probes),
             clientCertificate?.NotAfter.ToUniversalTime(),
             _platform.Time.GetUtcNow()
         );
-        return [.. ofBootstrap.Concat(ofCluster).OrderByDescending(finding => finding.Severity)];
+        return [.. bootstrapFindings.Concat(clusterFindings).OrderByDescending(finding => finding.Severity)];
     }
 
     private async Task<IReadOnlyList<Finding>> ExamineCluster(

@@ -14,17 +14,29 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Diagnosis.Gathering;
 
 /// <summary>
-/// Reads what only one broker can report: its configs and alerts, its disks, and what it has seen of its clients.
+/// Reads what only one broker can report for a diagnosis (`ottla doctor`): its configs and alerts, its disks, and its
+/// activity report, which lists its clients' recent errors and its groups' history. The results are stored in the
+/// broker's snapshot.
 /// </summary>
+/// <remarks>
+/// A failed read does not throw. The scope records it as an omission (a skipped check), using the description and the
+/// ACL that the call names. A failure under `Require` fails the diagnosis, and under `Try` it is only a warning.
+/// </remarks>
 internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 {
     private const string Activity = "clients' errors and the history of groups";
     private const string SlowSamplePrefix = "ottla_log_directory_slow{logDirectory=\"";
-    private const string ReportedByEveryOttla = Configuration.Effective.InternalTopicTarget.ConfigName;
+
+    /// <summary>Every Ottla broker reports this config, so its absence identifies Apache Kafka.</summary>
+    private const string OttlaOnlyConfigName = Configuration.Effective.InternalTopicTarget.ConfigName;
     private const int LaggingGroupsMax = 5_000;
 
     private static readonly TimeSpan _metricsTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>
+    /// The configs that the diagnosis uses. The first ones are not settings: Ottla's brokers report their alerts as
+    /// read-only configs.
+    /// </summary>
     private static readonly string[] _configNames =
     [
         HealthSettings.AlertsName,
@@ -34,7 +46,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         LimitSettings.NearName,
         CleanerStatus.WaitingName,
         OwnConfig.HttpListenerName,
-        ReportedByEveryOttla,
+        OttlaOnlyConfigName,
         .. TopicRules.Names,
         "auto.create.topics.enable",
         "auto.leader.rebalance.enable",
@@ -90,12 +102,14 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         });
 
     /// <summary>
-    /// Sends Ottla's private request. The configs, the log directories and the offsets must have been read.
+    /// Requests the activity report, which is an Ottla extension of the protocol. The configs, the log directories and
+    /// the offsets must have been read.
     /// </summary>
     public async Task ReadActivity()
     {
-        // Kafka logs an error for a request that it does not know, and Ottla audits a denial, so neither is provoked.
-        var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(ReportedByEveryOttla) is null;
+        // Do not send the request if earlier reads show that it would fail. Kafka would log an error for the unknown
+        // request, and Ottla would write a denial to its audit log.
+        var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(OttlaOnlyConfigName) is null;
         var isDenied = scope.Cluster.Omissions.Any(omission =>
             omission.Reason.EndsWith(NeededRight.DescribeCluster, StringComparison.Ordinal)
         );
@@ -145,21 +159,27 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
                 .Where(sample =>
                     sample.Value == "1" && sample.Name.StartsWith(SlowSamplePrefix, StringComparison.Ordinal)
                 );
-            broker.SlowDirectories =
-            [
-                .. slow.Select(sample => Regex.Unescape(sample.Name[SlowSamplePrefix.Length..^2])),
-            ];
+            broker.SlowDirectories = [.. slow.Select(sample => DirectoryLabelOf(sample.Name))];
         }
         catch (Exception failed) when (failed is IOException or OperationCanceledException)
         {
-            // The broker's demotion still shows a disk that stays slow.
+            // The metrics are optional. If a disk stays slow, the controller moves leadership away from the broker, and
+            // that is reported as an alert.
         }
+    }
+
+    /// <summary>Extracts `/data` from `ottla_log_directory_slow{logDirectory="/data"}`.</summary>
+    private static string DirectoryLabelOf(string sampleName)
+    {
+        const string suffix = "\"}";
+        return Regex.Unescape(sampleName[SlowSamplePrefix.Length..^suffix.Length]);
     }
 
     private async Task RequestActivity()
     {
+        // The request names this coordinator's lagging groups, so that the report includes their commit history.
         var lagging = scope.Cluster.Groups.Values.Where(group =>
-            group.Coordinator == broker.Id && group.Id.Length <= Quote.CharsMax && Lags(group)
+            group.Coordinator == broker.Id && group.Id.Length <= Quote.CharsMax && HasLag(group)
         );
         var request = new ActivityRequest([.. lagging.Select(group => group.Id).Take(LaggingGroupsMax)]);
         var body = JsonSerializer.SerializeToUtf8Bytes(request, ActivityJson.Default.ActivityRequest);
@@ -184,7 +204,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
             scope.Cluster.Groups.GetValueOrDefault(activity.Group)?.Activity = activity;
     }
 
-    private bool Lags(GroupSnapshot group)
+    private bool HasLag(GroupSnapshot group)
     {
         var offsets = scope.Cluster.Offsets;
         return offsets.Groups.TryGetValue(group.Id, out var sample)

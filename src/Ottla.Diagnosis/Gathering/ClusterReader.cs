@@ -9,17 +9,28 @@ using ClusterSnapshot = Ottla.Diagnosis.Snapshots.ClusterSnapshot;
 
 namespace Ottla.Diagnosis.Gathering;
 
-/// <summary>Reads the state that belongs to the whole cluster, and not to one broker.</summary>
+/// <summary>
+/// Reads the cluster-wide state for a diagnosis (`ottla doctor`), and stores it in the scope's snapshot.
+/// </summary>
+/// <remarks>
+/// A failed read does not throw. The scope lists it as a skipped check, using the description and the ACL that the call
+/// names. A failure under `Require` fails the diagnosis, and under `Try` it is only a warning.
+/// </remarks>
 internal sealed class ClusterReader(ReadScope scope)
 {
-    /// <summary>A mirror's status or a dead-letter topic can need a broker that is down.</summary>
+    /// <summary>
+    /// The reason shown for skipping <see cref="ReadFeatures"/>, whose requests could wait for the broker that is down.
+    /// </summary>
     private const string BrokerUnreachable = "these checks need every broker";
 
     private ClusterSnapshot Cluster => scope.Cluster;
 
     private AdminClient Admin => scope.Admin;
 
-    /// <summary>Brokers forward these requests, and hold up their connection while there is no controller.</summary>
+    /// <summary>
+    /// Reads the quorum state and the reassignments. Brokers forward these requests to the controller, and block the
+    /// connection while there is none, so the caller should use a separate admin client.
+    /// </summary>
     public async Task ReadFromController()
     {
         await scope.Require("the controller quorum", NeededRight.DescribeCluster, ReadQuorum);
@@ -41,7 +52,10 @@ internal sealed class ClusterReader(ReadScope scope)
                 scope.OmitDenied(Phrases.Named("topic", hidden.Names), NeededRight.DescribeTopics);
         });
 
-    /// <summary>The brokers' configs and groups must have been read.</summary>
+    /// <summary>
+    /// Reads the state of internal topics, of mirrors (replication from other clusters), and of share groups'
+    /// dead-letter topics. The brokers' configs and groups must have been read.
+    /// </summary>
     public async Task ReadFeatures()
     {
         if (!Cluster.Brokers.Values.All(broker => broker.IsReachable))
@@ -65,7 +79,8 @@ internal sealed class ClusterReader(ReadScope scope)
         var quorum = await Admin.Quorum.Describe(scope.Deadline);
         var receivedMs = scope.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-        // The leader's own last fetch time is its clock, read between the request and the response.
+        // The leader reports its current time as its own last fetch time. If the clocks agree, that time lies between
+        // the request and the response. The skew is its distance outside that interval.
         var leaderMs = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.LeaderId)?.LastFetchMs ?? -1;
         var skewMs = leaderMs < 0 ? 0 : Math.Max(sentMs - leaderMs, leaderMs - receivedMs);
         Cluster.Quorum = new QuorumSnapshot(quorum, skewMs);
@@ -73,10 +88,13 @@ internal sealed class ClusterReader(ReadScope scope)
 
     private async Task ReadInternalTopics()
     {
-        // Both checks compare with the brokers' configs, whose denial is already listed.
+        // Internal topics are compared with the brokers' configs. If those could not be read, that is already listed as
+        // a skipped check.
         if (Cluster.BrokerConfigs.IsEmpty)
             return;
 
+        // The metadata also leaves out topics that the user may not describe. Requesting a topic by name shows whether
+        // it is really missing.
         string[] required = ["__consumer_offsets", "__transaction_state"];
         var unlisted = required.Where(name => Cluster.Metadata.Topic(name) is null).ToList();
         var described = unlisted.Count == 0 ? [] : await Admin.DescribeTopics(unlisted, cancellation: scope.Deadline);

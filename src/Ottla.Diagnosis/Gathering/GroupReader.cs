@@ -10,7 +10,11 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Diagnosis.Gathering;
 
-/// <summary>Reads the groups of one coordinator, with one request for many groups.</summary>
+/// <summary>
+/// Reads the groups of one coordinator for a diagnosis (`ottla doctor`): their committed offsets, members and share
+/// group lag. Many groups share a request. The results go into the scope's cluster snapshot, and whatever cannot be
+/// read is listed there as a skipped check.
+/// </summary>
 /// <param name="deniedGroups">
 /// The groups that the user may not describe. They are not requested again, because brokers audit each denial.
 /// </param>
@@ -20,7 +24,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
 
     public Task Read() => scope.Require($"the groups of broker {broker}", NeededRight.DescribeGroups, ReadAll);
 
-    /// <summary>Reads only the states and the committed offsets again.</summary>
+    /// <summary>
+    /// Reads the known groups' states and committed offsets a second time, so that the diagnosis can see whether they
+    /// make progress.
+    /// </summary>
     public Task Resample(OffsetSample sample) =>
         scope.Try(Omission.GroupProgress, NeededRight.DescribeGroups, async () =>
         {
@@ -42,14 +49,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
         foreach (var chunk in consumers.Chunk(GroupsPerRequest))
         {
             await ReadOffsets(chunk, scope.Cluster.Offsets);
-            var active = chunk
-                .Select(listing => scope.Cluster.Groups[listing.Id])
-                .Where(group => group.HasMembers && !deniedGroups.Contains(group.Id))
-                .ToList();
-            await DescribeClassic([
-                .. active.Where(group => group.HasType("classic") || group.HasType("")).Select(group => group.Id),
-            ]);
-            await DescribeConsumer([.. active.Where(group => group.HasType("consumer")).Select(group => group.Id)]);
+            await ReadMembers(chunk);
         }
 
         var shareGroups = listings
@@ -60,6 +60,21 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
         var denied = listings.Select(listing => listing.Id).Where(deniedGroups.Contains).ToList();
         if (denied.Count > 0)
             scope.OmitDenied(Phrases.Named("group", denied), NeededRight.DescribeGroups);
+    }
+
+    private async Task ReadMembers(GroupListing[] listings)
+    {
+        var active = listings
+            .Select(listing => scope.Cluster.Groups[listing.Id])
+            .Where(group => group.HasMembers && !deniedGroups.Contains(group.Id))
+            .ToList();
+
+        // Before ListGroups v5, brokers report no group type.
+        var classicGroups = active.FindAll(group => group.HasType("classic") || group.HasType(""));
+        await DescribeClassic(classicGroups.ConvertAll(group => group.Id));
+
+        var consumerGroups = active.FindAll(group => group.HasType("consumer"));
+        await DescribeConsumer(consumerGroups.ConvertAll(group => group.Id));
     }
 
     private async Task<List<GroupListing>> List()
@@ -119,7 +134,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
         {
             try
             {
-                Store(GroupMessages.Describe(described, coordinator: null), described.Members.Select(SubscriptionOf));
+                StoreMembers(
+                    GroupMessages.Describe(described, coordinator: null),
+                    described.Members.Select(SubscriptionOf)
+                );
             }
             catch (MalformedMessageException)
             {
@@ -144,7 +162,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
         foreach (var described in response.Groups)
         {
             if (described.ErrorCode == ErrorCode.None)
-                Store(
+                StoreMembers(
                     GroupMessages.Describe(described, coordinator: null),
                     described.Members.Select(member => member.SubscribedTopicNames)
                 );
@@ -175,7 +193,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
                 .DecodeSubscription(member.MemberId, member.GroupInstanceId, member.MemberMetadata)
                 .Topics;
 
-    private void Store(GroupDescription description, IEnumerable<IReadOnlyList<string>> subscriptions)
+    private void StoreMembers(GroupDescription description, IEnumerable<IReadOnlyList<string>> subscriptions)
     {
         var group = scope.Cluster.Groups[description.Id];
         group.Members =

@@ -4,7 +4,15 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
 
-/// <summary>Looks up what lagging groups wait for: their next records, and the transactions that block them.</summary>
+/// <summary>
+/// Finds out, for a diagnosis (`ottla doctor`), how long lagging groups have been behind, and which transactions block
+/// them.
+/// </summary>
+/// <remarks>
+/// A position is a partition with a group's committed offset. Its waiting record is the next record that the group
+/// would consume, whose timestamp gives the lag as a time. A lookup fetches that record. The results go into the
+/// cluster snapshot, and the scope lists a failed read as a skipped check.
+/// </remarks>
 /// <param name="previous">The snapshot of a recent run, whose lookups need not be repeated.</param>
 internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 {
@@ -21,15 +29,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 
     public Task ReadWaitingRecords() => scope.Try($"{WaitingTimes} of some groups", NeededRight.ReadTopics, async () =>
         {
-            // Every group gets its first lookup before any gets its second.
-            var ranked = Cluster.Groups.Values.SelectMany(group => PositionsOf(group).Index());
-            var positions = ranked
-                .OrderBy(entry => entry.Index)
-                .Select(entry => entry.Item)
-                .Distinct()
-                .Where(position => !TryResolveWithoutFetch(position))
-                .Take(LookupsMax)
-                .ToList();
+            var positions = ChoosePositionsToLookUp();
             var readable = await new TopicRights(scope).Filter(
                 positions.Select(position => position.Partition.Topic),
                 AclOperation.Read,
@@ -45,29 +45,10 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
                 await Task.WhenAll(chunk.Select(position => LookUp(records, position)));
         });
 
+    /// <summary>Finds the open transactions that hold a partition's last stable offset below its end offset.</summary>
     public Task ReadOpenTransactions() => scope.Try("open transactions", NeededRight.ReadTopics, async () =>
         {
-            var blocked = Cluster
-                .Offsets.Partitions.Where(entry => entry.Value.LastStable < entry.Value.End)
-                .Select(entry => entry.Key)
-                .ToList();
-            var readable = await new TopicRights(scope).Filter(
-                blocked.Select(partition => partition.Topic),
-                AclOperation.Read,
-                "the open transactions"
-            );
-            var byLeader = blocked
-                .Where(partition => readable.Contains(partition.Topic))
-                .GroupBy(partition => Cluster.LeaderOf(partition)!.Id);
-            var producers = await Task.WhenAll(
-                byLeader.Select(led => scope.Admin.Transactions.Producers(led.Key, led, scope.Deadline))
-            );
-
-            var blockers = producers
-                .SelectMany(found => found)
-                .Where(HoldsBackLastStableOffset)
-                .OrderBy(entry => entry.Producer.LastTimestampMs)
-                .ToList();
+            var blockers = await FindBlockingProducers();
             var producerIds = blockers.Select(entry => entry.Producer.Id).Distinct().Take(TransactionsMax).ToHashSet();
             var transactions = await DescribeTransactions(producerIds);
             foreach (var (partition, producer) in blockers.Where(entry => producerIds.Contains(entry.Producer.Id)))
@@ -77,6 +58,53 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
                 Cluster.OpenTransactions.Enqueue(new OpenTransaction(partition, producer, transaction));
             }
         });
+
+    private List<Position> ChoosePositionsToLookUp()
+    {
+        // The number of lookups is limited, so every group gets its first lookup before any gets its second.
+        var ranked = Cluster.Groups.Values.SelectMany(group => PositionsOf(group).Index());
+        var candidates = ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item).Distinct();
+
+        List<Position> positions = [];
+        foreach (var position in candidates)
+        {
+            if (TryResolveWithoutFetch(position))
+                continue;
+
+            positions.Add(position);
+            if (positions.Count == LookupsMax)
+                break;
+        }
+
+        return positions;
+    }
+
+    /// <summary>The producers that hold back a last stable offset, with the longest idle first.</summary>
+    private async Task<List<(TopicPartition Partition, ProducerDescription Producer)>> FindBlockingProducers()
+    {
+        var blocked = Cluster
+            .Offsets.Partitions.Where(entry => entry.Value.LastStable < entry.Value.End)
+            .Select(entry => entry.Key)
+            .ToList();
+
+        // DescribeProducers requires Read on the topic.
+        var readable = await new TopicRights(scope).Filter(
+            blocked.Select(partition => partition.Topic),
+            AclOperation.Read,
+            "the open transactions"
+        );
+        var byLeader = blocked
+            .Where(partition => readable.Contains(partition.Topic))
+            .GroupBy(partition => Cluster.LeaderOf(partition)!.Id);
+        var responses = await Task.WhenAll(
+            byLeader.Select(partitions =>
+                scope.Admin.Transactions.Producers(partitions.Key, partitions, scope.Deadline)
+            )
+        );
+
+        var blockers = responses.SelectMany(producers => producers).Where(HoldsBackLastStableOffset);
+        return [.. blockers.OrderBy(entry => entry.Producer.LastTimestampMs)];
+    }
 
     private bool HoldsBackLastStableOffset((TopicPartition Partition, ProducerDescription Producer) entry) =>
         entry.Producer.TransactionStart >= 0
@@ -96,17 +124,25 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     {
         var lags = PartitionLag.Of(group, Cluster).FindAll(lag => lag.Lag > 0);
         var largest = lags.OrderByDescending(lag => lag.Lag).Take(LookupsPerGroupMax / 2);
-        // A lag of 1 is often only a transaction marker, and nobody reads a partition without an owner.
+        // Prefer the offsets that have not moved for the longest time. Two kinds come last, because they are not
+        // expected to move: partitions that no member is assigned, and a lag of 1, which is often only a transaction
+        // marker.
         var idlest = lags.OrderBy(lag => lag.Owner is null)
             .ThenBy(lag => lag.Lag == 1)
             .ThenByDescending(lag => lag.Progress?.UnchangedMs)
             .ThenByDescending(lag => lag.Lag);
+
+        // The limit per group does not apply to a group or topic that the user asked about.
         var requested = lags.Where(lag =>
             group.Id == Cluster.Options.Group || lag.Partition.Topic == Cluster.Options.Topic
         );
         return largest.Union(idlest).Take(LookupsPerGroupMax).Union(requested).Select(lag => lag.Position);
     }
 
+    /// <summary>
+    /// Returns true if no lookup is needed: either no stable record follows the position, or the previous run found the
+    /// record, which is then copied to this snapshot.
+    /// </summary>
     private bool TryResolveWithoutFetch(Position position)
     {
         if (position.Offset >= Cluster.Offsets.RangeOf(position.Partition)!.LastStable)
@@ -114,7 +150,10 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 
         var topic = position.Partition.Topic;
         var isSameTopic = previous?.Metadata.Topic(topic)?.Id == Cluster.Metadata.Topic(topic)?.Id;
-        if (!isSameTopic || previous?.WaitingRecords.GetValueOrDefault(position) is not { Offset: not null } known)
+        if (!isSameTopic)
+            return false;
+
+        if (previous?.WaitingRecords.GetValueOrDefault(position) is not { Offset: not null } known)
             return false;
 
         Cluster.WaitingRecords[position] = known;

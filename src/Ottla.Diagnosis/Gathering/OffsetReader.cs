@@ -15,6 +15,10 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
     /// <summary>Keeps each request small enough that it does not delay the broker's other clients.</summary>
     private const int PartitionsPerRequest = 10_000;
 
+    /// <summary>
+    /// Stores each partition's start, last stable and end offset in the sample. If that fails, the diagnosis lists "lag
+    /// and traffic" as a skipped check.
+    /// </summary>
     public Task ReadRanges(IEnumerable<TopicPartition> partitions, OffsetSample sample) =>
         scope.Try("lag and traffic", NeededRight.DescribeTopics, async () =>
         {
@@ -47,11 +51,14 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
     {
         var ends = await List(partitions, Latest);
         var atMs = scope.NowMs;
-        var used = ends.Where(end => end.Value.Offset.Value > 0).Select(end => end.Key).ToList();
-        var starts = await List(used, Earliest);
-        // This is read after the end, so a last stable offset below that end proves an open transaction.
-        var lastStable = await List(used, Latest, IsolationLevel.ReadCommitted);
 
+        // If the end offset is 0, the other offsets are 0 too, and need no request.
+        var writtenPartitions = ends.Where(end => end.Value.Offset.Value > 0).Select(end => end.Key).ToList();
+        var starts = await List(writtenPartitions, Earliest);
+        // This is read after the end, so a last stable offset below that end proves an open transaction.
+        var lastStable = await List(writtenPartitions, Latest, IsolationLevel.ReadCommitted);
+
+        // The other offsets were read later than the end offset and may have passed it, so they are capped.
         foreach (var (partition, found) in ends)
         {
             var end = found.Offset.Value;

@@ -13,9 +13,14 @@ using Ottla.Runtime;
 namespace Ottla.Diagnosis.Gathering;
 
 /// <summary>
-/// What the readers of one snapshot share: the admin client, the snapshot that they fill, and the deadline.
+/// What the readers of one diagnosis (`ottla doctor`) share: the admin client, the cluster snapshot that they fill, and
+/// the deadline.
 /// </summary>
-/// <param name="Deadline">Canceled when the time for these reads is over.</param>
+/// <remarks>
+/// A diagnosis must work on a broken cluster, so a failed read does not throw. It is recorded as an omission, which the
+/// user sees as a skipped check with its reason.
+/// </remarks>
+/// <param name="Deadline">Canceled when the time for these reads has expired.</param>
 internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, CancellationToken Deadline)
 {
     public NetworkPlatform Platform => Admin.Calls.Cluster.Platform;
@@ -23,10 +28,11 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
     public long NowMs => Platform.Time.MonotonicMs();
 
     /// <summary>
-    /// Reads a part of the cluster's own state. If that fails for any reason but a denial, the diagnosis fails.
+    /// Runs a read that any healthy cluster can serve. An error or a timeout makes the diagnosis report a failure. A
+    /// denial or an unsupported API version is only a warning.
     /// </summary>
-    /// <param name="what">Names the part in the list of what was not checked.</param>
-    /// <param name="right">The right that the read needs.</param>
+    /// <param name="what">Names the read in the list of skipped checks.</param>
+    /// <param name="right">The ACL that the read needs, for the message after a denial.</param>
     public Task Require(string what, string right, Func<Task> read) => Run(what, right, read, isRequired: true);
 
     /// <summary>Like <see cref="Require"/>, but a failure is only a warning.</summary>

@@ -10,9 +10,10 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Diagnosis.Gathering;
 
 /// <summary>
-/// Fetches a few batches, to find the age of a waiting record or the duplicate keys of a compacted log.
+/// Fetches a few batches for a diagnosis (`ottla doctor`), to find the age of the next record that a lagging group
+/// would consume, or the duplicate keys of a compacted log.
 /// </summary>
-/// <remarks>Only timestamps and counts leave this class, never keys or values.</remarks>
+/// <remarks>Only offsets, timestamps and counts leave this class, never keys or values.</remarks>
 internal sealed class RecordReader(ReadScope scope)
 {
     /// <summary>Enough for about 200 transaction markers. A broker returns a larger first batch whole.</summary>
@@ -29,9 +30,11 @@ internal sealed class RecordReader(ReadScope scope)
 
     public bool IsExhausted => Volatile.Read(ref _bytesRead) > BytesPerRunMax;
 
-    /// <summary>
-    /// Returns null if the fetched batches do not show what a read_committed consumer would get next.
-    /// </summary>
+    /// <summary>Finds the first record that a read_committed consumer would get from this position.</summary>
+    /// <returns>
+    /// The record's offset and its batch's timestamp. Both are null if only markers and aborted records remain below
+    /// the last stable offset. The result itself is null if the fetch failed or ended too early to tell.
+    /// </returns>
     public async Task<WaitingRecord?> FindNext(Position position)
     {
         if (await Fetch(position, LookupBytes) is not { } fetched)
@@ -47,9 +50,12 @@ internal sealed class RecordReader(ReadScope scope)
                 entry.ProducerId == batch.ProducerId.Value && entry.FirstOffset <= batch.LastOffset.Value
             );
             var isAborted = batch.IsTransactional && abortIndex >= 0;
+
+            // The marker ends the aborted transaction, so this producer's later batches count again.
             if (isAborted && batch.IsControl)
                 aborted.RemoveAt(abortIndex);
-            if (!isAborted && !batch.IsControl && batch.RecordCount > 0)
+            var isVisibleToConsumer = !isAborted && !batch.IsControl && batch.RecordCount > 0;
+            if (isVisibleToConsumer)
                 return new WaitingRecord(
                     Math.Max(position.Offset, batch.BaseOffset.Value),
                     batch.MaxTimestamp > 0 ? batch.MaxTimestamp : null
@@ -86,6 +92,9 @@ internal sealed class RecordReader(ReadScope scope)
         return (count, keyHashes.Count);
     }
 
+    /// <summary>
+    /// Returns null if this run's byte budget is used up, the leader is unreachable, or the partition has an error.
+    /// </summary>
     private async Task<FetchResponse.PartitionData?> Fetch(Position position, int bytesMax)
     {
         if (IsExhausted || scope.Cluster.LeaderOf(position.Partition) is not { IsReachable: true } leader)

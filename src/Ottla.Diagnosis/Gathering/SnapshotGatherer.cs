@@ -7,16 +7,21 @@ using Ottla.Runtime;
 
 namespace Ottla.Diagnosis.Gathering;
 
-/// <summary>Reads snapshots of one cluster, one at a time, with concurrent requests under one deadline.</summary>
+/// <summary>
+/// Collects a snapshot: all the cluster state from which a diagnosis (`ottla doctor` or the web console) derives its
+/// findings. One run at a time; its requests are concurrent, under one deadline.
+/// </summary>
 /// <remarks>
-/// A run has two rounds. The first reads each broker independently of the others, so that a frozen broker costs only
-/// its own part. The second reads what depends on those results, such as the records at which groups lag.
+/// A run has two rounds. The first reads each broker independently, so that a frozen broker does not keep the others
+/// from being read. The second reads what depends on those results, such as the records at which groups lag. Whatever
+/// cannot be read in time is listed in the snapshot as an omission.
 /// </remarks>
 internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform platform, DiagnosisOptions options)
     : IDisposable
 {
     /// <summary>
-    /// With the start of the program and the rules, a run stays below 10 s, or 15 s for a large cluster.
+    /// Chosen so that the whole command, including process startup and the evaluation of the snapshot, takes less than
+    /// 10 s, or 15 s for a large cluster.
     /// </summary>
     private const int TimeoutMs = 9_000;
     private const int LargeClusterTimeoutMs = 13_000;
@@ -26,7 +31,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     private const int SecondRoundMs = 2_000;
 
     /// <summary>How often repeated runs sample logs and metrics, which cost the brokers more than the rest.</summary>
-    private const int ThoroughIntervalMs = 30_000;
+    private const int ExpensiveReadIntervalMs = 30_000;
 
     private readonly AdminClient _admin = new(connection with { ClientId = ActivityRequest.ClientId }, platform);
 
@@ -43,7 +48,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
     private readonly DeniedNames _deniedGroups = new(platform.Time);
     private ClusterSnapshot? _previous;
-    private long _lastThoroughMs;
+    private long _lastExpensiveReadMs;
 
     private long NowMs => platform.Time.MonotonicMs();
 
@@ -66,7 +71,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var deadlineMs = DeadlineOf(cluster, startedMs);
         await RunUntil(deadlineMs - SecondRoundMs, cluster, ReadFirstRound, cancellation);
         await RunUntil(deadlineMs, cluster, ReadSecondRound, cancellation);
-        return _previous = cluster;
+        _previous = cluster;
+        return cluster;
     }
 
     /// <summary>
@@ -143,28 +149,32 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
     private async Task ReadSecondRound(ReadScope scope)
     {
-        var recent = NowMs - _lastThoroughMs < ThoroughIntervalMs ? _previous : null;
-        if (recent is null)
-            _lastThoroughMs = NowMs;
+        // Reuse the previous run's log samples and slow directories while they are fresh. Null means that they are read
+        // again.
+        var reusableSnapshot = NowMs - _lastExpensiveReadMs < ExpensiveReadIntervalMs ? _previous : null;
+        if (reusableSnapshot is null)
+            _lastExpensiveReadMs = NowMs;
 
         var brokers = scope.Cluster.Brokers.Values.Where(broker => broker.IsReachable).ToList();
         var lag = new LagReader(scope, _previous);
         await Task.WhenAll([
             new ClusterReader(scope).ReadFeatures(),
             lag.ReadOpenTransactions(),
-            ReadApplications(),
+            ReadActivityLagAndTopics(),
             .. brokers.Select(ReadSlowDirectories),
         ]);
 
-        async Task ReadApplications()
+        // The brokers' activity reports (client errors and group history) come first, because they decide which records
+        // and topic configs are read.
+        async Task ReadActivityLagAndTopics()
         {
             await Task.WhenAll(brokers.Select(broker => new BrokerReader(scope, broker).ReadActivity()));
-            await Task.WhenAll(lag.ReadWaitingRecords(), new TopicReader(scope).Read(recent?.LogSamples));
+            await Task.WhenAll(lag.ReadWaitingRecords(), new TopicReader(scope).Read(reusableSnapshot?.LogSamples));
         }
 
         async Task ReadSlowDirectories(BrokerSnapshot broker)
         {
-            if (recent?.Brokers.GetValueOrDefault(broker.Id) is { } before)
+            if (reusableSnapshot?.Brokers.GetValueOrDefault(broker.Id) is { } before)
                 broker.SlowDirectories = before.SlowDirectories;
             else
                 await new BrokerReader(scope, broker).ReadSlowDirectories();

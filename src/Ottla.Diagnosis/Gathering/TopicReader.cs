@@ -7,8 +7,12 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
 
-/// <summary>Reads the configs of topics, and samples the logs whose retention or compaction may not work.</summary>
-/// <remarks>The brokers' log directories, offsets and reports must have been read.</remarks>
+/// <summary>
+/// Reads topic configs and log samples into the snapshot of a diagnosis (`ottla doctor`). A log sample describes a
+/// topic's largest partition: its oldest and newest timestamp and, if it is compacted, how many of its first records
+/// share a key. That shows whether retention and compaction work.
+/// </summary>
+/// <remarks>The brokers' log directories, offsets and reports of client errors must have been read.</remarks>
 internal sealed class TopicReader(ReadScope scope)
 {
     /// <summary>
@@ -68,32 +72,42 @@ internal sealed class TopicReader(ReadScope scope)
     /// <summary>Returns the largest partition of each of the largest topics.</summary>
     private List<TopicPartition> FindLargestPartitions()
     {
-        var used = Cluster
+        var nonEmpty = Cluster
             .Offsets.Partitions.Where(entry => entry.Value.Count > 0 && !ClusterSnapshot.IsInternal(entry.Key.Topic))
             .Select(entry => entry.Key);
-        var ranked = used.OrderByDescending(partition => partition.Topic == Cluster.Options.Topic)
+
+        // A topic that the user asked about comes first, whatever its size.
+        var ranked = nonEmpty
+            .OrderByDescending(partition => partition.Topic == Cluster.Options.Topic)
             .ThenByDescending(Cluster.SizeOf);
         return [.. ranked.DistinctBy(partition => partition.Topic).Take(LargestTopicsMax)];
     }
 
-    private async Task ReadConfigs(List<TopicPartition> largest)
+    /// <summary>
+    /// Selects all topics if they fit into one request, or if the brokers have a topic policy against which each must
+    /// be checked. Otherwise selects only those that a finding may be about.
+    /// </summary>
+    private IEnumerable<string> TopicsWhoseConfigsAreNeeded(List<TopicPartition> largest)
     {
-        var hasPolicy = TopicRules.Names.Any(name => !string.IsNullOrWhiteSpace(Cluster.BrokerConfigs.Text(name)));
-        var incidents = Cluster.Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? []);
-        HashSet<string?> named =
+        var hasTopicPolicy = TopicRules.Names.Any(name => !string.IsNullOrWhiteSpace(Cluster.BrokerConfigs.Text(name)));
+        if (hasTopicPolicy || Cluster.Topics.Count <= TopicsPerRequest)
+            return Cluster.Topics.Select(topic => topic.Name);
+
+        var clientErrors = Cluster.Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? []);
+        HashSet<string?> topicsOfInterest =
         [
             Cluster.Options.Topic,
             .. largest.Select(partition => partition.Topic),
-            .. incidents.Select(incident => incident.Cause.Resource),
+            .. clientErrors.Select(incident => incident.Cause.Resource),
         ];
-        var needed = Cluster.Topics.Where(topic =>
-            hasPolicy
-            || Cluster.Topics.Count <= TopicsPerRequest
-            || named.Contains(topic.Name)
-            || topic.Partitions.Any(IsOutOfSync)
-        );
+        return Cluster
+            .Topics.Where(topic => topicsOfInterest.Contains(topic.Name) || topic.Partitions.Any(IsOutOfSync))
+            .Select(topic => topic.Name);
+    }
 
-        foreach (var chunk in needed.Select(topic => topic.Name).Chunk(TopicsPerRequest))
+    private async Task ReadConfigs(List<TopicPartition> largest)
+    {
+        foreach (var chunk in TopicsWhoseConfigsAreNeeded(largest).Chunk(TopicsPerRequest))
         {
             var allowed = await new TopicRights(scope).Filter(chunk, AclOperation.DescribeConfigs, "the configs");
             if (allowed.Count == 0)
@@ -115,13 +129,20 @@ internal sealed class TopicReader(ReadScope scope)
             && configs.Text("remote.storage.enable") != "true"
         );
         await Task.WhenAll(
-            local.GroupBy(partition => Cluster.LeaderOf(partition)!.Id).Select(led => ReadTimestamps(led.Key, [.. led]))
+            local
+                .GroupBy(partition => Cluster.LeaderOf(partition)!.Id)
+                .Select(ofLeader => ReadTimestamps(ofLeader.Key, [.. ofLeader]))
         );
 
         var compacted = local
             .Where(partition => Cluster.ConfigsOf(partition.Topic).HasCleanupPolicy("compact"))
             .Take(CompactedSamplesMax)
             .ToList();
+        await SampleKeys(compacted);
+    }
+
+    private async Task SampleKeys(List<TopicPartition> compacted)
+    {
         var readable = await new TopicRights(scope).Filter(
             compacted.Select(partition => partition.Topic),
             AclOperation.Read,

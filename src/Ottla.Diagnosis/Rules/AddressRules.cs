@@ -10,7 +10,7 @@ namespace Ottla.Diagnosis.Rules;
 /// <summary>Finds bootstrap and advertised addresses that cannot work, and certificates that expire.</summary>
 internal sealed class AddressRules(ClusterSnapshot cluster)
 {
-    private const string BootstrapOnly =
+    private const string UnreachableBrokerEffect =
         "Clients reach the bootstrap address, and then time out when they need this broker.";
 
     private static readonly TimeSpan _certificateWarningPeriod = TimeSpan.FromDays(30);
@@ -22,7 +22,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         DateTimeOffset now
     )
     {
-        if (OfCertificate("the client certificate", clientCertificateExpiry, now) is { } expiring)
+        if (CheckCertificateExpiry("the client certificate", clientCertificateExpiry, now) is { } expiring)
             yield return expiring;
 
         var anyResponds = probes.Any(probe => probe.Error is null);
@@ -55,8 +55,10 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
     public IEnumerable<Finding> Find()
     {
         var brokers = cluster.Brokers.Values;
-        var byAddress = brokers.GroupBy(broker => broker.Node.Address).Select(sharing => OfAddress([.. sharing]));
-        var findings = byAddress.Concat(brokers.Select(OfBrokerCertificate)).OfType<Finding>().ToList();
+        var byAddress = brokers
+            .GroupBy(broker => broker.Node.Address)
+            .Select(sharing => CheckAdvertisedAddress([.. sharing]));
+        var findings = byAddress.Concat(brokers.Select(CheckBrokerCertificate)).OfType<Finding>().ToList();
         if (findings.Count == 0 && cluster.FencedBrokers.Count == 0 && brokers.All(broker => broker.IsReachable))
             findings.Add(
                 Finding.Ok(
@@ -68,7 +70,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         return findings;
     }
 
-    private static Finding? OfCertificate(string name, DateTimeOffset? expiry, DateTimeOffset now)
+    private static Finding? CheckCertificateExpiry(string name, DateTimeOffset? expiry, DateTimeOffset now)
     {
         if (expiry is null || expiry - now >= _certificateWarningPeriod)
             return null;
@@ -89,9 +91,9 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    private Finding? OfBrokerCertificate(BrokerSnapshot broker)
+    private Finding? CheckBrokerCertificate(BrokerSnapshot broker)
     {
-        var finding = OfCertificate(
+        var finding = CheckCertificateExpiry(
             $"the certificate of broker {broker.Id}",
             broker.Probe?.CertificateExpiry,
             DateTimeOffset.FromUnixTimeMilliseconds(cluster.NowMs)
@@ -99,10 +101,13 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         return finding is null ? null : finding with { Subjects = [Subject.Broker(broker.Id)] };
     }
 
-    private Finding? OfAddress(BrokerSnapshot[] brokers)
+    /// <summary>
+    /// Checks one advertised address, given all brokers that advertise it. Returns null if it is fine.
+    /// </summary>
+    private Finding? CheckAdvertisedAddress(BrokerSnapshot[] brokers)
     {
         if (brokers is [var broker])
-            return OfUnreachable(broker) ?? OfLoopback(broker);
+            return CheckReachable(broker) ?? CheckLoopback(broker);
 
         return new Finding(
             Severity.Failure,
@@ -118,7 +123,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         };
     }
 
-    private static Finding? OfUnreachable(BrokerSnapshot broker)
+    private static Finding? CheckReachable(BrokerSnapshot broker)
     {
         if (broker.Probe is not { Error: { } error } probe)
             return null;
@@ -134,7 +139,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         )
         {
             Subjects = [Subject.Broker(broker.Id)],
-            Effect = BootstrapOnly,
+            Effect = UnreachableBrokerEffect,
             Remedy = ConnectionAdvice.ForSecurity(probe) ?? advertise,
         };
     }
@@ -142,12 +147,12 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
     /// <summary>
     /// A loopback address works on the broker's machine, which hides the mistake from whoever tests it there.
     /// </summary>
-    private Finding? OfLoopback(BrokerSnapshot broker)
+    private Finding? CheckLoopback(BrokerSnapshot broker)
     {
         var bootstrapHosts = BootstrapServers.Parse(cluster.Commands.BootstrapServers).Select(address => address.Host);
-        var isMeantForOthers =
+        var expectsRemoteClients =
             !bootstrapHosts.Any(IsLocal) || cluster.Brokers.Values.Any(other => !IsLocal(other.Node.Host));
-        if (!IsLocal(broker.Node.Host) || !isMeantForOthers)
+        if (!IsLocal(broker.Node.Host) || !expectsRemoteClients)
             return null;
 
         return new Finding(

@@ -5,12 +5,18 @@ using Ottla.Diagnosis.Snapshots;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Turns a snapshot into findings. No rule does I/O or reads a clock.</summary>
+/// <summary>
+/// Runs all checks (rules) of `ottla doctor` on a snapshot of the cluster's state, and returns their findings. No rule
+/// does I/O or reads a clock.
+/// </summary>
 internal static class AllRules
 {
     public const string OmissionRule = "not-checked";
 
-    /// <summary>Whether a rule suspects something that only the movement of offsets can confirm.</summary>
+    /// <summary>
+    /// Whether the offsets must be read again a few seconds later. For example, one reading shows that a group lags,
+    /// but only a second shows whether it is stuck.
+    /// </summary>
     public static bool NeedSecondSample(ClusterSnapshot cluster) =>
         cluster.Groups.Values.Any(group => new GroupRules(cluster, group).NeedSecondSample)
         || new TopicUsageRules(cluster).NeedSecondSample
@@ -26,6 +32,9 @@ internal static class AllRules
             .. new BrokerRules(cluster).Find(),
             .. new DiskRules(cluster).Find(),
         ];
+
+        // The order matters. A rule with AddTo sees the earlier findings, so that it can attach a consequence to its
+        // cause instead of reporting it separately.
         new ReplicaRules(cluster).AddTo(findings);
         findings.AddRange(new TransactionRules(cluster).Find());
         findings.AddRange(GroupRules.FindAll(cluster));
@@ -35,25 +44,33 @@ internal static class AllRules
         findings.AddRange(new FeatureRules(cluster).Find());
         new ClientRules(cluster).AddTo(findings);
 
+        // If the user asked about one topic or group, keep only what concerns it. Within each severity, findings about
+        // internal topics come last.
         var selected = new Explanations(cluster).Select(findings).OrderBy(IsAboutInternalTopic);
-        return [.. selected.Concat(OfOmissions(cluster)).OrderByDescending(finding => finding.Severity)];
+        return [.. selected.Concat(ReportOmissions(cluster)).OrderByDescending(finding => finding.Severity)];
     }
 
     private static bool IsAboutInternalTopic(Finding finding) =>
         finding.Subjects is [{ Kind: SubjectKind.Topic } topic, ..] && ClusterSnapshot.IsInternal(topic.Name);
 
-    private static IEnumerable<Finding> OfOmissions(ClusterSnapshot cluster)
+    private static string DescribeSkippedChecks(string reason, IEnumerable<string> checks)
+    {
+        const int namesMax = 12;
+        var names = checks.Distinct().Order(StringComparer.Ordinal).ToList();
+        var more = names.Count > namesMax ? "; ..." : "";
+        return $"Skipped because {reason}: {string.Join("; ", names.Take(namesMax))}{more}.";
+    }
+
+    /// <summary>
+    /// Returns one finding that lists everything that could not be read (the omissions), with a line per reason.
+    /// </summary>
+    private static IEnumerable<Finding> ReportOmissions(ClusterSnapshot cluster)
     {
         if (cluster.Omissions.IsEmpty)
             yield break;
 
-        const int namesPerReasonMax = 12;
-        var lines =
-            from omission in cluster.Omissions
-            group omission.What by omission.Reason into skipped
-            let names = skipped.Distinct().Order(StringComparer.Ordinal).ToList()
-            let more = names.Count > namesPerReasonMax ? "; ..." : ""
-            select $"Skipped because {skipped.Key}: {string.Join("; ", names.Take(namesPerReasonMax))}{more}.";
+        var checksByReason = cluster.Omissions.GroupBy(omission => omission.Reason, omission => omission.What);
+        var lines = checksByReason.Select(checks => DescribeSkippedChecks(checks.Key, checks));
         var hasFailed = cluster.Omissions.Any(omission => omission.IsFailure);
         yield return new Finding(
             hasFailed ? Severity.Failure : Severity.Warning,

@@ -7,11 +7,14 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Diagnosis.Rules;
 
 /// <summary>
-/// Turns the alerts that Ottla's brokers raise themselves into findings: demotions, damaged logs and limits.
+/// Turns the alerts that Ottla's brokers raise themselves into findings of `ottla doctor`: demotions, damaged logs and
+/// limits.
 /// </summary>
 /// <remarks>
-/// A demotion moves leadership away from a broker that is running but unhealthy. Brokers report alerts as lines of
-/// text.
+/// A demotion moves leadership away from a broker that is running but unhealthy. Brokers report alerts through
+/// DescribeConfigs, as read-only configs with one line of text per alert, so this class recognizes them by their
+/// wording. A health alert starts with its broker ("Broker 2 ..."), and a damage alert with its partition ("orders-0
+/// ...").
 /// </remarks>
 internal sealed partial class BrokerRules(ClusterSnapshot cluster)
 {
@@ -41,16 +44,17 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
 
     public IEnumerable<Finding> Find() =>
         [
-            .. HealthAlerts(cluster).Where(alert => !IsReportedAsFullDirectory(alert)).Select(OfHealthAlert),
-            .. cluster.Brokers.Values.SelectMany(OfBroker),
+            .. HealthAlerts(cluster).Where(alert => !IsReportedAsFullDirectory(alert)).Select(HealthFinding),
+            .. cluster.Brokers.Values.SelectMany(CheckBroker),
         ];
 
+    /// <summary>Such an alert is left to <see cref="DiskRules"/>, so that a full disk is reported only once.</summary>
     private bool IsReportedAsFullDirectory(string alert) =>
         cluster.Brokers.Values.Any(broker =>
             (broker.Directories ?? []).Any(directory => ReportsFullDisk(alert, broker.Id, directory.Path))
         );
 
-    private static Finding OfHealthAlert(string alert)
+    private static Finding HealthFinding(string alert)
     {
         var isFull = alert.Contains(" is full", StringComparison.Ordinal);
         var action = isFull
@@ -66,24 +70,28 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
         };
     }
 
-    private IEnumerable<Finding> OfBroker(BrokerSnapshot broker)
+    private IEnumerable<Finding> CheckBroker(BrokerSnapshot broker)
     {
         foreach (var line in broker.Configs.Lines(ScrubSettings.DamageName))
-            yield return OfDamage(broker.Id, line);
+            yield return DamageFinding(broker.Id, line);
         foreach (var line in broker.Configs.Lines(ScrubSettings.HistoryName))
             yield return new Finding(Severity.Warning, DamageHistoryRule, $"on broker {broker.Id}, {line}")
             {
                 Subjects = SubjectsOfDamage(broker.Id, line),
             };
         foreach (var line in broker.Configs.Lines(LimitSettings.ReachedName))
-            yield return OfLimit(Severity.Failure, broker.Id, $"has reached a limit and refuses new state: {line}");
+            yield return LimitFinding(
+                Severity.Failure,
+                broker.Id,
+                $"has reached a limit and refuses new state: {line}"
+            );
         foreach (var line in broker.Configs.Lines(LimitSettings.NearName))
-            yield return OfLimit(Severity.Warning, broker.Id, $"is near a limit: {line}");
+            yield return LimitFinding(Severity.Warning, broker.Id, $"is near a limit: {line}");
         if (broker.Activity?.RestartWait is { } reason)
-            yield return OfRestartWait(broker.Id, reason);
+            yield return RestartWaitFinding(broker.Id, reason);
     }
 
-    private static Finding OfRestartWait(int broker, string reason) =>
+    private static Finding RestartWaitFinding(int broker, string reason) =>
         new(Severity.Warning, "broker-restart-wait", $"broker {broker} has started, and waits until its peers reach it")
         {
             Subjects = [Subject.Broker(broker)],
@@ -98,7 +106,7 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             ? [Subject.Topic(match.Groups[1].Value), Subject.Broker(broker)]
             : [Subject.Broker(broker)];
 
-    private Finding OfDamage(int broker, string line)
+    private Finding DamageFinding(int broker, string line)
     {
         var finding = new Finding(Severity.Failure, DamageRule, $"on broker {broker}, {line}")
         {
@@ -107,20 +115,21 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             Explains = [ErrorCode.CorruptMessage, ErrorCode.KafkaStorageError],
         };
 
-        // The other lines report a partition that waits for an offline replica, as after a power loss.
-        return line.Contains(" is damaged: ", StringComparison.Ordinal)
-            ? finding with
+        if (line.Contains(" is damaged: ", StringComparison.Ordinal))
+            return finding with
             {
                 Remedy = "Check the broker's disk, and look for further damage.",
                 Command = cluster.Commands.Of("scrub"),
-            }
-            : finding with
-            {
-                Remedy = "Start the brokers that it waits for, and accept the loss only if they are gone for good.",
             };
+
+        // Any other alert is about a partition that waits for an offline replica, as after a power loss.
+        return finding with
+        {
+            Remedy = "Start the brokers that it waits for, and accept the loss only if they are gone for good.",
+        };
     }
 
-    private static Finding OfLimit(Severity severity, int broker, string state) =>
+    private static Finding LimitFinding(Severity severity, int broker, string state) =>
         new(severity, "broker-limit", $"broker {broker} {state}")
         {
             Subjects = [Subject.Broker(broker)],

@@ -6,11 +6,17 @@ using static Ottla.Runtime.Text.Amounts;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Explains why a topic's retention or compaction does not do what its configs suggest.</summary>
-/// <param name="log">Facts about the topic's largest partition.</param>
+/// <summary>
+/// The checks of `ottla doctor` that explain why a topic's retention or compaction does not do what its configs
+/// suggest. Each check returns a finding or null, and a topic gets only the first finding.
+/// </summary>
+/// <remarks>A config or timestamp that could not be read is null, so every comparison with it is false.</remarks>
+/// <param name="log">
+/// The oldest and newest timestamp of the topic's largest partition, and the key count of its first records.
+/// </param>
 internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 {
-    private const string CheckInterval = "log.retention.check.interval.ms";
+    private const string CheckIntervalConfig = "log.retention.check.interval.ms";
     private const string DiskEffect =
         "The topic takes more disk space than its configs suggest, and consumers can still read the old records.";
     private const long SegmentBytesMin = 1 << 20;
@@ -26,13 +32,15 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
     private long Bytes => cluster.SizeOf(log.Partition);
 
-    private long OldestAgeMs => cluster.NowMs - log.OldestTimestampMs ?? 0;
+    private long OldestAgeMs => (cluster.NowMs - log.OldestTimestampMs) ?? 0;
+
+    private bool IsTopicRequestedByUser => cluster.Options.Topic == Topic;
 
     /// <summary>Null if there is no such limit.</summary>
-    private long? RetentionMs => _configs.Number("retention.ms") is >= 0 and var ms ? ms : null;
+    private long? RetentionMs => ReadLimit("retention.ms");
 
     /// <summary>Null if there is no such limit.</summary>
-    private long? RetentionBytes => _configs.Number("retention.bytes") is >= 0 and var bytes ? bytes : null;
+    private long? RetentionBytes => ReadLimit("retention.bytes");
 
     /// <summary>Retention deletes whole segments, so only twice the limit counts as exceeding it.</summary>
     private bool ExceedsTime => (OldestAgeMs - GraceMs) / 2 > RetentionMs;
@@ -43,7 +51,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     {
         var uncleanable = cluster
             .Brokers.Values.SelectMany(broker =>
-                (broker.Activity?.UncleanableLogs ?? []).Select(failed => OfUncleanable(broker.Id, failed))
+                (broker.Activity?.UncleanableLogs ?? []).Select(failed => UncleanableLogFinding(broker.Id, failed))
             )
             .ToList();
         var samples = cluster.LogSamples.Values.Where(sample =>
@@ -55,7 +63,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         );
     }
 
-    private static Finding OfUncleanable(int broker, UncleanableLog failed) =>
+    private static Finding UncleanableLogFinding(int broker, UncleanableLog failed) =>
         new(
             Severity.Warning,
             "compaction-failed",
@@ -70,17 +78,27 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 + "read: see docs/reference/batch-validation.md. After removing any other cause, restart the broker.",
         };
 
-    private Finding? Find()
+    private long? ReadLimit(string config)
     {
-        if (_configs.IsEmpty)
-            return null;
-        var retention = _configs.HasCleanupPolicy("delete")
-            ? OfTimestampInSeconds() ?? OfFutureTimestamp() ?? OfLargeSegments() ?? OfLongSegments() ?? OfRareChecks()
-            : OfIgnoredRetention();
-        return retention ?? OfCompaction();
+        var value = _configs.Number(config);
+        return value >= 0 ? value : null;
     }
 
-    private Finding OfExcess(string rule)
+    private Finding? Find() => _configs.IsEmpty ? null : CheckRetention() ?? CheckCompaction();
+
+    private Finding? CheckRetention()
+    {
+        if (!_configs.HasCleanupPolicy("delete"))
+            return CheckIgnoredRetention();
+
+        return CheckTimestampInSeconds()
+            ?? CheckFutureTimestamp()
+            ?? CheckSegmentBytes()
+            ?? CheckSegmentMs()
+            ?? CheckRetentionInterval();
+    }
+
+    private Finding RetentionExceededFinding(string rule)
     {
         var excess = ExceedsSize
             ? $"holds {Size(Bytes)} despite {_configs.Setting("retention.bytes")}"
@@ -92,7 +110,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
-    private Finding? OfTimestampInSeconds()
+    private Finding? CheckTimestampInSeconds()
     {
         // As seconds, these are the years 2017 to 2096. As milliseconds, they are in early 1970.
         var looksLikeSeconds = log.NewestTimestampMs is > 1_500_000_000 and < 4_000_000_000;
@@ -114,10 +132,15 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
-    private Finding? OfFutureTimestamp()
+    private Finding? CheckFutureTimestamp()
     {
-        var aheadMs = log.NewestTimestampMs - cluster.NowMs ?? 0;
-        if (RetentionMs is not { } retentionMs || aheadMs <= Math.Clamp(retentionMs, DefaultCheckIntervalMs, DayMs))
+        if (RetentionMs is not { } retentionMs)
+            return null;
+
+        // A future timestamp postpones deletion. A delay that is short compared with the retention is tolerated.
+        var aheadMs = (log.NewestTimestampMs - cluster.NowMs) ?? 0;
+        var toleratedMs = Math.Clamp(retentionMs, DefaultCheckIntervalMs, DayMs);
+        if (aheadMs <= toleratedMs)
             return null;
 
         return new Finding(
@@ -135,14 +158,14 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
-    private Finding? OfLargeSegments()
+    private Finding? CheckSegmentBytes()
     {
         var suitableBytes = Math.Max(SegmentBytesMin, RetentionBytes / 4 ?? 0);
-        var isOneSegmentOver = Bytes - RetentionBytes <= _configs.Number("segment.bytes");
-        if (!ExceedsSize || !isOneSegmentOver)
+        var isExcessWithinOneSegment = Bytes - RetentionBytes <= _configs.Number("segment.bytes");
+        if (!ExceedsSize || !isExcessWithinOneSegment)
             return null;
 
-        return OfExcess("retention-large-segments") with
+        return RetentionExceededFinding("retention-large-segments") with
         {
             Cause =
                 "Retention deletes only whole segments, "
@@ -154,18 +177,21 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
-    private Finding? OfLongSegments()
+    private Finding? CheckSegmentMs()
     {
         // If the newest record has expired too, the next retention check deletes everything.
         var hasUnexpiredRecord = cluster.NowMs - log.NewestTimestampMs <= RetentionMs;
         var hasLongSegments = _configs.Number("segment.ms") > RetentionMs;
-        var hadCheck =
-            OldestAgeMs - RetentionMs > cluster.BrokerConfigs.Number(CheckInterval)
-            || Bytes < _configs.Number("segment.bytes");
-        if (!ExceedsTime || !hasUnexpiredRecord || !hasLongSegments || !hadCheck)
+        if (!ExceedsTime || !hasUnexpiredRecord || !hasLongSegments)
             return null;
 
-        return OfExcess("retention-long-segments") with
+        // Rule out that the old records are in a closed segment that only awaits the next retention check.
+        var hasSurvivedRetentionCheck = OldestAgeMs - RetentionMs > cluster.BrokerConfigs.Number(CheckIntervalConfig);
+        var fitsInOneSegment = Bytes < _configs.Number("segment.bytes");
+        if (!hasSurvivedRetentionCheck && !fitsInOneSegment)
+            return null;
+
+        return RetentionExceededFinding("retention-long-segments") with
         {
             Cause =
                 "A segment is deleted only when its newest record has expired, "
@@ -175,31 +201,30 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
-    private Finding? OfRareChecks()
+    private Finding? CheckRetentionInterval()
     {
         // The default interval ends soon enough that it is only mentioned to a user who asks about the topic.
-        var intervalMs = cluster.BrokerConfigs.Number(CheckInterval) ?? 0;
-        var isWorthMentioning =
-            intervalMs > DefaultCheckIntervalMs || (Topic == cluster.Options.Topic && intervalMs > GraceMs);
+        var intervalMs = cluster.BrokerConfigs.Number(CheckIntervalConfig) ?? 0;
+        var isWorthMentioning = intervalMs > DefaultCheckIntervalMs || (IsTopicRequestedByUser && intervalMs > GraceMs);
         if (!(ExceedsTime || ExceedsSize) || !isWorthMentioning)
             return null;
 
-        return OfExcess("retention-rare-checks") with
+        return RetentionExceededFinding("retention-rare-checks") with
         {
-            Cause = $"The brokers apply retention only every {Duration(intervalMs)} ({CheckInterval}).",
+            Cause = $"The brokers apply retention only every {Duration(intervalMs)} ({CheckIntervalConfig}).",
             Remedy = "Wait for the next check, or lower that interval in the brokers' properties and restart them.",
         };
     }
 
-    private Finding? OfIgnoredRetention()
+    private Finding? CheckIgnoredRetention()
     {
-        var isExpected =
+        var exceedsExplicitLimit =
             (ExceedsTime && _configs.IsSetOnTopic("retention.ms"))
             || (ExceedsSize && _configs.IsSetOnTopic("retention.bytes"));
-        if (!isExpected)
+        if (!exceedsExplicitLimit)
             return null;
 
-        return OfExcess("retention-ignored") with
+        return RetentionExceededFinding("retention-ignored") with
         {
             Cause = $"Retention has no effect with {_configs.Setting("cleanup.policy")}.",
             Remedy = "Remove that config. If old keys should disappear entirely, add delete to cleanup.policy instead.",
@@ -215,7 +240,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     }
 
     /// <summary>Duplicate keys at the very start of a log show that the cleaner has never compacted it.</summary>
-    private Finding? OfCompaction()
+    private Finding? CheckCompaction()
     {
         if (!IsCompactionExpected() || OldestAgeMs < GraceMs)
             return null;
@@ -230,6 +255,14 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Subjects = [Subject.Topic(Topic)],
             Effect = DiskEffect,
         };
+        return AddCompactionCause(finding);
+    }
+
+    /// <summary>
+    /// Adds the reason why the log has not been compacted. Returns null if there is none that the user needs to act on.
+    /// </summary>
+    private Finding? AddCompactionCause(Finding finding)
+    {
         var broker = cluster.LeaderOf(log.Partition)?.Configs ?? ConfigValues.Empty;
         if (broker.Text("log.cleaner.enable") == "false" || broker.Number("log.cleaner.threads") == 0)
             return finding with
@@ -247,14 +280,14 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
         var spanMs = log.NewestTimestampMs - log.OldestTimestampMs;
         var hasOneSegment = Bytes < _configs.Number("segment.bytes") && spanMs < _configs.Number("segment.ms");
-        var hasDeadline = _configs.Number("max.compaction.lag.ms") <= DayMs;
-        if (hasDeadline && Topic == cluster.Options.Topic)
+        var hasShortMaxLag = _configs.Number("max.compaction.lag.ms") <= DayMs;
+        if (hasShortMaxLag && IsTopicRequestedByUser)
             return finding with
             {
                 Cause = $"Compaction may wait for {_configs.Setting("max.compaction.lag.ms")}.",
                 Remedy = "Wait, or lower that config.",
             };
-        if (!hasOneSegment || hasDeadline)
+        if (!hasOneSegment || hasShortMaxLag)
             return null;
 
         return finding with
@@ -269,14 +302,14 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     }
 
     /// <summary>
-    /// Every young compacted log has some duplicates. They count if the user has shown interest, or if they are
-    /// extreme.
+    /// Every young compacted log has some duplicate keys. Any duplicate is reported if the user asked about the topic.
+    /// Otherwise it takes 2 records per key if the topic's compaction was tuned, and 20 if it was not.
     /// </summary>
     private bool IsCompactionExpected()
     {
         if (!_configs.HasCleanupPolicy("compact") || log.SampledRecords == log.SampledKeys)
             return false;
-        if (Topic == cluster.Options.Topic)
+        if (IsTopicRequestedByUser)
             return true;
         if (_configs.IsSetOnTopic("min.cleanable.dirty.ratio") || _configs.IsSetOnTopic("segment.ms"))
             return log.SampledRecords >= 2 * log.SampledKeys;

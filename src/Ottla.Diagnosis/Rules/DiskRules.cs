@@ -7,7 +7,7 @@ using static Ottla.Runtime.Text.Amounts;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Finds log directories that are offline, slow, full or nearly full.</summary>
+/// <summary>The checks of `ottla doctor` for log directories that are offline, slow, full or nearly full.</summary>
 internal sealed class DiskRules(ClusterSnapshot cluster)
 {
     public const string OfflineRule = "disk-offline";
@@ -23,15 +23,15 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
     private const double NearlyFullShare = 0.9;
     private const int NamedTopicsMax = 3;
 
-    public IEnumerable<Finding> Find() => cluster.Brokers.Values.SelectMany(OfBroker);
+    public IEnumerable<Finding> Find() => cluster.Brokers.Values.SelectMany(CheckBroker);
 
-    private IEnumerable<Finding> OfBroker(BrokerSnapshot broker)
+    private IEnumerable<Finding> CheckBroker(BrokerSnapshot broker)
     {
         foreach (var directory in broker.Directories ?? [])
         {
             if (directory.Error != ErrorCode.None)
-                yield return OfOffline(broker.Id, $"the log directory {directory.Path}");
-            else if (OfSpace(broker.Id, directory) is { } finding)
+                yield return OfflineFinding(broker.Id, $"the log directory {directory.Path}");
+            else if (CheckFreeSpace(broker.Id, directory) is { } finding)
                 yield return finding;
         }
 
@@ -41,7 +41,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
             && broker.IsReachable
             && cluster.Partitions.Any(partition => partition.State.OfflineReplicas.Contains(broker.Id))
         )
-            yield return OfOffline(broker.Id, "a log directory");
+            yield return OfflineFinding(broker.Id, "a log directory");
 
         foreach (var path in broker.SlowDirectories)
         {
@@ -59,7 +59,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         }
     }
 
-    private Finding OfOffline(int broker, string directory) =>
+    private Finding OfflineFinding(int broker, string directory) =>
         new(Severity.Failure, OfflineRule, $"{directory} of broker {broker} is offline")
         {
             Subjects = [Subject.Broker(broker)],
@@ -69,8 +69,9 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
             Command = cluster.Commands.Of("rebalance", "--drain", $"{broker}", "--execute"),
         };
 
-    private Finding? OfSpace(int broker, LogDirDescription directory)
+    private Finding? CheckFreeSpace(int broker, LogDirDescription directory)
     {
+        // A negative size means that the broker does not report its free space.
         if (directory.UsableBytes < 0)
             return null;
 
@@ -88,10 +89,6 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         if (!isFull && !isNearlyFull)
             return null;
 
-        var largest = LargestTopics(directory);
-        var otherFiles = usedBytes > 2 * logBytes ? $"Other files take {Size(usedBytes - logBytes)}." : null;
-        var ranking = string.Join(", followed by ", largest.Select(topic => $"{topic.Name} ({Size(topic.Bytes)})"));
-        var sizes = largest.Count == 0 ? null : $"The largest topic there is {ranking}.";
         var name = $"the log directory {directory.Path} of broker {broker}";
         var finding = isFull
             ? new Finding(Severity.Failure, FullRule, $"{name} is full: {directory.UsableBytes} bytes are free")
@@ -100,6 +97,25 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
                 "disk-nearly-full",
                 $"{name} is {100 * usedBytes / directory.TotalBytes} % full: {Size(directory.UsableBytes)} are free"
             );
+        return WithLargestUsers(finding, broker, directory, usedBytes, logBytes);
+    }
+
+    /// <summary>Completes a finding about disk space with what uses the space, and how to free some.</summary>
+    private Finding WithLargestUsers(
+        Finding finding,
+        int broker,
+        LogDirDescription directory,
+        long usedBytes,
+        long logBytes
+    )
+    {
+        var isMostlyOtherFiles = usedBytes > 2 * logBytes;
+        var otherFiles = isMostlyOtherFiles ? $"Other files take {Size(usedBytes - logBytes)}." : null;
+
+        var largest = LargestTopics(directory);
+        var ranking = string.Join(", followed by ", largest.Select(topic => $"{topic.Name} ({Size(topic.Bytes)})"));
+        var sizes = largest.Count == 0 ? null : $"The largest topic there is {ranking}.";
+
         finding = finding with
         {
             Subjects = [Subject.Broker(broker), .. largest.Select(topic => Subject.Topic(topic.Name))],
@@ -107,10 +123,10 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
             Cause = Join(otherFiles, sizes),
             Explains = [ErrorCode.KafkaStorageError],
         };
-        return WithRemedy(
-            finding,
-            otherFiles is null ? largest.Select(topic => topic.Name).FirstOrDefault(HasRetention) : null
-        );
+        var topicToShorten = isMostlyOtherFiles
+            ? null
+            : largest.Select(topic => topic.Name).FirstOrDefault(HasRetention);
+        return WithRemedy(finding, topicToShorten);
     }
 
     /// <summary>Returns the largest topics, without those that take less than 1 % of the logs.</summary>
@@ -136,7 +152,9 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         !ClusterSnapshot.IsInternal(topic) && cluster.ConfigsOf(topic).Text("cleanup.policy") != "compact";
 
     /// <summary>
-    /// Only retention by time also closes and deletes the active segment. The operator must choose what to give up.
+    /// Suggests a shorter retention for the topic, if one is given. The command sets `retention.ms`, because
+    /// `retention.bytes` would not delete the active segment. Its value is a placeholder, because only the operator can
+    /// decide which records to give up.
     /// </summary>
     private Finding WithRemedy(Finding finding, string? topic)
     {

@@ -11,8 +11,13 @@ using static Ottla.Runtime.Text.Amounts;
 namespace Ottla.Diagnosis.Rules;
 
 /// <summary>
-/// Serves --topic and --group: it keeps the findings that concern them, and adds the facts behind those.
+/// Implements `ottla doctor --topic` and `--group`. It keeps only the findings that may affect that topic or group, and
+/// adds an informational finding that describes its partitions, lag and recent client errors.
 /// </summary>
+/// <remarks>
+/// A finding's subjects are the brokers, topics, groups and clients that it is about. The first is its main subject,
+/// and a finding about the whole cluster has none.
+/// </remarks>
 internal sealed class Explanations(ClusterSnapshot cluster)
 {
     private const int PartitionsMax = 100;
@@ -57,9 +62,11 @@ internal sealed class Explanations(ClusterSnapshot cluster)
     {
         if (finding.Concerns(Subject.Group(id)) || AffectsTopic(finding, "__consumer_offsets"))
             return true;
-        if (finding.Subjects is [{ Kind: SubjectKind.Group }, ..] || !cluster.Groups.TryGetValue(id, out var group))
+        var isAboutAnotherGroup = finding.Subjects is [{ Kind: SubjectKind.Group }, ..];
+        if (isAboutAnotherGroup || !cluster.Groups.TryGetValue(id, out var group))
             return false;
 
+        // The group is also affected by findings about the topics that it reads, and about its members' client IDs.
         var committed = cluster.Offsets.Groups.GetValueOrDefault(id)?.Committed.Keys ?? [];
         var topics = Subject.TopicsOf(committed.Concat(group.Members.SelectMany(member => member.Assignment)));
         var clients = group.Members.Select(member => new Subject(SubjectKind.Client, member.Description.ClientId));
@@ -94,20 +101,35 @@ internal sealed class Explanations(ClusterSnapshot cluster)
         List<string> lines = [];
         if (cluster.ConfigsOf(name) is { IsEmpty: false } configs)
             lines.Add($"Configs: {string.Join(", ", _shownConfigs.Select(configs.Setting))}");
-        lines.AddRange(Limited([.. topic.Partitions.Select(partition => DescribePartition(name, partition))]));
+        lines.AddRange(
+            TruncatePartitionLines([.. topic.Partitions.Select(partition => DescribePartition(name, partition))])
+        );
         foreach (var group in cluster.Groups.Values.OrderBy(group => group.Id, StringComparer.Ordinal))
         {
-            var lags = PartitionLag.Of(group, cluster).FindAll(lag => lag.Partition.Topic == name);
-            if (lags.Count > 0 || group.ShareLag.ContainsKey(name))
-                lines.Add(
-                    $"Group {group.Id}: {group.State}, lag "
-                        + $"{lags.Sum(lag => lag.Lag) + group.ShareLag.GetValueOrDefault(name):N0}{Waiting(lags.Max(lag => lag.WaitingMs))}"
-                );
-            else if (group.Members.Any(member => member.Topics.Contains(name)))
-                lines.Add($"Group {group.Id}: {group.State}, nothing committed");
+            if (DescribeConsumption(group, name) is { } line)
+                lines.Add(line);
         }
 
-        return Facts(Subject.Topic(name), $"topic {name} has {Count(topic.Partitions.Count, "partition")}", lines);
+        return InformationalFinding(
+            Subject.Topic(name),
+            $"topic {name} has {Count(topic.Partitions.Count, "partition")}",
+            lines
+        );
+    }
+
+    /// <summary>Describes a group's lag in a topic. Returns null if the group does not read the topic.</summary>
+    private string? DescribeConsumption(GroupSnapshot group, string topic)
+    {
+        var lags = PartitionLag.Of(group, cluster).FindAll(lag => lag.Partition.Topic == topic);
+        if (lags.Count > 0 || group.ShareLag.ContainsKey(topic))
+        {
+            var totalLag = lags.Sum(lag => lag.Lag) + group.ShareLag.GetValueOrDefault(topic);
+            var oldestRecordAgeMs = lags.Max(lag => lag.WaitingMs);
+            return $"Group {group.Id}: {group.State}, lag {totalLag:N0}{WaitingSuffix(oldestRecordAgeMs)}";
+        }
+
+        var isSubscribed = group.Members.Any(member => member.Topics.Contains(topic));
+        return isSubscribed ? $"Group {group.Id}: {group.State}, nothing committed" : null;
     }
 
     private string DescribePartition(string topic, PartitionMetadata state)
@@ -139,7 +161,7 @@ internal sealed class Explanations(ClusterSnapshot cluster)
                 $"Member {member.Name}: "
                 + $"{(member.Assignment.Count == 0 ? "no partitions" : NameList.Of(member.Assignment))}"
             ),
-            .. Limited([.. lags.OrderByDescending(lag => lag.WaitingMs).Select(DescribeLag)]),
+            .. TruncatePartitionLines([.. lags.OrderByDescending(lag => lag.WaitingMs).Select(DescribeLag)]),
             .. group.ShareLag.Select(topic => $"{topic.Key}: lag {topic.Value:N0}"),
             .. group.Events.TakeLast(EventsMax).Select(DescribeEvent),
         ];
@@ -148,7 +170,7 @@ internal sealed class Explanations(ClusterSnapshot cluster)
                 "It has committed nothing, so auto.offset.reset decides where it starts. "
                     + "The default skips the existing records."
             );
-        return Facts(
+        return InformationalFinding(
             Subject.Group(id),
             $"group {id} is {group.State}, and its coordinator is broker {group.Coordinator}",
             lines
@@ -160,7 +182,7 @@ internal sealed class Explanations(ClusterSnapshot cluster)
         var changed = lag.Progress is { } progress ? $" (unchanged for {Duration(progress.UnchangedMs)})" : "";
         var waiting = lag.Next is { Offset: null }
             ? ", which is only transaction markers or aborted records"
-            : Waiting(lag.WaitingMs);
+            : WaitingSuffix(lag.WaitingMs);
         return $"{lag.Partition}: committed offset {lag.Committed}{changed}, end offset {lag.Range.End}, "
             + $"lag {lag.Lag:N0}{waiting}{OpenTransactionIn(lag.Range)}";
     }
@@ -169,18 +191,18 @@ internal sealed class Explanations(ClusterSnapshot cluster)
         $"{Duration(change.AgoMs)} ago, {ClientAt(change.ClientId, change.Host)} "
         + $"{Phrases.Action(change.Change)}: {change.Reason}";
 
-    private static string Waiting(long? waitingMs) =>
+    private static string WaitingSuffix(long? waitingMs) =>
         waitingMs is null ? "" : $", waiting for {Duration(waitingMs.Value)}";
 
     private static string OpenTransactionIn(OffsetRange range) =>
         range.LastStable < range.End ? $", open transaction from offset {range.LastStable}" : "";
 
-    private static List<string> Limited(List<string> lines) =>
+    private static List<string> TruncatePartitionLines(List<string> lines) =>
         lines.Count <= PartitionsMax
             ? lines
             : [.. lines.Take(PartitionsMax), $"{lines.Count - PartitionsMax:N0} more partitions are not shown."];
 
-    private Finding Facts(Subject subject, string summary, List<string> lines) =>
+    private Finding InformationalFinding(Subject subject, string summary, List<string> lines) =>
         Finding.Ok("facts", summary) with
         {
             Subjects = [subject],

@@ -6,19 +6,26 @@ using Ottla.Mirroring.Model;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Checks the features that a cluster may not use: mirrors, dead-letter topics and the topic policy.</summary>
+/// <summary>
+/// The checks of `ottla doctor` for optional features: mirrors, the dead-letter topics of share groups, and the topic
+/// policy.
+/// </summary>
+/// <remarks>
+/// A mirror continuously copies topics from another cluster. It is healthy while it is copying, and after its
+/// promotion, which ends copying and makes the topics writable.
+/// </remarks>
 internal sealed class FeatureRules(ClusterSnapshot cluster)
 {
     public IEnumerable<Finding> Find() =>
         [
-            .. cluster.Mirrors.Select(OfMirror),
+            .. cluster.Mirrors.Select(CheckMirror),
             .. cluster
                 .DeadLetterTopics.OrderBy(entry => entry.Key, StringComparer.Ordinal)
-                .Select(entry => OfDeadLetters(entry.Key, entry.Value)),
-            .. OfTopicPolicy(),
+                .Select(entry => CheckDeadLetterTopic(entry.Key, entry.Value)),
+            .. CheckTopicPolicy(),
         ];
 
-    private Finding OfMirror(MirrorStatus mirror)
+    private Finding CheckMirror(MirrorStatus mirror)
     {
         Subject[] subjects = [new Subject(SubjectKind.Mirror, mirror.Name)];
         const string effect = "The copies in this cluster may lack records of the source.";
@@ -44,7 +51,7 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
         };
     }
 
-    private static Finding OfDeadLetters(string group, DeadLetterTopic topic)
+    private static Finding CheckDeadLetterTopic(string group, DeadLetterTopic topic)
     {
         if (topic.Problem is null)
             return Finding.Ok("dead-letters", $"share group {group} can write dead letters to {topic.Name}");
@@ -61,7 +68,7 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
     }
 
     /// <summary>The policy is a set of broker configs that restrict the names, sizes and configs of topics.</summary>
-    private IEnumerable<Finding> OfTopicPolicy()
+    private IEnumerable<Finding> CheckTopicPolicy()
     {
         if (TopicRules.Names.All(name => string.IsNullOrWhiteSpace(cluster.BrokerConfigs.Text(name))))
             yield break;
@@ -70,13 +77,16 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
         foreach (var topic in cluster.UserTopics)
         {
             var configs = cluster.ConfigsOf(topic.Name);
+
+            // This config marks a topic that a mirror or a restore is still filling.
             var isBeingImported = configs.Text(ImportState.OwnerName) is not null;
             if (configs.IsEmpty || topic.Partitions.Count == 0 || isBeingImported)
                 continue;
 
             var replicationFactor = topic.Partitions.Min(partition => partition.Replicas.Count);
             var values = TopicValues.OfConfigs(configs.Text).WithNameAndSize(topic.Partitions.Count, replicationFactor);
-            if (string.Join("; ", policy.Violations(topic.Name, values)) is not { Length: > 0 } violations)
+            var violations = string.Join("; ", policy.Violations(topic.Name, values));
+            if (violations.Length == 0)
                 continue;
 
             yield return new Finding(

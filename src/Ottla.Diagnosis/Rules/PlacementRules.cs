@@ -9,7 +9,10 @@ using InternalTopics = Ottla.Balancing.Admin.InternalTopics;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Finds missing redundancy and uneven load that the ISRs do not show.</summary>
+/// <summary>
+/// The checks of `ottla doctor` for problems that exist even if all replicas are in sync: unsuitable replication
+/// factors or min.insync.replicas, and brokers that lead nothing. Each check returns a finding or null.
+/// </summary>
 internal sealed class PlacementRules(ClusterSnapshot cluster)
 {
     private const string MinIsr = "min.insync.replicas";
@@ -28,11 +31,11 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         );
         Finding?[] risks =
         [
-            OfSingleReplicas([.. cluster.UserTopics.Where(HasSingleReplica).Select(topic => topic.Name)]),
-            OfMinIsrWithoutMargin(),
-            OfIdleBrokers(),
-            .. OfInternalTopics(),
-            cluster.Brokers.Values.Select(OfOverriddenMinIsr).FirstOrDefault(finding => finding is not null),
+            CheckSingleReplicas([.. cluster.UserTopics.Where(HasSingleReplica).Select(topic => topic.Name)]),
+            CheckMinIsrMargin(),
+            CheckIdleBrokers(),
+            .. CheckInternalTopics(),
+            cluster.Brokers.Values.Select(CheckOverriddenMinIsr).FirstOrDefault(finding => finding is not null),
         ];
         findings.AddRange(risks.OfType<Finding>());
     }
@@ -49,6 +52,8 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
 
         if (factor <= running + cluster.FencedBrokers.Count)
         {
+            // The cluster has enough brokers, but some are offline. ReplicaRules has already reported them, so this
+            // becomes an effect of that finding.
             var offline = findings.FindIndex(finding => finding.Rule == ReplicaRules.OfflineRule);
             var effect = $"{clients} cannot start, because creating {topic} needs {factor} brokers.";
             findings[offline] = findings[offline].WithEffect(effect, [Subject.Topic(topic)]);
@@ -67,7 +72,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         );
     }
 
-    private Finding? OfSingleReplicas(List<string> topics)
+    private Finding? CheckSingleReplicas(List<string> topics)
     {
         if (topics.Count == 0 || cluster.Brokers.Count <= 1)
             return null;
@@ -87,7 +92,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         };
     }
 
-    private Finding? OfMinIsrWithoutMargin()
+    private Finding? CheckMinIsrMargin()
     {
         // With two brokers, the only alternative would be to acknowledge a single copy.
         var topics = cluster.UserTopics.Where(NeedsAllReplicas).Select(topic => topic.Name).ToList();
@@ -106,16 +111,23 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         };
     }
 
-    private bool NeedsAllReplicas(TopicMetadata topic) =>
-        topic.Partitions is [{ Replicas.Count: > 1 and var factor }, ..]
-        && cluster.ConfigsOf(topic.Name).Number(MinIsr) >= factor;
+    private bool NeedsAllReplicas(TopicMetadata topic)
+    {
+        if (topic.Partitions.Count == 0)
+            return false;
+
+        var replicationFactor = topic.Partitions[0].Replicas.Count;
+        return replicationFactor > 1 && cluster.ConfigsOf(topic.Name).Number(MinIsr) >= replicationFactor;
+    }
 
     /// <summary>
     /// Finds the brokers that lead none of the user's partitions, and will not begin to by themselves.
     /// </summary>
-    private Finding? OfIdleBrokers()
+    private Finding? CheckIdleBrokers()
     {
         var partitions = cluster.UserTopics.SelectMany(topic => topic.Partitions).ToList();
+
+        // A broker that is out of sync or unhealthy is expected to lead nothing, and other checks report it.
         var isSettled =
             partitions.TrueForAll(partition => partition.InSyncReplicas.Count == partition.Replicas.Count)
             && !BrokerRules.HealthAlerts(cluster).Any();
@@ -123,14 +135,11 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             return null;
 
         var preferred = partitions.Select(partition => partition.Replicas[0]).ToHashSet();
-        var restoresLeaders = cluster.BrokerConfigs.Text("auto.leader.rebalance.enable") != "false";
-        var uncordoned = cluster
-            .Brokers.Values.Where(broker => broker.Directories?.Any(directory => !directory.IsCordoned) == true)
-            .Select(broker => broker.Id);
-        var idle = uncordoned
-            .Except(partitions.Select(partition => partition.Leader))
-            .Where(broker => !(restoresLeaders && preferred.Contains(broker)))
-            .ToList();
+        var idle = UncordonedBrokerIds().Except(partitions.Select(partition => partition.Leader)).ToList();
+
+        var restoresPreferredLeaders = cluster.BrokerConfigs.Text("auto.leader.rebalance.enable") != "false";
+        if (restoresPreferredLeaders)
+            idle.RemoveAll(preferred.Contains);
         if (idle.Count == 0)
             return null;
 
@@ -166,16 +175,21 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         };
     }
 
-    private IEnumerable<Finding?> OfInternalTopics()
+    private IEnumerable<int> UncordonedBrokerIds() =>
+        cluster
+            .Brokers.Values.Where(broker => broker.Directories?.Any(directory => !directory.IsCordoned) == true)
+            .Select(broker => broker.Id);
+
+    private IEnumerable<Finding?> CheckInternalTopics()
     {
         foreach (var (topic, current, target) in cluster.InternalTopicsWithFewReplicas)
-            yield return OfInternalTopic(
+            yield return InternalTopicFinding(
                 topic,
                 $"replication factor {current} and should have {target}",
                 "A lost disk can lose its contents."
             );
         foreach (var target in cluster.InternalTopicsWithLowMinIsr)
-            yield return OfInternalTopic(
+            yield return InternalTopicFinding(
                 target.Topic,
                 $"{MinIsr}=1 and should have {target.MinIsr}",
                 "It acknowledges writes that only one broker has."
@@ -185,12 +199,12 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             .CurrentFactors(cluster.Metadata)
             .Where(topic => topic.Value == 1)
             .Select(topic => topic.Key);
-        yield return OfSingleReplicas([
+        yield return CheckSingleReplicas([
             .. unreplicated.Except(cluster.InternalTopicsWithFewReplicas.Select(low => low.Topic)),
         ]);
     }
 
-    private Finding OfInternalTopic(string topic, string deviation, string effect) =>
+    private Finding InternalTopicFinding(string topic, string deviation, string effect) =>
         new(Severity.Warning, "internal-topic-redundancy", $"{topic} has {deviation}")
         {
             Subjects = [Subject.Topic(topic)],
@@ -199,17 +213,16 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             Command = cluster.Commands.Of("rebalance", "--execute", "--topics", topic),
         };
 
-    private Finding? OfOverriddenMinIsr(BrokerSnapshot broker)
+    private Finding? CheckOverriddenMinIsr(BrokerSnapshot broker)
     {
         var inProperties = broker
             .Configs.Entry(MinIsr)
             ?.Synonyms.FirstOrDefault(synonym => synonym.Source == ConfigSource.StaticBroker)
             .Value;
-        if (
-            !int.TryParse(inProperties, out var configured)
-            || broker.Configs.Number(MinIsr) is not { } stored
-            || stored >= configured
-        )
+        if (!int.TryParse(inProperties, out var configured))
+            return null;
+
+        if (broker.Configs.Number(MinIsr) is not { } stored || stored >= configured)
             return null;
 
         return new Finding(

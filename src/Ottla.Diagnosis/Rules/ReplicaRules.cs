@@ -10,7 +10,9 @@ using static Ottla.Runtime.Text.Amounts;
 namespace Ottla.Diagnosis.Rules;
 
 /// <summary>
-/// Finds partitions that have no leader or lack in-sync replicas, and reports them once for each cause.
+/// The checks of `ottla doctor` for partitions that are leaderless or under-replicated. There is one finding per cause,
+/// not per partition: offline brokers, reassignments, each running broker that is out of sync, and the lack of an
+/// eligible leader.
 /// </summary>
 internal sealed class ReplicaRules(ClusterSnapshot cluster)
 {
@@ -31,7 +33,8 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     ];
 
     /// <summary>
-    /// Adds its findings. If a broker's disk or demotion is already reported, that finding gets the effect instead.
+    /// Adds the findings. If the list already reports a broker's disk, or its demotion (Ottla moves leadership away
+    /// from an unhealthy broker), that broker's partitions are added to the existing finding.
     /// </summary>
     public void AddTo(List<Finding> findings)
     {
@@ -41,17 +44,18 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             )
             .Select(partition => partition.Name)
             .ToList();
-        var unlisted = unhealthy
+        var brokersMissingInMetadata = unhealthy
             .SelectMany(partition => StateOf(partition).Replicas)
             .Where(broker => !cluster.Brokers.ContainsKey(broker));
-        var offline = cluster.FencedBrokers.Union(unlisted).Order().ToList();
-        var hasOfflineReplica = unhealthy.ToLookup(partition => StateOf(partition).Replicas.Any(offline.Contains));
+        var offline = cluster.FencedBrokers.Union(brokersMissingInMetadata).Order().ToList();
+        var withOfflineReplica = unhealthy.FindAll(partition => StateOf(partition).Replicas.Any(offline.Contains));
         if (offline.Count > 0)
-            findings.Add(OfOfflineBrokers(offline, [.. hasOfflineReplica[true]]));
+            findings.Add(OfflineBrokersFinding(offline, withOfflineReplica));
 
-        var moving = hasOfflineReplica[false].Where(IsOnlyBeingMoved).ToList();
+        var withAllBrokersRunning = unhealthy.Except(withOfflineReplica).ToList();
+        var moving = withAllBrokersRunning.Where(IsOnlyBeingMoved).ToList();
         if (moving.Count > 0)
-            findings.Add(OfReassignments(moving));
+            findings.Add(ReassignmentFinding(moving));
 
         var byBroker =
             from partition in unhealthy.Except(moving)
@@ -60,13 +64,13 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         foreach (var partitions in byBroker.OrderBy(partitions => partitions.Key))
             AddForRunningBroker(findings, partitions.Key, [.. partitions]);
 
-        var unexplained = hasOfflineReplica[false].Where(partition => !RunningBrokersAtFault(partition).Any()).ToList();
+        var unexplained = withAllBrokersRunning.Where(partition => !RunningBrokersAtFault(partition).Any()).ToList();
         if (unexplained.Count > 0)
-            findings.Add(OfLeaderless(unexplained));
+            findings.Add(LeaderlessFinding(unexplained));
         if (unhealthy.Count == 0)
             findings.Add(AllInSync());
         if (offline.Count == 0)
-            findings.AddRange(OfCleanerWaits());
+            findings.AddRange(CheckRetainedTombstones());
     }
 
     private PartitionMetadata StateOf(TopicPartition partition) =>
@@ -96,19 +100,21 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private string EffectOn(List<TopicPartition> partitions)
     {
         var leaderless = partitions.FindAll(partition => !StateOf(partition).HasLeader);
-        var led = partitions.FindAll(partition => StateOf(partition).HasLeader);
-        var refusing = led.FindAll(partition => StateOf(partition).InSyncReplicas.Count < MinIsrOf(partition));
+        var underReplicated = partitions.FindAll(partition => StateOf(partition).HasLeader);
+        var belowMinIsr = underReplicated.FindAll(partition =>
+            StateOf(partition).InSyncReplicas.Count < MinIsrOf(partition)
+        );
         List<string> effects = [];
         if (leaderless.Count > 0)
             effects.Add(
                 $"{leaderless.Count:N0} partition(s) have no leader and cannot be read or written: "
                     + $"{NameList.Of(leaderless)}."
             );
-        if (refusing is [var first, ..])
+        if (belowMinIsr is [var first, ..])
         {
             effects.Add(
-                $"{refusing.Count:N0} partition(s) are below min.insync.replicas and refuse writes with "
-                    + $"acks=all: {NameList.Of(refusing)}."
+                $"{belowMinIsr.Count:N0} partition(s) are below min.insync.replicas and refuse writes with "
+                    + $"acks=all: {NameList.Of(belowMinIsr)}."
             );
             effects.Add(
                 $"{first} has {Count(StateOf(first).InSyncReplicas.Count, "in-sync replica")} and "
@@ -116,14 +122,16 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             );
         }
 
-        if (leaderless.Concat(refusing).Any(partition => partition.Topic == "__consumer_offsets"))
+        if (leaderless.Concat(belowMinIsr).Any(partition => partition.Topic == "__consumer_offsets"))
             effects.Add("The groups in those partitions of __consumer_offsets cannot join or commit.");
-        if (led.Count > 0)
-            effects.Add($"{led.Count:N0} partition(s) are under-replicated: {NameList.Of(led)}.");
+        if (underReplicated.Count > 0)
+            effects.Add(
+                $"{underReplicated.Count:N0} partition(s) are under-replicated: {NameList.Of(underReplicated)}."
+            );
         return Join(effects) ?? "No visible partition has a replica there.";
     }
 
-    private Finding OfOfflineBrokers(List<int> brokers, List<TopicPartition> partitions)
+    private Finding OfflineBrokersFinding(List<int> brokers, List<TopicPartition> partitions)
     {
         var names = Named("broker", brokers);
         var isVoter = cluster.Quorum?.Description.Voters.Any(voter => brokers.Contains(voter.Id)) == true;
@@ -146,7 +154,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
 
     private void AddForRunningBroker(List<Finding> findings, int broker, List<TopicPartition> partitions)
     {
-        var known = findings.FindIndex(finding =>
+        var existingIndex = findings.FindIndex(finding =>
             finding.Rule
                 is DiskRules.OfflineRule
                     or DiskRules.FullRule
@@ -154,9 +162,10 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                     or BrokerRules.DemotionRule
             && finding.Concerns(Subject.Broker(broker))
         );
-        if (known >= 0)
+        if (existingIndex >= 0)
         {
-            findings[known] = findings[known].WithEffect(EffectOn(partitions), Subject.TopicsOf(partitions)) with
+            findings[existingIndex] = findings[existingIndex]
+                .WithEffect(EffectOn(partitions), Subject.TopicsOf(partitions)) with
             {
                 Explains = _clientErrors,
             };
@@ -173,7 +182,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         findings.Add(WithThrottle(finding, partitions));
     }
 
-    private Finding OfLeaderless(List<TopicPartition> partitions)
+    private Finding LeaderlessFinding(List<TopicPartition> partitions)
     {
         var brokers = partitions.SelectMany(partition => StateOf(partition).Replicas).Distinct().Order().ToList();
         return new Finding(
@@ -201,7 +210,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         };
     }
 
-    private Finding OfReassignments(List<TopicPartition> partitions)
+    private Finding ReassignmentFinding(List<TopicPartition> partitions)
     {
         var bytesLeft =
             from partition in partitions
@@ -269,8 +278,11 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         }
     }
 
-    /// <summary>Every Ottla broker knows all the replicas that compacted partitions wait for.</summary>
-    private IEnumerable<Finding> OfCleanerWaits() =>
+    /// <summary>
+    /// Ottla's log cleaner keeps tombstones and transaction markers until all replicas have them. Each broker lists the
+    /// awaited replicas of the whole cluster in a read-only config, so one broker's report suffices.
+    /// </summary>
+    private IEnumerable<Finding> CheckRetainedTombstones() =>
         cluster
             .BrokerConfigs.Lines(CleanerStatus.WaitingName)
             .Select(line => new Finding(

@@ -8,8 +8,13 @@ using static Ottla.Runtime.Text.Amounts;
 namespace Ottla.Diagnosis.Rules;
 
 /// <summary>
-/// Finds topics that applications use in a way that they cannot intend: one hot partition, or a mistyped name.
+/// The checks of `ottla doctor` for two mistakes of applications: one hot partition gets most of a topic's records, or
+/// a topic name is mistyped, so that producers write to "odrers" while consumers read "orders".
 /// </summary>
+/// <remarks>
+/// If the stored records look suspicious, the end offsets are read again a few seconds later (the second sample).
+/// Growth is the number of records that were appended in between.
+/// </remarks>
 internal sealed class TopicUsageRules(ClusterSnapshot cluster)
 {
     /// <summary>The sticky partitioner sends a whole batch to one partition, so fewer records prove nothing.</summary>
@@ -24,13 +29,17 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
 
     public bool NeedSecondSample =>
         cluster.UserTopics.Any(topic => HotPartitionOf(topic) is not null)
-        || FindTwins().Any(twins => RecordsIn(twins.Read) > 0);
+        || FindSimilarTopics().Any(pair => RecordsIn(pair.Read) > 0);
 
     public IEnumerable<Finding> Find() =>
-        cluster.UserTopics.Select(OfSkew).Concat(FindTwins().Select(OfTwins)).OfType<Finding>();
+        cluster.UserTopics.Select(CheckSkew).Concat(FindSimilarTopics().Select(CheckTypo)).OfType<Finding>();
 
-    private static bool IsHot(long records, long total, int partitions) =>
-        2 * records >= total && records * (partitions - 1) >= HotFactor * (total - records);
+    private static bool IsHot(long records, long total, int partitions)
+    {
+        var otherRecords = total - records;
+        var otherPartitions = partitions - 1;
+        return records >= otherRecords && records * otherPartitions >= HotFactor * otherRecords;
+    }
 
     private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
         cluster.Metadata.Topics[topic].Partitions.Select(partition => new TopicPartition(topic, partition.Index));
@@ -58,7 +67,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     /// <summary>
     /// The new records must be skewed too, because a topic that has got more partitions stays uneven for a while.
     /// </summary>
-    private Finding? OfSkew(TopicMetadata topic)
+    private Finding? CheckSkew(TopicMetadata topic)
     {
         if (HotPartitionOf(topic) is not { } hot || cluster.GrowthOf(hot) is not { } growth)
             return null;
@@ -83,7 +92,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     /// <summary>
     /// Pairs each topic that has records but no group with a nearly equally named topic that a running group reads.
     /// </summary>
-    private IEnumerable<Twins> FindTwins()
+    private IEnumerable<SimilarTopics> FindSimilarTopics()
     {
         var subscriptions =
             from consumerGroup in cluster.Groups.Values
@@ -103,32 +112,37 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
             )
         )
         {
-            if (read.FindTypoOf(unread) is { } twin)
-                yield return new Twins(unread, twin, [.. readers[twin].Order(StringComparer.Ordinal)]);
+            if (read.FindTypoOf(unread) is { } similarName)
+                yield return new SimilarTopics(
+                    unread,
+                    similarName,
+                    [.. readers[similarName].Order(StringComparer.Ordinal)]
+                );
         }
     }
 
-    private Finding? OfTwins(Twins twins)
+    private Finding? CheckTypo(SimilarTopics pair)
     {
-        var isSplit = RecordsIn(twins.Read) == 0 || GrowthOf(twins.Unread) > 0;
+        // If the consumed topic has records and the unread one no longer grows, the typo has probably been corrected.
+        var isTypoStillInUse = RecordsIn(pair.Read) == 0 || GrowthOf(pair.Unread) > 0;
         // A pair such as "order-create" and "order-created" is intended if both topics get records.
         var extendsName =
-            twins.Unread.StartsWith(twins.Read, StringComparison.Ordinal)
-            || twins.Read.StartsWith(twins.Unread, StringComparison.Ordinal);
-        if (!isSplit || (extendsName && GrowthOf(twins.Read) > 0))
+            pair.Unread.StartsWith(pair.Read, StringComparison.Ordinal)
+            || pair.Read.StartsWith(pair.Unread, StringComparison.Ordinal);
+        if (!isTypoStillInUse || (extendsName && GrowthOf(pair.Read) > 0))
             return null;
 
         var autoCreates = cluster.BrokerConfigs.Text("auto.create.topics.enable") == "true";
         return new Finding(
             Severity.Warning,
             "topic-name-typo",
-            $"no group reads topic {twins.Unread}, whose name differs from {twins.Read} like a typo"
+            $"no group reads topic {pair.Unread}, whose name differs from {pair.Read} like a typo"
         )
         {
-            Subjects = [Subject.Topic(twins.Unread), Subject.Topic(twins.Read), .. twins.Groups.Select(Subject.Group)],
+            Subjects = [Subject.Topic(pair.Unread), Subject.Topic(pair.Read), .. pair.Groups.Select(Subject.Group)],
             Effect =
-                $"Its {Count(RecordsIn(twins.Unread), "record")} never reach the consumers of {twins.Read} "
-                + $"({Named("group", twins.Groups)}).",
+                $"Its {Count(RecordsIn(pair.Unread), "record")} never reach the consumers of {pair.Read} "
+                + $"({Named("group", pair.Groups)}).",
             Cause = autoCreates
                 ? "With auto.create.topics.enable=true, a misspelled name creates a topic instead of failing."
                 : null,
@@ -137,5 +151,6 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
         };
     }
 
-    private sealed record Twins(string Unread, string Read, string[] Groups);
+    /// <summary>A topic that no group reads, a similarly named topic, and the groups that read the latter.</summary>
+    private sealed record SimilarTopics(string Unread, string Read, string[] Groups);
 }

@@ -5,7 +5,12 @@ using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules;
 
-/// <summary>Finds transactions that have been open for long, and so block read_committed consumers.</summary>
+/// <summary>The check of `ottla doctor` for long-running transactions, which block read_committed consumers.</summary>
+/// <remarks>
+/// An <see cref="OpenTransaction"/> is reported by a partition's leader. Its `Transaction` is the coordinator's
+/// description, or null if no coordinator lists it. In that case, the offsets are read again a few seconds later (the
+/// second sample), to confirm that the last stable offset has not moved.
+/// </remarks>
 internal sealed class TransactionRules(ClusterSnapshot cluster)
 {
     /// <summary>
@@ -19,7 +24,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
         cluster
             .OpenTransactions.Where(open => IsOld(open) && IsConfirmed(open))
             .GroupBy(open => open.Producer.Id)
-            .Select(ofProducer => OfProducer([.. ofProducer]));
+            .Select(ofProducer => OpenTransactionFinding([.. ofProducer]));
 
     private long AgeMsOf(OpenTransaction open) =>
         cluster.NowMs - (open.Transaction?.StartMs ?? open.Producer.LastTimestampMs);
@@ -34,13 +39,13 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
         || cluster.EarlierOffsets?.RangeOf(open.Partition)?.LastStable
             == cluster.Offsets.RangeOf(open.Partition)?.LastStable;
 
-    private Finding OfProducer(OpenTransaction[] opens)
+    private Finding OpenTransactionFinding(OpenTransaction[] openPerPartition)
     {
-        var first = opens[0];
+        var first = openPerPartition[0];
         var start = first.Producer.TransactionStart;
-        var partitions = opens.Select(open => open.Partition).ToList();
+        var partitions = openPerPartition.Select(open => open.Partition).ToList();
         var waiting = cluster
-            .Offsets.Groups.Where(group => opens.Any(open => WaitsFor(group.Value, open)))
+            .Offsets.Groups.Where(group => openPerPartition.Any(open => WaitsFor(group.Value, open)))
             .Select(group => group.Key)
             .Order(StringComparer.Ordinal)
             .ToList();
@@ -97,8 +102,16 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
         };
     }
 
-    /// <summary>A consumer may commit the offset of the marker that precedes the transaction.</summary>
-    private static bool WaitsFor(GroupSample group, OpenTransaction open) =>
-        group.Committed.TryGetValue(open.Partition, out var committed)
-        && open.Producer.TransactionStart - committed is 0 or 1;
+    /// <summary>
+    /// Whether the group has consumed everything before the transaction. Its offset may be one lower, if the previous
+    /// transaction's marker is there.
+    /// </summary>
+    private static bool WaitsFor(GroupSample group, OpenTransaction open)
+    {
+        if (!group.Committed.TryGetValue(open.Partition, out var committed))
+            return false;
+
+        var offsetsUntilTransaction = open.Producer.TransactionStart - committed;
+        return offsetsUntilTransaction is 0 or 1;
+    }
 }

@@ -4,10 +4,12 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Diagnosis.Snapshots;
 
 /// <summary>
-/// Where a group is in one partition. It combines the parts of a snapshot that concern that partition.
+/// A group's lag in one partition, with everything else that a diagnosis (`ottla doctor`) has read about its progress
+/// there.
 /// </summary>
 /// <remarks>
-/// A snapshot can have two samples of the offsets, some seconds apart. Values that need both are otherwise null.
+/// A sample is one reading of the committed offsets and the log's offsets. A diagnosis may take two, a few seconds
+/// apart. With only one, the earlier values and the differences are null.
 /// </remarks>
 internal sealed record PartitionLag(TopicPartition Partition, long Committed, OffsetRange Range)
 {
@@ -89,17 +91,16 @@ internal sealed record PartitionLag(TopicPartition Partition, long Committed, Of
 
     private PartitionLag WithNextRecord(ClusterSnapshot cluster)
     {
-        // A run that takes two samples looks up the records between them, at the offsets of the first sample.
+        // The records are fetched before the second sample is taken. If the group has committed since, its record is
+        // stored under the earlier offset.
         var next = cluster.WaitingRecords.GetValueOrDefault(Position);
         if (next is null && EarlierCommitted is { } earlier)
             next = cluster.WaitingRecords.GetValueOrDefault(new Position(Partition, earlier));
 
-        // A record that was written during the run has not waited. A timestamp beyond that says nothing about its age.
+        // NowMs is the start of the diagnosis, so a record that was written since has a slightly negative age, which
+        // counts as 0. A timestamp further in the future cannot be right, so the age is unknown.
         var ageMs = cluster.NowMs - next?.TimestampMs;
-        return this with
-        {
-            Next = next,
-            WaitingMs = ageMs > -OffsetSample.IntervalMs ? Math.Max(0, ageMs.Value) : null,
-        };
+        long? waitingMs = ageMs > -OffsetSample.IntervalMs ? Math.Max(0, ageMs.Value) : null;
+        return this with { Next = next, WaitingMs = waitingMs };
     }
 }

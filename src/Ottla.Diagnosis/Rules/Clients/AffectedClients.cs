@@ -5,7 +5,13 @@ using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
 
-/// <summary>The clients that run into the same problem, on any broker.</summary>
+/// <summary>
+/// Summarizes the clients that run into the same problem, for the text of a finding of `ottla doctor`.
+/// </summary>
+/// <param name="incidents">
+/// At least one. An incident is one broker's count of how often a user at one host had the problem, such as an error
+/// code for a topic.
+/// </param>
 internal sealed class AffectedClients(ClientIncident[] incidents)
 {
     private const string Anonymous = "User:ANONYMOUS";
@@ -16,6 +22,7 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
 
     public long Count => incidents.Sum(incident => incident.Count);
 
+    /// <summary>In how many different seconds the most persistent incident occurred.</summary>
     public int ActiveSeconds => incidents.Max(incident => incident.ActiveSeconds);
 
     /// <summary>For example "billing (User:alice at 10.0.0.7)".</summary>
@@ -44,6 +51,9 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
             var type => $"{type.ToString().ToLowerInvariant()} {Cause.Resource}",
         };
 
+    /// <summary>
+    /// What the finding is about: the topic, group or transaction, if there is one, and then the client IDs.
+    /// </summary>
     public IEnumerable<Subject> Subjects
     {
         get

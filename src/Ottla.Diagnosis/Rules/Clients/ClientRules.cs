@@ -6,18 +6,25 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Diagnosis.Rules.Clients;
 
 /// <summary>
-/// Reports the clients that brokers keep refusing or throttling, and those that waste producers or connections.
+/// The checks of `ottla doctor` for clients that brokers keep refusing or throttling, or that keep creating producers
+/// or connections (churn).
 /// </summary>
-/// <remarks>It works on the incidents that Ottla's brokers count for each client. Apache Kafka reports none.</remarks>
+/// <remarks>
+/// The input is incidents. An incident is an Ottla broker's count of one recurring event for one client, such as
+/// MESSAGE_TOO_LARGE for a topic. Apache Kafka reports none. Only incidents that persist are reported, with one finding
+/// per cause.
+/// </remarks>
 internal sealed class ClientRules(ClusterSnapshot cluster)
 {
     /// <summary>
-    /// An incident is steady once it has occurred in this many different seconds. A typo is corrected sooner.
+    /// An incident is reported once it has occurred in this many different seconds, so that a single mistyped command
+    /// is not.
     /// </summary>
     private const int ActiveSecondsMin = 5;
 
     /// <summary>
-    /// An incident has ended after this time, or after three of its usual gaps, without an occurrence.
+    /// An incident has ended when it has not recurred for this long, or for three times its recent interval if that is
+    /// longer.
     /// </summary>
     private const int QuietMsMin = 15_000;
 
@@ -28,6 +35,15 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     /// Many clients start at once in a deployment, so new producers and connections must keep coming for this long.
     /// </summary>
     private const int ChurnMsMin = 30_000;
+
+    // Churn also requires a high rate: either short gaps between the events, or several events in each active second.
+    private const int ChurnGapMsMax = 1_500;
+    private const int ChurnPerSecondMin = 2;
+
+    /// <summary>
+    /// Connections that use no topic need a higher rate, because health checks and monitors also connect regularly.
+    /// </summary>
+    private const int ConnectionsWithoutTopicPerSecondMin = 5;
 
     private const int FindingsMax = 50;
 
@@ -40,36 +56,16 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             .Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? [])
             .Where(IsReported)
             .ToList();
-        // A new producer also opens a new connection.
-        var producers = incidents.FindAll(incident => incident.Cause.Kind == IncidentKind.NewProducer);
-        incidents.RemoveAll(incident =>
-            IsAboutConnections(incident)
-            && producers.Exists(producer =>
-                producer.Host == incident.Host && producer.ClientIds.Intersect(incident.ClientIds).Any()
-            )
-        );
+        RemoveConnectionsOfNewProducers(incidents);
 
         var byCause = incidents
-            .GroupBy(SharedCauseOf)
+            .GroupBy(GroupingKeyOf)
             .Select(same => new AffectedClients([.. same]))
-            .OrderByDescending(clients =>
-                clients.Cause.Resource == cluster.Options.Topic || clients.Cause.Resource == cluster.Options.Group
-            )
+            .OrderByDescending(IsRequestedByUser)
             .ThenByDescending(clients => clients.ActiveSeconds)
             .ToList();
         foreach (var clients in byCause.Take(FindingsMax))
-        {
-            var known = findings.FindIndex(finding => Explains(finding, clients.Cause));
-            if (known >= 0)
-                findings[known] = findings[known]
-                    .WithEffect(
-                        $"Brokers returned {clients.Cause.Error.ProtocolName()} to "
-                            + $"{clients.Names} {clients.Frequency}.",
-                        clients.Subjects
-                    );
-            else
-                findings.Add(new IncidentFindings(cluster, clients).Create());
-        }
+            AddOrExtendFinding(findings, clients);
 
         if (byCause.Count > FindingsMax)
             findings.Add(
@@ -83,6 +79,36 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             findings.Add(Finding.Ok("clients", "no client keeps being refused or throttled"));
     }
 
+    /// <summary>
+    /// Each new producer also opens a connection, so the same client's connections need no finding of their own.
+    /// </summary>
+    private static void RemoveConnectionsOfNewProducers(List<ClientIncident> incidents)
+    {
+        var newProducers = incidents.FindAll(incident => incident.Cause.Kind == IncidentKind.NewProducer);
+        incidents.RemoveAll(incident =>
+            IsAboutConnections(incident) && newProducers.Exists(producer => IsSameClient(producer, incident))
+        );
+    }
+
+    private static bool IsSameClient(ClientIncident first, ClientIncident second) =>
+        first.Host == second.Host && first.ClientIds.Intersect(second.ClientIds).Any();
+
+    private bool IsRequestedByUser(AffectedClients clients) =>
+        clients.Cause.Resource == cluster.Options.Topic || clients.Cause.Resource == cluster.Options.Group;
+
+    private void AddOrExtendFinding(List<Finding> findings, AffectedClients clients)
+    {
+        var index = findings.FindIndex(finding => Explains(finding, clients.Cause));
+        if (index < 0)
+        {
+            findings.Add(new IncidentFindings(cluster, clients).Create());
+            return;
+        }
+
+        var effect = $"Brokers returned {clients.Cause.Error.ProtocolName()} to {clients.Names} {clients.Frequency}.";
+        findings[index] = findings[index].WithEffect(effect, clients.Subjects);
+    }
+
     private static bool IsAboutConnections(ClientIncident incident) =>
         incident.Cause.Kind
             is IncidentKind.ShortTopicConnection
@@ -90,14 +116,17 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
                 or IncidentKind.OpenConnection;
 
     /// <summary>
-    /// An error for a resource has one cause for all clients and APIs. Other incidents depend on the user or the
-    /// client.
+    /// Incidents with equal keys share one finding. Errors are combined across clients, denials per user, and
+    /// connections per client ID.
     /// </summary>
-    private static (IncidentCause Cause, string? Owner) SharedCauseOf(ClientIncident incident)
+    private static (IncidentCause Cause, string? UserOrClient) GroupingKeyOf(ClientIncident incident)
     {
         var cause = incident.Cause;
+
+        // A fenced producer gets either code, depending on the request.
         if (cause.Error == ErrorCode.InvalidProducerEpoch)
             cause = cause with { Error = ErrorCode.ProducerFenced };
+        // The action is the API's name. An error for a resource is the same problem, whichever API returned it.
         if (cause.Kind == IncidentKind.ErrorResponse)
             return (cause.Resource == "" ? cause : cause with { Action = "" }, null);
         if (cause.Kind == IncidentKind.Denial)
@@ -125,27 +154,38 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
 
     private bool IsReported(ClientIncident incident)
     {
-        // An open page of a deleted topic keeps getting an error, which that page already shows.
+        // Ignore Ottla's web console. A page that is left open on a deleted topic keeps getting an error, which that
+        // page already shows.
         if (incident.ClientIds is ["ottla-console"] && incident.Cause.Kind != IncidentKind.FailedLogin)
             return false;
 
         var perSecond = incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
 
         var isOngoing = incident.LastAgoMs <= Math.Max(QuietMsMin, 3 * incident.RecentGapMs);
-        var isChurning =
-            isOngoing && incident.UninterruptedMs >= ChurnMsMin && (incident.RecentGapMs <= 1_500 || perSecond >= 2);
-        return incident.Cause.Kind switch
+        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || perSecond >= ChurnPerSecondMin;
+        var isChurning = isOngoing && incident.UninterruptedMs >= ChurnMsMin && isFrequent;
+
+        switch (incident.Cause.Kind)
         {
-            IncidentKind.OpenConnection => true,
-            IncidentKind.NewProducer or IncidentKind.ShortTopicConnection => isChurning,
-            // Health checks and monitors also connect every few seconds.
-            IncidentKind.ShortConnection => isChurning && perSecond >= 5,
-            _ when IsTransient(incident.Cause) => incident.LastAgoMs <= QuietMsMin
-                && incident.UninterruptedMs >= TransientMsMax,
-            _ => isOngoing && incident.ActiveSeconds >= ActiveSecondsMin,
-        };
+            // A broker reports open connections only if a client holds many.
+            case IncidentKind.OpenConnection:
+                return true;
+            case IncidentKind.NewProducer or IncidentKind.ShortTopicConnection:
+                return isChurning;
+            case IncidentKind.ShortConnection:
+                return isChurning && perSecond >= ConnectionsWithoutTopicPerSecondMin;
+        }
+
+        if (IsTransient(incident.Cause))
+            return incident.LastAgoMs <= QuietMsMin && incident.UninterruptedMs >= TransientMsMax;
+
+        return isOngoing && incident.ActiveSeconds >= ActiveSecondsMin;
     }
 
+    /// <summary>
+    /// Whether the error is normal for a short time, during an election, a rebalance or the creation of a topic. This
+    /// differs from retriable: a storage error is retriable but not normal, and UNKNOWN_MEMBER_ID is the reverse.
+    /// </summary>
     private bool IsTransient(IncidentCause cause) =>
         cause.Error switch
         {

@@ -6,7 +6,14 @@ using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
 
-/// <summary>Words the finding for one problem that clients keep running into.</summary>
+/// <summary>
+/// Builds the warning of `ottla doctor` for one incident: a problem that brokers have seen clients run into repeatedly.
+/// </summary>
+/// <remarks>
+/// The meaning of `Cause.Action` depends on the kind of incident. It is the API for an error response, the ACL
+/// operation for a denial, the quota type for throttling, and the listener for a failed login, a refused connection or
+/// an invalid request.
+/// </remarks>
 internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients clients)
 {
     private const string ReuseRemedy =
@@ -20,8 +27,8 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
     public Finding Create() =>
         Cause.Kind switch
         {
-            IncidentKind.ErrorResponse => OfError(),
-            IncidentKind.Denial => OfDenial(),
+            IncidentKind.ErrorResponse => ErrorResponseFinding(),
+            IncidentKind.Denial => DenialFinding(),
             IncidentKind.FailedLogin => Warning(
                 "client-login",
                 $"authentication on listener {Cause.Action} keeps failing for {clients.Names}"
@@ -89,7 +96,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
     private Finding Warning(string rule, string summary) =>
         new(Severity.Warning, rule, summary) { Subjects = [.. clients.Subjects], Cause = Detail };
 
-    private Finding OfError()
+    private Finding ErrorResponseFinding()
     {
         var advice = new ErrorAdvice(cluster, Cause).Find();
         var resource = clients.Resource is null ? "" : $" for {clients.Resource}";
@@ -108,7 +115,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
         };
     }
 
-    private Finding OfDenial()
+    private Finding DenialFinding()
     {
         var principal = clients.Latest.Principal;
         string[]? resource = Cause.ResourceType switch

@@ -8,13 +8,18 @@ using static Ottla.Runtime.Text.Amounts;
 namespace Ottla.Diagnosis.Rules.Groups;
 
 /// <summary>
-/// Finds a stable group whose assignment does not do the work: idle members, or partitions that nobody reads.
+/// The checks of `ottla doctor` for a stable consumer group: missing topics, unassigned partitions, mixed
+/// subscriptions, idle members and missing commits. Each check returns a finding or null.
 /// </summary>
 internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
     /// <summary>During a deployment, a group briefly has surplus members and mixed subscriptions.</summary>
     private const int SettledMs = 30_000;
 
+    /// <summary>
+    /// Whether the end offsets must be read again a few seconds later. Missing commits are reported only if records
+    /// keep arriving.
+    /// </summary>
     public bool NeedSecondSample => UncommittedPartitions().Any();
 
     private List<string> SubscribedTopics =>
@@ -22,13 +27,15 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
 
     public IEnumerable<Finding> Find()
     {
-        if (!HasBeenStableFor(group.Id == cluster.Options.Group ? 0 : SettledMs))
+        var isRequestedByUser = group.Id == cluster.Options.Group;
+        if (!HasBeenStableFor(isRequestedByUser ? 0 : SettledMs))
             return [];
 
+        // One assignment problem tends to cause the others, so only the first is reported.
         Finding?[] findings =
         [
-            OfMissingTopics() ?? OfUnassigned() ?? OfMixedSubscriptions() ?? OfIdleMembers(),
-            OfMissingCommits(),
+            CheckMissingTopics() ?? CheckUnassignedPartitions() ?? CheckMixedSubscriptions() ?? CheckIdleMembers(),
+            CheckMissingCommits(),
         ];
         return findings.OfType<Finding>();
     }
@@ -42,13 +49,13 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             partition.Index
         ));
 
-    private Finding Warning(string rule, string predicate, IEnumerable<string> topics) =>
-        new(Severity.Warning, rule, $"group {group.Id} {predicate}")
+    private Finding Warning(string rule, string problem, IEnumerable<string> topics) =>
+        new(Severity.Warning, rule, $"group {group.Id} {problem}")
         {
             Subjects = [Subject.Group(group.Id), .. topics.Distinct().Select(Subject.Topic)],
         };
 
-    private Finding? OfMissingTopics()
+    private Finding? CheckMissingTopics()
     {
         var missing = SubscribedTopics.FindAll(topic => cluster.Metadata.Topic(topic) is null);
         if (missing.Count == 0 || !cluster.SeesAllTopics)
@@ -68,7 +75,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         };
     }
 
-    private Finding? OfUnassigned()
+    private Finding? CheckUnassignedPartitions()
     {
         var unassigned = SubscribedTopics
             .SelectMany(PartitionsOf)
@@ -105,7 +112,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             : null;
     }
 
-    private Finding? OfMixedSubscriptions()
+    private Finding? CheckMixedSubscriptions()
     {
         if (DescribeMixedSubscriptions() is not { } difference)
             return null;
@@ -118,7 +125,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         };
     }
 
-    private Finding? OfIdleMembers()
+    private Finding? CheckIdleMembers()
     {
         var idle = group.Members.Where(member => member.Assignment.Count == 0).ToList();
         if (idle.Count == 0)
@@ -176,7 +183,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             .Where(partition => cluster.Offsets.RangeOf(partition)?.Count > 0);
     }
 
-    private Finding? OfMissingCommits()
+    private Finding? CheckMissingCommits()
     {
         var topics = UncommittedPartitions()
             .Where(partition => cluster.GrowthOf(partition) > 0)

@@ -3,13 +3,20 @@ using Ottla.Diagnosis.Snapshots;
 
 namespace Ottla.Diagnosis.Rules.Groups;
 
-/// <summary>Explains one consumer group: its membership, its assignment and its progress.</summary>
+/// <summary>
+/// Runs the checks of `ottla doctor` for one group: its rebalances, its assignment and its progress. If one problem
+/// causes another, only the cause gets a finding.
+/// </summary>
 internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
     private readonly ProgressRules _progress = new(cluster, group, PartitionLag.Of(group, cluster));
     private readonly RebalanceRules _rebalances = new(cluster, group);
     private readonly AssignmentRules _assignment = new(cluster, group);
 
+    /// <summary>
+    /// Whether a check needs the offsets and the group's state to be read again a few seconds later, to see whether
+    /// they change.
+    /// </summary>
     public bool NeedSecondSample =>
         _progress.NeedSecondSample || _rebalances.NeedSecondSample || _assignment.NeedSecondSample;
 
@@ -17,6 +24,8 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
     {
         var groups = cluster.Groups.Values.OrderBy(group => group.Id, StringComparer.Ordinal);
         var findings = groups.SelectMany(group => new GroupRules(cluster, group).Find()).ToList();
+
+        // Report the groups as healthy only if all could be read. An omission is a read that failed or was skipped.
         var wereAllRead =
             cluster.Brokers.Values.All(broker => broker.IsReachable)
             && !cluster.Omissions.Any(omission => omission.IsFailure || omission.What == Omission.GroupProgress);
@@ -34,13 +43,16 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
     private IEnumerable<Finding> Find()
     {
         if (group.IsShareGroup)
-            return _rebalances.Find() is { } loop ? [loop] : OfShareLag();
+            return _rebalances.Find() is { } rebalanceLoop ? [rebalanceLoop] : CheckShareGroupLag();
 
-        // A group that keeps rebalancing also lags, so the rebalances are reported as the cause of both.
         var outOfRange = _progress.FindOutOfRange().ToList();
+
+        // A group that keeps rebalancing also lags. It gets one finding about the rebalances, which mentions the offset
+        // at which it is stuck.
         if (outOfRange.Count == 0 && _rebalances.Find() is { } rebalancing)
             return [_progress.AddStandstill(rebalancing)];
 
+        // An out-of-range offset already explains the lag in its topic.
         var explainedTopics = outOfRange
             .SelectMany(finding => finding.Subjects)
             .Where(subject => subject.Kind == SubjectKind.Topic)
@@ -48,7 +60,7 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         return [.. outOfRange, .. _progress.FindLag([.. explainedTopics]), .. _assignment.Find()];
     }
 
-    private IEnumerable<Finding> OfShareLag()
+    private IEnumerable<Finding> CheckShareGroupLag()
     {
         var lag = group.ShareLag.Values.Sum();
         if (lag <= (cluster.Options.LagMax ?? DiagnosisOptions.DefaultLagMax))

@@ -7,15 +7,30 @@ using static Ottla.Runtime.Text.Amounts;
 
 namespace Ottla.Diagnosis.Rules.Groups;
 
-/// <summary>Finds out from a group's offsets whether it is stuck, slow, abandoned or outside the log.</summary>
+/// <summary>
+/// The checks of `ottla doctor` that find out from a group's offsets whether it is stuck, slow, abandoned or outside
+/// the log.
+/// </summary>
 /// <remarks>
-/// Lag alone means little, because a busy group always has some. So these rules combine how long the next record has
-/// waited, when the offset last changed, and what has moved between two samples of the offsets.
+/// <para>
+/// Lag alone means little, because a busy group always has some. So each <see cref="PartitionLag"/> has three further
+/// kinds of evidence. Each is null if it is unavailable, and a comparison with null is false.
+/// </para>
+/// <para>`Next` is the next record that the group would consume, and `WaitingMs` is that record's age.</para>
+/// <para>
+/// `Progress` is the coordinator's history of the committed offset: for how long it has been unchanged, and the
+/// interval between its last two changes. Apache Kafka does not report it.
+/// </para>
+/// <para>
+/// `Consumed` and `Produced` are how far the committed offset and the end offset have moved between two samples, which
+/// are readings of the offsets a few seconds apart. The second sample is taken only if the first looks suspicious.
+/// </para>
 /// </remarks>
 internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group, List<PartitionLag> lags)
 {
     /// <summary>
-    /// Longer than the default commit intervals of consumers (5 s), Kafka Streams (30 s) and Connect (60 s).
+    /// A group is stuck if its offset has not moved for this long while a record waits. It exceeds the default commit
+    /// intervals of consumers (5 s), Kafka Streams (30 s) and Connect (60 s).
     /// </summary>
     public const int StuckMsMin = 65_000;
 
@@ -29,6 +44,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         "If it keeps failing on one record, which is at that offset or a later one, you can skip that record: "
         + "stop the consumers, and replace NEXT_OFFSET with the offset after it.";
 
+    /// <summary>A record is late once it has waited this long, plus two of the group's commit intervals.</summary>
     private const int LateMsMin = 30_000;
 
     /// <summary>A slow group consumes less than this share of what is produced. Commits blur the measurement.</summary>
@@ -38,26 +54,27 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private const int UnverifiedLagMin = 10;
 
     /// <summary>
-    /// A smaller backlog of a stopped group counts only while it grows, because experiments leave such groups.
+    /// A group without members and with less lag than this is reported only while the lag grows, because such groups
+    /// are often left over from experiments.
     /// </summary>
     private const int BacklogMin = 1_000;
 
     public bool NeedSecondSample =>
-        Watched.Any(IsSuspect)
+        RelevantLags.Any(IsSuspect)
         || HasBacklogOfUnknownAge
         || (cluster.Options.LagMax is null && lags.Sum(lag => lag.Lag) > DiagnosisOptions.DefaultLagMax);
 
     private bool HasBacklogOfUnknownAge =>
-        Watched.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.WaitingMs is null);
+        RelevantLags.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.WaitingMs is null);
 
-    private bool IsRequested => group.Id == cluster.Options.Group;
+    private bool IsRequestedByUser => group.Id == cluster.Options.Group;
 
     /// <summary>Leaves out the offsets of topics that the group's members no longer subscribe to.</summary>
-    private IEnumerable<PartitionLag> Watched
+    private IEnumerable<PartitionLag> RelevantLags
     {
         get
         {
-            if (group.IsOfConsoleConsumer && !IsRequested)
+            if (group.IsOfConsoleConsumer && !IsRequestedByUser)
                 return [];
             var knowsOwners = group.Members.Any(member => member.Assignment.Count > 0);
             return knowsOwners ? lags.Where(lag => lag.Owner is not null) : lags;
@@ -69,57 +86,75 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var readable = lag.Range.LastStable - lag.Position.Offset;
         var isRecordWaiting = lag.Next is null ? readable >= UnverifiedLagMin : lag.Next.Offset is not null;
-        if (!isRecordWaiting || lag.Consumed is not (null or 0))
+        var hasOffsetMoved = lag.Consumed is not null && lag.Consumed != 0;
+        if (!isRecordWaiting || hasOffsetMoved)
             return 0;
 
+        // The standstill began when the record arrived or when the offset last moved, whichever was later.
         long?[] upperBounds = [lag.WaitingMs, lag.Progress?.UnchangedMs];
         return upperBounds.Min() ?? 0;
     }
 
     private bool IsStuck(PartitionLag lag)
     {
-        var wasSeenTwice = lag.Consumed == 0 && lag.EarlierRange?.End > lag.Committed;
-        // If a slow cluster has left no time for a second sample, the coordinator's record of the offset suffices.
-        var isLastChance = lag is { Consumed: null, Progress: not null } && !cluster.Options.IsRepeated;
-        return (wasSeenTwice || isLastChance) && HasStoodStillTooLong(lag);
+        if (!HasStoodStillTooLong(lag))
+            return false;
+
+        var lagsAtSameOffsetInBothSamples = lag.Consumed == 0 && lag.EarlierRange?.End > lag.Committed;
+        if (lagsAtSameOffsetInBothSamples)
+            return true;
+
+        // A slow cluster may have left no time for a second sample. The coordinator's history then suffices, unless the
+        // diagnosis runs repeatedly and can wait for its next sample.
+        var lacksSecondSample = lag.Consumed is null;
+        return lacksSecondSample && lag.Progress is not null && !cluster.Options.IsRepeated;
     }
 
     /// <summary>
-    /// The values are compared across the two samples, because those of one sample are not read at the same instant.
+    /// Reports committed offsets below the log start offset or beyond the end offset. Committed offsets and log offsets
+    /// are not read at the same instant, so one sample could show this for a healthy group. Both checks therefore use
+    /// both samples.
     /// </summary>
     public IEnumerable<Finding> FindOutOfRange()
     {
-        foreach (var ofTopic in Watched.Where(IsOvertaken).GroupBy(lag => lag.Partition.Topic))
-            yield return OfOvertaken([.. ofTopic]);
+        foreach (var topicLags in RelevantLags.Where(IsOvertaken).GroupBy(lag => lag.Partition.Topic))
+            yield return OvertakenFinding([.. topicLags]);
         foreach (
-            var ofTopic in Watched
+            var topicLags in RelevantLags
                 .Where(lag => lag.Consumed == 0 && lag.Committed > lag.Range.End)
                 .GroupBy(lag => lag.Partition.Topic)
         )
-            yield return OfOffsetBeyondEnd([.. ofTopic]);
+            yield return BeyondEndFinding([.. topicLags]);
     }
 
+    /// <summary>
+    /// Reports a stuck or abandoned group, and then each other topic in which the group is slow or has a large lag.
+    /// </summary>
+    /// <param name="explainedTopics">
+    /// The topics that already have a finding, which are skipped. The stuck topics are added.
+    /// </param>
     public IEnumerable<Finding> FindLag(HashSet<string> explainedTopics)
     {
-        var stuck = Watched
+        var stuck = RelevantLags
             .Where(lag => IsStuck(lag) && !explainedTopics.Contains(lag.Partition.Topic))
             .OrderByDescending(StandstillMs)
             .ToList();
         // A consumer that assigns its partitions itself is not a member, but it still commits.
         var isRunning = group.HasMembers || stuck.Exists(lag => lag.Progress?.CommittedAgoMs < LateMsMin);
-        var standstill = isRunning ? OfStuck(stuck) : OfAbandoned(stuck);
+        var standstill = isRunning ? CheckStuck(stuck) : CheckAbandoned(stuck);
         if (standstill is not null)
         {
             explainedTopics.UnionWith(stuck.Select(lag => lag.Partition.Topic));
             yield return standstill;
         }
 
-        foreach (
-            var ofTopic in lags.GroupBy(lag => lag.Partition.Topic)
-                .Where(ofTopic => !explainedTopics.Contains(ofTopic.Key))
-        )
+        foreach (var topicLags in lags.GroupBy(lag => lag.Partition.Topic))
         {
-            if ((OfSlow([.. ofTopic]) ?? OfLargeLag([.. ofTopic])) is { } finding)
+            if (explainedTopics.Contains(topicLags.Key))
+                continue;
+
+            var finding = CheckSlow([.. topicLags]) ?? CheckLargeLag([.. topicLags]);
+            if (finding is not null)
                 yield return finding;
         }
     }
@@ -128,13 +163,14 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     public Finding AddStandstill(Finding rebalancing)
     {
         const int standstillMsMin = 15_000;
-        if (Watched.MaxBy(StandstillMs) is not { } lag || StandstillMs(lag) < standstillMsMin)
+        if (RelevantLags.MaxBy(StandstillMs) is not { } lag || StandstillMs(lag) < standstillMsMin)
             return rebalancing;
 
         var finding = rebalancing.WithEffect($"The group is {StuckAt(lag)}.", [RecordOf(lag)]);
         if (finding.Rule != RebalanceRules.RestartRule)
             return finding;
 
+        // A consumer that keeps restarting at the same offset may be crashing on one record.
         return finding with
         {
             Remedy = Join(finding.Remedy, SkipRemedy),
@@ -154,6 +190,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         return isOutOfRange || IsLate(lag) || HasStoodStillTooLong(lag);
     }
 
+    /// <summary>
+    /// Whether the log start offset has passed the group, so that records were deleted before it read them.
+    /// </summary>
     private bool IsOvertaken(PartitionLag lag)
     {
         // A transactional topic ends with a marker, which a consumer need not commit before it expires.
@@ -185,13 +224,13 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             "NEXT_OFFSET"
         );
 
-    private Finding Warning(string rule, string predicate, List<PartitionLag> affected) =>
-        new(Severity.Warning, rule, $"group {group.Id} {predicate}")
+    private Finding Warning(string rule, string problem, List<PartitionLag> affected) =>
+        new(Severity.Warning, rule, $"group {group.Id} {problem}")
         {
             Subjects = [Subject.Group(group.Id), .. Subject.TopicsOf(affected.Select(lag => lag.Partition))],
         };
 
-    private Finding OfOvertaken(List<PartitionLag> overtaken)
+    private Finding OvertakenFinding(List<PartitionLag> overtaken)
     {
         var first = overtaken[0];
         var configs = cluster.ConfigsOf(first.Partition.Topic);
@@ -214,7 +253,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private Finding OfOffsetBeyondEnd(List<PartitionLag> ahead)
+    private Finding BeyondEndFinding(List<PartitionLag> ahead)
     {
         var first = ahead[0];
         return OutOfRange(
@@ -230,8 +269,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private Finding OutOfRange(string rule, string predicate, List<PartitionLag> affected) =>
-        Warning(rule, predicate, affected) with
+    private Finding OutOfRange(string rule, string problem, List<PartitionLag> affected) =>
+        Warning(rule, problem, affected) with
         {
             Effect = "Its consumers get OFFSET_OUT_OF_RANGE, and then fail or jump as auto.offset.reset says.",
             Command = cluster.Commands.ResetOffsets(
@@ -243,7 +282,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             Explains = [ErrorCode.OffsetOutOfRange],
         };
 
-    private Finding? OfStuck(List<PartitionLag> stuck)
+    private Finding? CheckStuck(List<PartitionLag> stuck)
     {
         if (stuck is not [var first, ..])
             return null;
@@ -269,10 +308,10 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private Finding? OfAbandoned(List<PartitionLag> stuck)
+    private Finding? CheckAbandoned(List<PartitionLag> stuck)
     {
         var backlog = stuck.Sum(lag => lag.Lag);
-        var matters = IsRequested || backlog >= BacklogMin || stuck.Exists(lag => lag.Produced > 0);
+        var matters = IsRequestedByUser || backlog >= BacklogMin || stuck.Exists(lag => lag.Produced > 0);
         if (stuck is not [var first, ..] || !matters)
             return null;
 
@@ -295,21 +334,21 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private Finding? OfSlow(List<PartitionLag> ofTopic)
+    private Finding? CheckSlow(List<PartitionLag> topicLags)
     {
-        var slow = ofTopic.FindAll(FallsBehind);
+        var slow = topicLags.FindAll(FallsBehind);
         var waitingMs = slow.Max(lag => lag.WaitingMs);
         if (slow.Count == 0 || (waitingMs is not null && !slow.Exists(IsLate)))
             return null;
 
-        var topic = ofTopic[0].Partition.Topic;
+        var topic = topicLags[0].Partition.Topic;
         var owners = slow.Select(lag => lag.Owner).OfType<MemberSnapshot>().Distinct().ToList();
         var canShareWork =
             owners.Count == 0
             || owners.Exists(owner => owner.Assignment.Count(partition => partition.Topic == topic) > 1);
         return Warning(
             "group-slow",
-            $"is falling behind: it has a lag of {ofTopic.Sum(lag => lag.Lag):N0} records in {topic}",
+            $"is falling behind: it has a lag of {topicLags.Sum(lag => lag.Lag):N0} records in {topic}",
             slow
         ) with
         {
@@ -348,38 +387,47 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// </summary>
     private static double ConsumedPerSecond(PartitionLag lag)
     {
-        if (
-            lag.Progress is { } progress
-            && progress.IntervalMs > lag.SampledMs
-            && progress.UnchangedMs < 2L * progress.IntervalMs
-        )
-            return 1000.0 * progress.Step / progress.IntervalMs;
-        return 1000.0 * lag.Consumed / lag.SampledMs ?? 0;
+        if (lag.Progress is { } progress)
+        {
+            var commitsRarely = progress.IntervalMs > lag.SampledMs;
+            var isStillCommitting = progress.UnchangedMs < 2L * progress.IntervalMs;
+            if (commitsRarely && isStillCommitting)
+                return 1000.0 * progress.Step / progress.IntervalMs;
+        }
+
+        return (1000.0 * lag.Consumed / lag.SampledMs) ?? 0;
     }
 
-    private Finding? OfLargeLag(List<PartitionLag> ofTopic)
+    private Finding? CheckLargeLag(List<PartitionLag> topicLags)
     {
-        var total = ofTopic.Sum(lag => lag.Lag);
+        var total = topicLags.Sum(lag => lag.Lag);
         if (total <= (cluster.Options.LagMax ?? DiagnosisOptions.DefaultLagMax))
             return null;
 
-        var isUnmeasured = ofTopic.TrueForAll(lag => lag.Consumed is null);
-        var isShrinking = ofTopic.Sum(ConsumedPerSecond) > ofTopic.Sum(ProducedPerSecond);
-        var isRecent = ofTopic.Exists(lag => lag.WaitingMs is not null) && !ofTopic.Exists(IsLate);
+        var isUnmeasured = topicLags.TrueForAll(lag => lag.Consumed is null);
+        var isShrinking = topicLags.Sum(ConsumedPerSecond) > topicLags.Sum(ProducedPerSecond);
+        var isRecent = topicLags.Exists(lag => lag.WaitingMs is not null) && !topicLags.Exists(IsLate);
         var isHarmless = isShrinking || (group.HasMembers && (isRecent || isUnmeasured));
+
+        // If the user has set a lag limit, any lag above it is reported.
         if (isHarmless && cluster.Options.LagMax is null)
             return null;
 
-        return Warning("group-lag", $"has a lag of {total:N0} records in {ofTopic[0].Partition.Topic}", ofTopic) with
+        return Warning(
+            "group-lag",
+            $"has a lag of {total:N0} records in {topicLags[0].Partition.Topic}",
+            topicLags
+        ) with
         {
-            Effect = ofTopic.Max(lag => lag.WaitingMs) is { } waitingMs
+            Effect = topicLags.Max(lag => lag.WaitingMs) is { } waitingMs
                 ? $"The oldest has waited for {Duration(waitingMs)}."
                 : "They are processed late.",
             Cause = group.HasMembers ? null : "It has no members.",
             Remedy = group.HasMembers
                 ? "Look at its partitions and members."
                 : "Start its consumers, or delete the group if it is unused.",
-            Command = group.HasMembers && !IsRequested ? cluster.Commands.Of("doctor", "--group", group.Id) : null,
+            Command =
+                group.HasMembers && !IsRequestedByUser ? cluster.Commands.Of("doctor", "--group", group.Id) : null,
         };
     }
 }

@@ -7,7 +7,15 @@ using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Groups;
 
-/// <summary>Finds a group that keeps rebalancing or cannot finish a rebalance, and the member that causes it.</summary>
+/// <summary>
+/// The checks of `ottla doctor` for a group that keeps rebalancing or cannot finish a rebalance. They name the member
+/// that causes it.
+/// </summary>
+/// <remarks>
+/// Ottla's coordinators keep each group's recent membership events (joins, rejoins and departures), oldest first.
+/// Apache Kafka reports none. A loop is an event that keeps recurring, such as a member that joins and then times out.
+/// Each occurrence is a round, and the period is the average time between rounds.
+/// </remarks>
 internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
     public const string RestartRule = "group-restart-loop";
@@ -39,7 +47,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     /// <summary>Without the coordinator's history, only a second look shows whether a rebalance lasts.</summary>
     public bool NeedSecondSample => group.Events.Count == 0 && IsRebalancingIn(cluster.Offsets);
 
-    public Finding? Find() => OfDepartures() ?? OfRejoins() ?? OfLongRebalance();
+    public Finding? Find() => CheckDepartures() ?? CheckRejoinLoop() ?? CheckLongRebalance();
 
     private static bool IsDeparture(MemberEvent change) =>
         change.Change is not (MembershipChange.Joined or MembershipChange.Rejoined);
@@ -69,7 +77,11 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         {
             if (change.Change == MembershipChange.Joined)
                 joinedSinceLast.Add(change.MemberId);
-            if (!IsDeparture(change) || (departures.Count > 0 && !joinedSinceLast.Contains(change.MemberId)))
+            if (!IsDeparture(change))
+                continue;
+
+            var continuesLoop = departures.Count == 0 || joinedSinceLast.Contains(change.MemberId);
+            if (!continuesLoop)
                 continue;
             departures.Add(change);
             joinedSinceLast.Clear();
@@ -78,55 +90,65 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         return departures;
     }
 
-    private Finding? OfDepartures()
+    private Finding? CheckDepartures()
     {
         var departures = SuccessiveDepartures();
+        return CheckTimeoutLoop(departures) ?? CheckRestartLoop(departures);
+    }
+
+    private Finding? CheckTimeoutLoop(List<MemberEvent> departures)
+    {
         var timeouts = departures.FindAll(departure =>
             departure.Change == MembershipChange.SessionExpired || MissedPoll(departure)
         );
-        if (timeouts.Count >= TimeoutRoundsMin && IsOngoing(timeouts))
-        {
-            return MissedPoll(timeouts[^1])
-                ? Loop(
-                    LoopRule,
-                    timeouts,
-                    "dropped out",
-                    "The consumer takes too long between polls. "
-                        + "Lower its max.poll.records, or raise max.poll.interval.ms."
-                )
-                : Loop(
-                    RestartRule,
-                    timeouts,
-                    "dropped out",
-                    "Check whether the consumer crashes, pauses or loses its network. "
-                        + "Keep heartbeat.interval.ms below a third of session.timeout.ms."
-                );
-        }
+        if (timeouts.Count < TimeoutRoundsMin || !IsOngoing(timeouts))
+            return null;
 
+        if (MissedPoll(timeouts[^1]))
+            return LoopFinding(
+                LoopRule,
+                timeouts,
+                "dropped out",
+                "The consumer takes too long between polls. "
+                    + "Lower its max.poll.records, or raise max.poll.interval.ms."
+            );
+
+        return LoopFinding(
+            RestartRule,
+            timeouts,
+            "dropped out",
+            "Check whether the consumer crashes, pauses or loses its network. "
+                + "Keep heartbeat.interval.ms below a third of session.timeout.ms."
+        );
+    }
+
+    private Finding? CheckRestartLoop(List<MemberEvent> departures)
+    {
         List<MemberEvent> latest = [.. departures.TakeLast(RestartRoundsMin)];
         if (latest.Count < RestartRoundsMin || PeriodMs(latest) > RestartPeriodMsMax || !IsOngoing(latest))
             return null;
 
-        return latest[^1].Change == MembershipChange.Replaced
-            ? Loop(
+        if (latest[^1].Change == MembershipChange.Replaced)
+            return LoopFinding(
                 LoopRule,
                 departures,
                 "been fenced",
                 "Give each running consumer its own group.instance.id. If it has one, find out why it restarts."
-            )
-            : Loop(
-                RestartRule,
-                departures,
-                "left and joined again",
-                "Read the consumer's log: it crashes, exceeds max.poll.interval.ms, "
-                    + "or is created anew for each piece of work."
             );
+
+        return LoopFinding(
+            RestartRule,
+            departures,
+            "left and joined again",
+            "Read the consumer's log: it crashes, exceeds max.poll.interval.ms, "
+                + "or is created anew for each piece of work."
+        );
     }
 
     /// <summary>
     /// Cooperative members rejoin once after each change of the membership, so only the later rejoins count.
     /// </summary>
-    private Finding? OfRejoins()
+    private Finding? CheckRejoinLoop()
     {
         var rejoins = group
             .Events.Reverse()
@@ -136,7 +158,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         if (rejoins.Count < RestartRoundsMin || !IsOngoing(rejoins))
             return null;
 
-        return Loop(
+        return LoopFinding(
             LoopRule,
             rejoins,
             "started a rebalance",
@@ -144,7 +166,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         );
     }
 
-    private Finding Loop(string rule, List<MemberEvent> rounds, string action, string remedy)
+    private Finding LoopFinding(string rule, List<MemberEvent> rounds, string action, string remedy)
     {
         var clients = NameList.Of(
             rounds.AsEnumerable().Reverse().Select(round => ClientAt(round.ClientId, round.Host)).Distinct()
@@ -164,14 +186,10 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         };
     }
 
-    private Finding? OfLongRebalance()
+    private Finding? CheckLongRebalance()
     {
-        var durationMs = group.Activity?.RebalancingMs ?? (group.Events is [.., var last] ? last.AgoMs : null);
-        var hasLasted = durationMs is null ? IsRebalancingIn(cluster.EarlierOffsets) : durationMs >= LongRebalanceMs;
         var awaited = group.Members.Where(IsAwaited).Select(member => member.Name).Distinct().ToList();
-        // A change of topics also starts a rebalance, so an old event alone does not show that this one is old.
-        var isVerified = durationMs is null || awaited.Count > 0;
-        if (!IsRebalancingIn(cluster.Offsets) || !hasLasted || !isVerified)
+        if (!IsRebalancingIn(cluster.Offsets) || !HasRebalanceLasted(awaited.Count))
             return null;
 
         return new Finding(Severity.Warning, "group-rebalancing", $"group {group.Id} is rebalancing ({group.State})")
@@ -192,6 +210,27 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         };
     }
 
+    private bool HasRebalanceLasted(int awaitedMemberCount)
+    {
+        // The coordinator reports the duration only for classic groups. For others, use the age of the last membership
+        // event.
+        var durationMs = group.Activity?.RebalancingMs;
+        if (durationMs is null && group.Events is [.., var last])
+            durationMs = last.AgoMs;
+
+        // Without any history, the group must also have been rebalancing when its state was read a few seconds earlier.
+        if (durationMs is null)
+            return IsRebalancingIn(cluster.EarlierOffsets);
+
+        // A change of topics starts a rebalance without a membership event, so the last event may be much older than
+        // the rebalance. As further evidence, require a member that holds it up.
+        return durationMs >= LongRebalanceMs && awaitedMemberCount > 0;
+    }
+
+    /// <summary>
+    /// Whether the rebalance waits for this member to revoke partitions (consumer protocol) or to rejoin (classic
+    /// protocol).
+    /// </summary>
     private bool IsAwaited(MemberSnapshot member)
     {
         var mustRevoke = member.Description.Target is { } target && member.Assignment.Except(target).Any();
