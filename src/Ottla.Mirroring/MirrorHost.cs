@@ -33,10 +33,15 @@ internal interface IMirrorReplica
     /// </summary>
     long BytesBefore(Offset offset);
 
-    /// <summary>Reads the disk. Null if that fails.</summary>
+    /// <summary>Reads from the disk where copying continues. Returns null if the log cannot be read.</summary>
     LogTail? ReadTail();
 
-    /// <summary>Writes to the disk, and rewrites the chunk's memory.</summary>
+    /// <summary>
+    /// Appends the source's batches at their original offsets. It writes to the disk, and modifies the batches in the
+    /// chunk's memory.
+    /// </summary>
+    /// <param name="sourceEpoch">The source's leader epoch of the last batch.</param>
+    /// <param name="committed">Completes when the batches are replicated.</param>
     ImportResult Append(ImportChunk chunk, LeaderEpoch sourceEpoch, out Task<ErrorCode> committed);
 
     /// <summary>Moves the log start offset, at most to the high watermark.</summary>
@@ -57,10 +62,13 @@ internal sealed class MirrorHost
 
     public required string ClusterId { get; init; }
 
-    /// <summary>Returns the same object until the metadata change.</summary>
+    /// <summary>
+    /// Returns a snapshot of the mirrors and their topics in this broker's metadata. It is the same object until the
+    /// metadata changes.
+    /// </summary>
     public required Func<MirrorView> View { get; init; }
 
-    /// <summary>Null unless this broker leads that partition of the topic.</summary>
+    /// <summary>Returns the local replica of a topic's partition, or null if this broker is not its leader.</summary>
     public required Func<MirroredTopic, int, IMirrorReplica?> Lead { get; init; }
 
     /// <summary>A new client of this cluster, with the broker's own credentials.</summary>

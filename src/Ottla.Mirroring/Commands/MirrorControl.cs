@@ -6,12 +6,19 @@ using static Ottla.Mirroring.Commands.Refusals;
 namespace Ottla.Mirroring.Commands;
 
 /// <summary>
-/// Pauses, resumes or deletes a mirror, or some of its topics. None of that deletes a topic or makes one writable.
+/// Pauses, resumes or deletes a mirror, or some of its topics. None of these commands deletes a topic or makes one
+/// writable.
 /// </summary>
 /// <remarks>
-/// A promotion makes a mirrored topic writable. It first seals the topic, which ends copying permanently, so a topic
-/// that is still sealed has an unfinished promotion. A gap is a range of offsets that the source deleted before they
-/// were copied.
+/// <para>
+/// A mirror copies topics from another cluster (the source) into read-only topics of this cluster (the destination).
+/// Such a topic is "importing" until a promotion makes it writable. The promotion first seals the topic, which ends
+/// copying permanently, so a topic that is still sealed has an unfinished promotion.
+/// </para>
+/// <para>
+/// A gap is a range of offsets that the source deleted before they were copied. A partition stops at a gap until the
+/// operator accepts the loss.
+/// </para>
 /// </remarks>
 internal sealed class MirrorControl(TopicSelection selection, Destination destination, MirrorHost host)
 {
@@ -48,19 +55,9 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         await WaitForState(state => state is MirrorState.Copying or MirrorState.Stopped, cancellation)
             .ConfigureAwait(false);
         var statuses = await FetchStatuses(cancellation).ConfigureAwait(false);
-        var acceptedGaps = statuses
-            .Where(status => acceptsGaps && status.Gap is not null)
-            .ToLookup(status => status.Topic, status => status.Gap!);
         List<string> skippedGapMessages = [];
-        foreach (var topic in selection.CopiedTopics().Where(topic => acceptedGaps.Contains(topic.Name)))
-        {
-            // The state is stored in a topic config of limited length, so it holds at most GapsMax gaps.
-            var added = acceptedGaps[topic.Name].Take(TopicState.GapsMax).ToList();
-            await destination
-                .ChangeTopics([new TopicChange(topic, topic.State.Accepting(added))], cancellation)
-                .ConfigureAwait(false);
-            skippedGapMessages.AddRange(added.Select(gap => MirrorDescription.DescribeGap(topic.Name, gap)));
-        }
+        if (acceptsGaps)
+            skippedGapMessages = await AcceptGaps(statuses, cancellation).ConfigureAwait(false);
 
         // Wait for the leaders to skip the gaps. The result lists only the partitions that are still not copying.
         if (skippedGapMessages.Count > 0)
@@ -169,6 +166,29 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             .ChangeTopics(changes.Where(change => change.State != change.Topic.State), cancellation)
             .ConfigureAwait(false);
         return topics.Count;
+    }
+
+    /// <summary>
+    /// Stores the reported gaps as accepted, so that the leaders skip them. Returns a message for each.
+    /// </summary>
+    private async Task<List<string>> AcceptGaps(List<PartitionStatus> statuses, CancellationToken cancellation)
+    {
+        var gapsByTopic = statuses
+            .Where(status => status.Gap is not null)
+            .ToLookup(status => status.Topic, status => status.Gap!);
+
+        List<string> messages = [];
+        foreach (var topic in selection.CopiedTopics().Where(topic => gapsByTopic.Contains(topic.Name)))
+        {
+            // The state is stored in a topic config of limited length, so it holds at most GapsMax gaps.
+            var added = gapsByTopic[topic.Name].Take(TopicState.GapsMax).ToList();
+            await destination
+                .ChangeTopics([new TopicChange(topic, topic.State.Accepting(added))], cancellation)
+                .ConfigureAwait(false);
+            messages.AddRange(added.Select(gap => MirrorDescription.DescribeGap(topic.Name, gap)));
+        }
+
+        return messages;
     }
 
     private async Task<List<PartitionStatus>> FetchStatuses(CancellationToken cancellation)

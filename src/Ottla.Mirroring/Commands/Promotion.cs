@@ -10,16 +10,26 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Commands;
 
 /// <summary>
-/// Makes mirrored topics writable. Sealing a topic is the point of no return. If the promotion is interrupted after it,
-/// repeating the command completes the remaining steps, even on another broker.
+/// Promotes mirrored topics: it ends their replication from the source cluster and makes them writable, for a migration
+/// or a failover.
 /// </summary>
 /// <remarks>
-/// A mirrored topic is read-only and open (it accepts copied batches) until it is sealed, which ends copying
-/// permanently. Finishing then aborts its open transactions and makes it writable. A forced promotion does not compare
-/// the copy with the source.
+/// <para>
+/// A topic passes through three states. While it is open, it accepts copied batches. Once it is sealed, it accepts
+/// nothing. In both states it is "importing", and read-only for clients. Finishing aborts its open transactions and
+/// makes it writable.
+/// </para>
+/// <para>
+/// Sealing cannot be undone. If the promotion is interrupted after it, repeating the command completes the remaining
+/// steps, even on another broker. An unforced promotion first verifies that the copy is complete. A forced one does not
+/// contact the source, and warns about what may be lost.
+/// </para>
 /// </remarks>
-/// <param name="selection">The topics.</param>
-/// <param name="session">Null if the mirror was deleted.</param>
+/// <param name="selection">The topics to promote.</param>
+/// <param name="session">
+/// The mirror's connection to the source, and its periodic sync of group offsets, ACLs and schemas. Null if the mirror
+/// was deleted.
+/// </param>
 /// <param name="destination">This cluster.</param>
 /// <param name="host">This broker.</param>
 internal sealed class Promotion(
@@ -58,30 +68,11 @@ internal sealed class Promotion(
             .ToHashSet();
         if (isForced)
             await PrepareForcedPromotion(topicsToSeal, cancellation).ConfigureAwait(false);
-        // Step 1: seal the topics in their configs, then get the final end offsets from their leaders and store them.
         await destination
             .ChangeTopics(topicsToSeal.Select(topic => SealChange(topic, isForced)), cancellation)
             .ConfigureAwait(false);
-        var imports = destination.ImportClientFor(selection.Name);
-        var sealedPositions = await imports.Seal(namesToFinish, cancellation).ConfigureAwait(false);
-        await StoreEndOffsetsAndProtection(namesToFinish, sealedPositions, cancellation).ConfigureAwait(false);
-        // Step 2: abort the open transactions, make the topics writable, and wait until this broker's metadata shows
-        // that.
-        var finishedPositions = await imports.Finish(namesToFinish, cancellation).ConfigureAwait(false);
-        bool IsStillReadOnly(MirroredTopic topic) => namesToFinish.Contains(topic.Name) && topic.Import.IsImporting;
-
-        await destination
-            .WaitUntil(_ => !selection.Topics().Exists(IsStillReadOnly), cancellation)
-            .ConfigureAwait(false);
-        // Step 3: take the topics out of the mirror. If the source may have uncopied schemas (there was no final sync),
-        // the registry skips a range of IDs, so that a new schema cannot take an ID that copied records use.
-        if (selection.Mirror?.Definition is { IsPromoted: false } definition)
-        {
-            if (selection.IsWholeMirror && definition.CopiesSchemas)
-                await SchemaSync.EndImportMode(host.Registry(), _hasFinalSync, cancellation).ConfigureAwait(false);
-            var remainingDefinition = definition.Excluding(selection.Pattern, isPromotion: true);
-            await destination.StoreDefinition(selection.Name, remainingDefinition, cancellation).ConfigureAwait(false);
-        }
+        var finishedPositions = await MakeSealedTopicsWritable(namesToFinish, cancellation).ConfigureAwait(false);
+        await RemoveTopicsFromMirror(cancellation).ConfigureAwait(false);
 
         var promoted = selection.Topics().FindAll(topic => !topic.Import.IsImporting);
         if (isForced)
@@ -97,6 +88,42 @@ internal sealed class Promotion(
             $"Promoted {promoted.Count} topic(s) of mirror {selection.Name}. They are writable now.",
             _warnings
         );
+    }
+
+    /// <summary>
+    /// Returns each partition's final offsets, once this broker's metadata shows the topics as writable.
+    /// </summary>
+    private async Task<Dictionary<TopicPartition, ImportPosition>> MakeSealedTopicsWritable(
+        HashSet<string> names,
+        CancellationToken cancellation
+    )
+    {
+        // The leaders confirm the seal, and return the end offsets of the copied records.
+        var imports = destination.ImportClientFor(selection.Name);
+        var sealedPositions = await imports.Seal(names, cancellation).ConfigureAwait(false);
+        await StoreEndOffsetsAndProtection(names, sealedPositions, cancellation).ConfigureAwait(false);
+
+        var finishedPositions = await imports.Finish(names, cancellation).ConfigureAwait(false);
+        await destination
+            .WaitUntil(_ => !selection.Topics().Exists(IsStillReadOnly), cancellation)
+            .ConfigureAwait(false);
+        return finishedPositions;
+
+        bool IsStillReadOnly(MirroredTopic topic) => names.Contains(topic.Name) && topic.Import.IsImporting;
+    }
+
+    private async Task RemoveTopicsFromMirror(CancellationToken cancellation)
+    {
+        if (selection.Mirror?.Definition is not { IsPromoted: false } definition)
+            return;
+
+        // Let the registry accept new schemas again. Without a final sync, the source may have uncopied schemas. The
+        // registry then skips a range of IDs, so that a new schema cannot take an ID that copied records use.
+        if (selection.IsWholeMirror && definition.CopiesSchemas)
+            await SchemaSync.EndImportMode(host.Registry(), _hasFinalSync, cancellation).ConfigureAwait(false);
+
+        var remainingDefinition = definition.Excluding(selection.Pattern, isPromotion: true);
+        await destination.StoreDefinition(selection.Name, remainingDefinition, cancellation).ConfigureAwait(false);
     }
 
     private static TopicChange SealChange(MirroredTopic topic, bool isForced) =>

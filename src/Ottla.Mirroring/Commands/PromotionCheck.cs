@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.ClusterCopy.State;
 using Ottla.Mirroring.Model;
@@ -51,6 +52,28 @@ internal sealed class PromotionCheck(
             throw Refusal($"The mirror is paused. Resume it first. {NothingPromoted}");
         var metadata = await FromSource(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
             .ConfigureAwait(false);
+        await SyncTopicsOrRefuse(metadata, cancellation).ConfigureAwait(false);
+        var highWatermarks = await ReadFinalSourceEnds(cancellation).ConfigureAwait(false);
+
+        var reader = new CheckpointReader(mirror, Source, host, cancellation);
+        var checkpoint = await FromSource(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
+            .ConfigureAwait(false);
+        if (await AwaitCopy(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
+            return pendingReason;
+
+        await CopySchemasAclsAndGroups(metadata, checkpoint, cancellation).ConfigureAwait(false);
+
+        // A producer may have written to the source during these steps.
+        await RequireSourceIdle(highWatermarks, cancellation).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>
+    /// Brings the mirrored topics up to date with the source's. Refuses the promotion if a selected topic is missing in
+    /// either cluster.
+    /// </summary>
+    private async Task SyncTopicsOrRefuse(ClusterMetadata metadata, CancellationToken cancellation)
+    {
         // Copy the ACLs and then the topic settings, so that a topic that is new at the source is included below.
         await session
             .Sync.SyncAcls(mirror, metadata, session.Sync.Progress.LatestCheckpoint, cancellation)
@@ -70,7 +93,13 @@ internal sealed class PromotionCheck(
             throw Refusal(
                 $"The mirror copies no topic. Check its --topics and its rights at the source. {NothingPromoted}"
             );
-        // The source must be idle and have no open transactions.
+    }
+
+    /// <summary>
+    /// Returns the source's high watermarks. Refuses the promotion if they still move, or if a transaction is open.
+    /// </summary>
+    private async Task<Dictionary<TopicPartition, long>> ReadFinalSourceEnds(CancellationToken cancellation)
+    {
         var highWatermarks = await ReadSourceEnds(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
         await host.Delay(QuietMs, cancellation).ConfigureAwait(false);
         await RequireSourceIdle(highWatermarks, cancellation).ConfigureAwait(false);
@@ -83,12 +112,15 @@ internal sealed class PromotionCheck(
             $"The source has open transactions. Wait until they end or time out. {NothingPromoted}"
         );
 
-        // Wait for the copy to catch up, and then copy everything else a last time.
-        var reader = new CheckpointReader(mirror, Source, host, cancellation);
-        var checkpoint = await FromSource(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
-            .ConfigureAwait(false);
-        if (await AwaitCopy(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
-            return pendingReason;
+        return highWatermarks;
+    }
+
+    private async Task CopySchemasAclsAndGroups(
+        ClusterMetadata metadata,
+        Checkpoint checkpoint,
+        CancellationToken cancellation
+    )
+    {
         if (mirror.Definition.CopiesSchemas)
             await CopySchemas(cancellation).ConfigureAwait(false);
         var removedAcls = await session.Sync.SyncAcls(mirror, metadata, checkpoint, cancellation).ConfigureAwait(false);
@@ -101,8 +133,6 @@ internal sealed class PromotionCheck(
             .. GroupReport.ShareGroups(checkpoint),
             .. removedAcls,
         ]);
-        await RequireSourceIdle(highWatermarks, cancellation).ConfigureAwait(false);
-        return null;
     }
 
     private async Task<Dictionary<TopicPartition, long>> ReadSourceEnds(

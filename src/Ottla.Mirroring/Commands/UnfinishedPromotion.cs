@@ -6,15 +6,21 @@ using static Ottla.Mirroring.Commands.Refusals;
 
 namespace Ottla.Mirroring.Commands;
 
-/// <summary>
-/// Decides whether an interrupted promotion may finish without `--force`. The source may have grown since the seal.
-/// </summary>
-/// <remarks>A promotion first seals a topic, which ends copying permanently, and then makes it writable.</remarks>
+/// <summary>Decides whether an interrupted promotion of mirrored topics may finish without `--force`.</summary>
+/// <remarks>
+/// A mirror copies topics from a source cluster. A promotion first seals a topic, which ends copying permanently, and
+/// then makes it writable. If it is interrupted in between, producers may write to the source before the command is
+/// repeated. Those records can no longer be copied, so the operator must accept their loss with `--force`.
+/// </remarks>
 internal static class UnfinishedPromotion
 {
     private const string Remedy = "Finish it with --force, or delete these topics here to copy them again:";
 
-    /// <summary>Returns the warnings.</summary>
+    /// <summary>
+    /// Compares the sealed topics with the source. Returns a warning if the source is unreachable, which does not
+    /// prevent the promotion.
+    /// </summary>
+    /// <param name="source">Null if the mirror was deleted.</param>
     /// <exception cref="BrokerException">The promotion cannot finish without `--force`.</exception>
     public static async Task<List<string>> Check(
         TopicSelection selection,

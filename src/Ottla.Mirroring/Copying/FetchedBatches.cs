@@ -17,17 +17,24 @@ internal readonly record struct FetchedBatches(ReadOnlyMemory<byte> Bytes, Leade
     public static FetchedBatches Of(ReadOnlyMemory<byte> records, Offset fetchOffset)
     {
         var reader = new BatchReader(records.Span);
-        var (next, epoch, lacksRecords) = (fetchOffset, LeaderEpoch.None, false);
+        var nextOffset = fetchOffset;
+        var epoch = LeaderEpoch.None;
+        var lacksRecords = false;
         while (reader.Next())
         {
             var header = reader.Header;
-            if (header.NextOffset <= next)
+            if (header.NextOffset <= nextOffset)
                 continue;
-            lacksRecords |= header.BaseOffset > next || header.RecordCount <= header.LastOffsetDelta;
-            (next, epoch) = (header.NextOffset, header.PartitionLeaderEpoch);
+            var hasGapBeforeBatch = header.BaseOffset > nextOffset;
+            var hasGapInBatch = header.RecordCount <= header.LastOffsetDelta;
+            lacksRecords |= hasGapBeforeBatch || hasGapInBatch;
+
+            nextOffset = header.NextOffset;
+            epoch = header.PartitionLeaderEpoch;
         }
 
-        return new(reader.End == BatchesEnd.Incomplete ? records[..reader.Position] : records, epoch, lacksRecords);
+        var wholeBatches = reader.End == BatchesEnd.Incomplete ? records[..reader.Position] : records;
+        return new(wholeBatches, epoch, lacksRecords);
     }
 }
 
@@ -46,8 +53,9 @@ internal readonly record struct SourceResponse(long SentMs, Offset HighWatermark
     public Offset? DivergesAt { get; init; }
 
     /// <summary>
-    /// Whether no limit can explain an empty response: the source did not throttle the fetch, and no earlier partition
-    /// in the response had records, so the source would have returned a batch of any size.
+    /// Whether an empty response proves that the source has no batch to return. That requires that the fetch was not
+    /// throttled, and that no earlier partition in the response had records, because only the first partition with
+    /// records is exempt from the size limits (KIP-74).
     /// </summary>
     public bool WasUnlimited { get; init; }
 

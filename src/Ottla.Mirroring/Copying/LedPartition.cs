@@ -7,15 +7,21 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Copying;
 
 /// <summary>
-/// A mirrored partition that this broker leads. It connects the state machine that decides what to fetch and append
-/// (<see cref="PartitionCopy"/>) to the local log. Thread-safe.
+/// A mirrored partition that this broker leads, and fills by fetching from another cluster (the source). It connects
+/// the state machine that decides what to fetch and append (<see cref="PartitionCopy"/>) to the local log. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The source is the cluster that the mirror copies from. When the partition's leader at the source changes, the
-/// fetchers of the old and the new leader can both deliver a response. `_appendLock` orders their appends, and a
-/// response for an outdated position is dropped. `_stateLock` guards the state machine separately, so that reading the
-/// status never waits for the disk.
+/// <para>
+/// A partition that is not copying is paused by the operator, waiting after a retriable error, or stopped because
+/// continuing would make the copy wrong, for example after the source's topic was recreated.
+/// </para>
+/// <para>
+/// When the partition's leader at the source changes, the fetchers of the old and the new leader can both deliver a
+/// response. `_appendLock` orders their appends, and a response for an outdated position is dropped. `_stateLock`
+/// guards the state machine separately, so that reading the status never waits for the disk.
+/// </para>
 /// </remarks>
+/// <param name="tail">Describes the end of the local log, where copying continues.</param>
 internal sealed class LedPartition(
     TopicPartition name,
     MirroredTopic topic,

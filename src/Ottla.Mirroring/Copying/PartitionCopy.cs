@@ -9,13 +9,20 @@ namespace Ottla.Mirroring.Copying;
 /// append from each fetch response, and when to stop. It never truncates the copy.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A state machine without I/O, for one local leader epoch. Its owner serializes the calls. It starts from the log's
 /// tail and the topic's stored state alone, so a new leader comes to the same decisions.
-/// A gap is a range of offsets that the source deleted before they were copied. Copying stops at a gap until the
-/// operator accepts the loss.
-/// The sync time is the last time at which the copy had all of the source's tombstones and transaction markers. If a
-/// response for a compacted topic skips offsets, and the sync time is older than `delete.retention.ms`, the source may
-/// have removed an uncopied tombstone, so copying stops permanently.
+/// </para>
+/// <para>
+/// A gap is a range of offsets that the source deleted before they were copied. If the copy ends at 100 and the
+/// source's log now starts at 150, copying stops until the operator accepts the loss of 100 to 149.
+/// </para>
+/// <para>
+/// The sync time is the last time at which the copy had all of the source's tombstones and transaction markers. Suppose
+/// that it is 10:00, `delete.retention.ms` is one hour, and a response at 11:30 lacks some offsets. One of them may
+/// have been a tombstone from 10:05 that compaction has since removed. The copy would keep the deleted key forever, so
+/// copying stops permanently.
+/// </para>
 /// </remarks>
 internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long syncedMs)
 {
@@ -135,14 +142,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             return null;
         }
 
-        _catchUpTarget ??= (response.HighWatermark, response.SentMs);
-        _lastDivergenceCheckMs = response.SentMs;
-        _isSkipping = false;
-        SourceLogStartOffset = response.LogStart;
-
-        // An earlier local leader can have skipped only offsets that the source had deleted, so there is no gap from
-        // the lowest source log start offset that this leader has seen.
-        _intactFrom = Offset.Min(_intactFrom ?? SourceLogStartOffset, SourceLogStartOffset);
+        RecordSuccessfulFetch(response);
         // A chunk without batches only advances the log end offset.
         if (skipsTail)
             return new ImportChunk(partition, FetchOffset, Batches: default) { End = response.HighWatermark };
@@ -296,6 +296,18 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// means that the topic is not compacted.
     /// </summary>
     private bool MayHaveMissedRemoval(long? retentionMs, long nowMs) => nowMs - _syncTimeMs >= retentionMs;
+
+    private void RecordSuccessfulFetch(in SourceResponse response)
+    {
+        _catchUpTarget ??= (response.HighWatermark, response.SentMs);
+        _lastDivergenceCheckMs = response.SentMs;
+        _isSkipping = false;
+        SourceLogStartOffset = response.LogStart;
+
+        // This leader does not know which gaps earlier leaders skipped. But they can have skipped only offsets that the
+        // source had deleted, so the copy has no gap above the source's log start offset.
+        _intactFrom = Offset.Min(_intactFrom ?? SourceLogStartOffset, SourceLogStartOffset);
+    }
 
     private bool IsGapAccepted(IEnumerable<Gap> accepted) =>
         _isSkipping || accepted.Any(gap => gap.Contains(partition.Partition, FetchOffset.Value));

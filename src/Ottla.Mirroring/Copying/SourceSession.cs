@@ -4,7 +4,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Copying;
 
 /// <summary>
-/// A fetch session at one broker of the source (KIP-227), in which an idle partition costs no traffic.
+/// The client side of an incremental fetch session (KIP-227) with one broker of a mirrored cluster (the source). In a
+/// session, an idle partition costs no traffic.
 /// </summary>
 /// <remarks>
 /// A state machine without I/O for one fetcher. Any failure or change of the partitions starts a new session.
@@ -32,12 +33,7 @@ internal sealed class SourceSession
     public FetchPosition[] Begin(FetchRequest request, FetchPosition[] positions)
     {
         var isIncremental =
-            _nextEpoch > 0
-            && request.MaxBytes == _lastSentMaxBytes
-            && positions.Length == _lastSentPositions.Count
-            && Array.TrueForAll(positions, position =>
-                _lastSentPositions.GetValueOrDefault(position.Partition)?.Leader == position.Leader
-            );
+            _nextEpoch > 0 && request.MaxBytes == _lastSentMaxBytes && HasSamePartitionsAndLeaders(positions);
         var listed = isIncremental
             ? Array.FindAll(positions, position => _lastSentPositions[position.Partition] != position)
             : positions;
@@ -77,5 +73,15 @@ internal sealed class SourceSession
             partitions.TryAdd(name, data);
         if (!hasFailure && request.SessionEpoch < int.MaxValue)
             _nextEpoch = request.SessionEpoch + 1;
+    }
+
+    private bool HasSamePartitionsAndLeaders(FetchPosition[] positions)
+    {
+        if (positions.Length != _lastSentPositions.Count)
+            return false;
+
+        return Array.TrueForAll(positions, position =>
+            _lastSentPositions.GetValueOrDefault(position.Partition)?.Leader == position.Leader
+        );
     }
 }

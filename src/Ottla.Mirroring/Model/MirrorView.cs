@@ -7,7 +7,14 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Mirroring.Model;
 
-/// <summary>A topic of the destination that a mirror has created.</summary>
+/// <summary>
+/// A topic of this cluster (the destination) that a mirror has created as a copy of a topic in another cluster (the
+/// source).
+/// </summary>
+/// <remarks>
+/// The topic is read-only for clients until it is promoted, which ends copying. The partition leaders copy the records.
+/// One broker, the mirror coordinator, maintains the topic's state, which is stored in a topic config.
+/// </remarks>
 internal sealed record MirroredTopic(
     string Name,
     Uuid Id,
@@ -126,6 +133,9 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
     public bool CopiesInto(MirroredTopic topic) =>
         topic.Import.IsOpen && topic.Import.Mirror == name && Includes(topic.Name);
 
+    /// <summary>
+    /// Leaves out the pattern for all topics, which marks the whole mirror as promoted and is checked separately.
+    /// </summary>
     private static JavaPattern[] Compile(IEnumerable<string> patterns) =>
         [.. patterns.Where(pattern => pattern != MirrorDefinition.All).Select(pattern => new JavaPattern(pattern))];
 

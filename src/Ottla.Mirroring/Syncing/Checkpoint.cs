@@ -7,14 +7,20 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Syncing;
 
 /// <summary>
-/// A snapshot of the log start offsets, group offsets and end offsets of a mirror's source cluster, read in that order
-/// (see <see cref="CopyOrder"/>). Immutable, and without I/O.
+/// A snapshot of the log start offsets, group offsets and end offsets of a mirrored cluster (the source), read in that
+/// order. It decides when those group offsets are safe to commit in this cluster (the destination). Immutable, and
+/// without I/O.
 /// </summary>
 /// <remarks>
-/// A consumer group's offset may be committed at the destination only after the records that the group produced up to
-/// then (its output) are copied. Otherwise, a failover would lose that output and not repeat the work. The output can
-/// be in any topic, so the group offsets wait until the checkpoint has "passed": every partition is copied up to its
-/// end offset in this snapshot.
+/// <para>
+/// Suppose that a group reads `orders` and produces to `invoices`. The checkpoint has the group at offset 100, and
+/// `invoices` ending at 40. If 100 were committed here while `invoices` is copied only up to 30, a failover would lose
+/// ten invoices, and the group would never produce them again.
+/// </para>
+/// <para>
+/// A group's output can be in any topic, so the group offsets wait until the checkpoint has "passed": the destination's
+/// leaders report that every partition is copied up to its end offset in this snapshot.
+/// </para>
 /// </remarks>
 /// <param name="BegunMs">The time before anything was read.</param>
 /// <param name="EndedMs">The time after everything was read.</param>

@@ -1,4 +1,5 @@
 using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
 using Ottla.ClusterCopy.Ordering;
 using Ottla.ClusterCopy.State;
 using Ottla.Mirroring.Model;
@@ -7,9 +8,17 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Syncing;
 
 /// <summary>
-/// Takes checkpoints: snapshots of the group offsets and end offsets at a mirror's source. A topic or a group that
-/// cannot be read does not fail the others.
+/// Reads a checkpoint from the cluster that a mirror copies (the source). A checkpoint is a snapshot of that cluster's
+/// log start offsets, committed group offsets and end offsets.
 /// </summary>
+/// <remarks>
+/// <para>
+/// The mirror commits a checkpoint's group offsets in this cluster only after it has copied every partition up to the
+/// checkpoint's end offset. Whatever a group had produced before its commit is then here too, so a failover loses none
+/// of it.
+/// </para>
+/// <para>A partition or group that cannot be read is noted in the checkpoint, and does not fail the others.</para>
+/// </remarks>
 internal sealed class CheckpointReader(
     Mirror mirror,
     SourceCluster source,
@@ -48,72 +57,93 @@ internal sealed class CheckpointReader(
         var begunMs = host.NowMs;
         var view = host.View();
         var mirroredTopics = view.CopiedBy(mirror).ToList();
-        var order = new CopyOrder(source.OffsetReaderWithoutWait(cancellation));
-        List<GroupListing> listed = [];
-        var progress = await order
-            .ReadProgress(mirroredTopics.SelectMany(copy => copy.Partitions), ReadGroups)
+        var orderedReader = new CopyOrder(source.OffsetReaderWithoutWait(cancellation));
+        // ReadProgress reads the log start offsets, and then calls back for the group offsets.
+        List<GroupListing> listedGroups = [];
+        var progress = await orderedReader
+            .ReadProgress(mirroredTopics.SelectMany(localTopic => localTopic.Partitions), async () =>
+            {
+                listedGroups = await ListMirroredGroups().ConfigureAwait(false);
+                var consumerGroups = listedGroups.Where(group => !GroupOffsetCopy.IsShareGroup(group));
+                return await readOffsets(consumerGroups.Select(group => group.Id)).ConfigureAwait(false);
+            })
             .ConfigureAwait(false);
 
         // The metadata is read after the group offsets, because a group may have produced to a topic that was just
         // created.
         var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
         var partitions = TopicSync.TopicsToCopy(mirror, metadata, view).SelectMany(TopicSync.PartitionsOf).ToList();
-        var hidden = await FindHiddenTopics(mirroredTopics.FindAll(copy => metadata.Topic(copy.Name) is null))
-            .ConfigureAwait(false);
-        var ends = await order.ReadEnds(partitions, markerWaitMs: 0).ConfigureAwait(false);
+        var absentTopics = mirroredTopics.FindAll(localTopic => metadata.Topic(localTopic.Name) is null);
+        var hiddenTopics = await FindHiddenTopics(absentTopics).ConfigureAwait(false);
 
-        // State.Partitions is 0 until a new topic's log start offsets are set and copying can begin.
-        bool IsReadyCopyOfSourceTopic(MirroredTopic copy) =>
-            copy.State.Partitions > 0 && metadata.Topic(copy.Name) is { } topic && copy.IsCopyOf(topic.Id);
+        // Do not wait for transaction markers. The result notes the partitions that may still lack one, and the mirror
+        // later waits for those to be copied.
+        var ends = await orderedReader.ReadEnds(partitions, markerWaitMs: 0).ConfigureAwait(false);
 
         var copiedPartitions = mirroredTopics
-            .Where(IsReadyCopyOfSourceTopic)
-            .SelectMany(copy => copy.Partitions)
+            .Where(localTopic => IsBeingCopied(localTopic, metadata))
+            .SelectMany(localTopic => localTopic.Partitions)
             .ToHashSet();
-        var groups = progress
-            .Groups.Select(KeepCopiedOffsets)
-            .Where(group => group.Error != ErrorCode.None || group.Offsets.Count > 0);
-        return new(
-            begunMs,
-            host.NowMs,
-            progress with
-            {
-                Groups = [.. groups],
-            },
-            ends,
-            mirroredTopics.ToDictionary(one => one.Name, one => one.Id)
-        )
-        {
-            UnreadPartitions = [.. hidden.SelectMany(copy => copy.Partitions), .. partitions.Except(ends.Offsets.Keys)],
-            ListedGroups = listed,
-        };
+        var groups = KeepOffsetsOf(copiedPartitions, progress.Groups, ends);
+        var localTopicIds = mirroredTopics.ToDictionary(localTopic => localTopic.Name, localTopic => localTopic.Id);
+        var hiddenPartitions = hiddenTopics.SelectMany(localTopic => localTopic.Partitions);
+        var partitionsWithoutEndOffset = partitions.Except(ends.Offsets.Keys);
 
-        async Task<List<GroupPosition>> ReadGroups()
+        return new Checkpoint(begunMs, EndedMs: host.NowMs, progress with { Groups = groups }, ends, localTopicIds)
         {
-            var all = await source.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
-            listed.AddRange(all.Where(group => mirror.IncludesGroup(group.Id)));
-            return await readOffsets(
-                    listed.Where(group => !GroupOffsetCopy.IsShareGroup(group)).Select(group => group.Id)
-                )
-                .ConfigureAwait(false);
+            UnreadPartitions = [.. hiddenPartitions, .. partitionsWithoutEndOffset],
+            ListedGroups = listedGroups,
+        };
+    }
+
+    private async Task<List<GroupListing>> ListMirroredGroups()
+    {
+        // Empty filters list the groups of all states and types.
+        var all = await source.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
+        return [.. all.Where(group => mirror.IncludesGroup(group.Id))];
+    }
+
+    /// <summary>
+    /// Whether the source's offsets are valid for the local topic: copying has begun, and the source has neither
+    /// deleted nor recreated its topic.
+    /// </summary>
+    private static bool IsBeingCopied(MirroredTopic localTopic, ClusterMetadata sourceMetadata)
+    {
+        // The stored partition count is 0 until a new topic's log start offsets are set.
+        var hasCopyingBegun = localTopic.State.Partitions > 0;
+        var sourceTopic = sourceMetadata.Topic(localTopic.Name);
+        return hasCopyingBegun && sourceTopic is not null && localTopic.IsCopyOf(sourceTopic.Id);
+    }
+
+    /// <summary>
+    /// Keeps only the group offsets for the given partitions. A group without any is dropped, unless it has an error to
+    /// report.
+    /// </summary>
+    private static List<GroupPosition> KeepOffsetsOf(
+        HashSet<TopicPartition> partitions,
+        IReadOnlyList<GroupPosition> groups,
+        SourceEnds ends
+    )
+    {
+        List<GroupPosition> kept = [];
+        foreach (var group in groups)
+        {
+            var offsets = group
+                .Offsets.Where(offset => partitions.Contains(offset.Partition))
+                .Select(offset => ClampToLogEnd(offset, ends))
+                .ToList();
+            if (offsets.Count > 0 || group.Error != ErrorCode.None)
+                kept.Add(group with { Offsets = offsets });
         }
 
-        GroupPosition KeepCopiedOffsets(GroupPosition group) =>
-            group with
-            {
-                Offsets =
-                [
-                    .. group.Offsets.Where(offset => copiedPartitions.Contains(offset.Partition)).Select(ClampToLogEnd),
-                ],
-            };
+        return kept;
+    }
 
-        // A client can commit an offset beyond the end of a log.
-        GroupOffset ClampToLogEnd(GroupOffset one) =>
-            new(
-                one.Partition,
-                Math.Min(one.Offset, ends.Offsets.GetValueOrDefault(one.Partition, one.Offset)),
-                one.Metadata
-            );
+    /// <summary>Limits an offset to the end of its log, because a client can commit any value.</summary>
+    private static GroupOffset ClampToLogEnd(GroupOffset committed, SourceEnds ends)
+    {
+        var endOffset = ends.Offsets.GetValueOrDefault(committed.Partition, long.MaxValue);
+        return new GroupOffset(committed.Partition, Math.Min(committed.Offset, endOffset), committed.Metadata);
     }
 
     /// <summary>
@@ -126,10 +156,10 @@ internal sealed class CheckpointReader(
             return absent;
         // Only a request by name returns an error that distinguishes a deleted topic from a hidden one.
         var metadata = await source
-            .FetchMetadata(absent.ConvertAll(copy => copy.Name), cancellation)
+            .FetchMetadata(absent.ConvertAll(localTopic => localTopic.Name), cancellation)
             .ConfigureAwait(false);
-        return absent.FindAll(copy =>
-            metadata.Topics.GetValueOrDefault(copy.Name)?.Error != ErrorCode.UnknownTopicOrPartition
+        return absent.FindAll(localTopic =>
+            metadata.Topics.GetValueOrDefault(localTopic.Name)?.Error != ErrorCode.UnknownTopicOrPartition
         );
     }
 }

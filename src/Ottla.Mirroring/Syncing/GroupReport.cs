@@ -4,9 +4,11 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Syncing;
 
 /// <summary>
-/// Builds warnings about the groups whose offsets at the destination differ from a snapshot of those at the source. No
-/// I/O.
+/// Builds a mirror's warnings about consumer groups. A mirror copies group offsets from another cluster (the source) to
+/// this one (the destination), and the warnings tell the operator where the two differ. No I/O.
 /// </summary>
+/// <param name="source">A snapshot of the source's groups and their offsets.</param>
+/// <param name="local">The destination's group offsets, and the errors from reading or committing them.</param>
 internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<string, bool> includesTopic)
 {
     public static IEnumerable<string> ShareGroups(Checkpoint? source) =>
@@ -23,7 +25,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     /// </summary>
     public static IEnumerable<string> AtRisk(IEnumerable<(string Group, TopicPartition Partition)> skipped) =>
         skipped
-            .GroupBy(one => one.Group, one => one.Partition.Topic)
+            .GroupBy(entry => entry.Group, entry => entry.Partition.Topic)
             .Select(group =>
                 $"Group {group.Key} is at risk: its input in {string.Join(", ", group.Distinct())} was deleted before its output was copied."
             );
@@ -49,21 +51,19 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
 
     public IEnumerable<string> Ahead() =>
         OffsetPairs()
-            .Where(one => one.Here > one.Source.Offset)
-            .CountBy(one => one.Group)
+            .Where(entry => entry.Here > entry.Source.Offset)
+            .CountBy(entry => entry.Group)
             .Select(group =>
                 $"Group {group.Key} is ahead of the source in {group.Value} partition(s), and keeps those offsets."
             );
 
     public IEnumerable<string> Behind()
     {
-        foreach (
-            var group in OffsetPairs()
-                .Where(one => one.Here is null || one.Here < one.Source.Offset)
-                .GroupBy(one => one.Group)
-        )
+        var offsetsBehind = OffsetPairs().Where(entry => entry.Here is null || entry.Here < entry.Source.Offset);
+        foreach (var group in offsetsBehind.GroupBy(entry => entry.Group))
         {
-            var example = group.MinBy(one => one.Here ?? -1);
+            // The message names one partition. Prefer one without any offset, because the group may skip records there.
+            var example = group.MinBy(entry => entry.Here ?? -1);
             var (partition, offset, _) = example.Source;
             var here = example.Here;
             var effect = here is null
@@ -81,8 +81,8 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     {
         var offsets = source.GroupOffsets();
         return local
-            .CopiedOffsets.Where(one => !offsets.ContainsKey((one.Group, one.Offset.Partition)))
-            .GroupBy(one => one.Group, one => one.Offset.Partition.Topic)
+            .CopiedOffsets.Where(entry => !offsets.ContainsKey((entry.Group, entry.Offset.Partition)))
+            .GroupBy(entry => entry.Group, entry => entry.Offset.Partition.Topic)
             .Select(group =>
                 $"Group {group.Key} keeps offsets for {string.Join(", ", group.Distinct())} that the source no longer returns."
             );

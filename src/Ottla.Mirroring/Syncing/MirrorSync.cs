@@ -17,6 +17,8 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
 
     private List<string> _roundProblems = [];
     private List<string> _removedAclNotices = [];
+
+    /// <summary>About the topics and groups that the mirror lists by name, but that the source does not show.</summary>
     private List<string> _unseenAtSourceNotices = [];
 
     /// <summary>Copies group offsets and log start offsets.</summary>
@@ -45,6 +47,9 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         foreach (var topic in host.View().TopicsOf(mirror.Name).Where(topic => topic.Import.IsSealed))
             _roundProblems.Add($"Topic {topic.Name} is neither copied nor writable: its promotion is unfinished.");
         await TryStep("The source cannot be read", RunSteps(mirror, cancellation)).ConfigureAwait(false);
+
+        // A group is at risk if it could not repeat its work after a failover, because its input was deleted before its
+        // output was copied.
         var atRisk = Progress.GroupsAtRisk.Where(one => mirror.Includes(one.Partition.Topic));
 
         // Only the text before the colon decides whether a problem is new, because the details of an outage vary from
@@ -81,6 +86,8 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     {
         var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
         await ReadPromotedSourceEnds(mirror, metadata, cancellation).ConfigureAwait(false);
+
+        // Report the source's topics that are not copied because an earlier promotion excludes their names.
         _roundProblems.AddRange(
             Omissions.LeftBehind(mirror, metadata, host.View()).Select(problem => problem.ToString())
         );
@@ -165,6 +172,10 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             _roundProblems.AddRange(await Progress.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
     }
 
+    /// <summary>
+    /// Reads the source's end offsets of the topics that are no longer copied, so that the status can show whether
+    /// producers still write there.
+    /// </summary>
     private async Task ReadPromotedSourceEnds(Mirror mirror, ClusterMetadata metadata, CancellationToken cancellation)
     {
         // A topic whose import is no longer open has been promoted. The ID check skips a topic that was recreated at

@@ -23,16 +23,19 @@ internal static class Omissions
         foreach (var topic in sourceTopics)
         {
             var copy = copies.GetValueOrDefault(topic.Name);
-            // The first case below is a new topic whose name only a promotion excludes. The second is a promoted (no
-            // longer importing) copy whose source topic has a new topic ID.
+
             var isNamePromotedWithoutCopy =
                 copy is null && mirror.IncludesOrHasPromoted(topic.Name) && !mirror.Includes(topic.Name);
+
+            // A copy is "importing" until its promotion.
+            var wasRecreatedAfterPromotion = copy is not null && !copy.Import.IsImporting && !copy.IsCopyOf(topic.Id);
+
             if (isNamePromotedWithoutCopy)
                 yield return new(
                     topic.Name,
                     $"it exists at the source, but has no copy, because a promotion covers its name.{remedy}"
                 );
-            else if (copy is { Import.IsImporting: false } && !copy.IsCopyOf(topic.Id))
+            else if (wasRecreatedAfterPromotion)
                 yield return new(
                     topic.Name,
                     "it was created again at the source, and the promoted copy has none of its new records."
@@ -60,9 +63,17 @@ internal static class Omissions
     /// The alternatives of a pattern that are plain names and match nothing that exists. For `orders|logs.*`, only
     /// `orders` is checked. A name is also tried as a regex, because a period in it may be a wildcard.
     /// </summary>
-    private static IEnumerable<string> MissingLiteralNames(string pattern, HashSet<string> existing) =>
-        from name in pattern.Replace(@"\.", ".", StringComparison.Ordinal).Split('|')
-        where name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.')
-        where !existing.Contains(name) && !existing.Any(new JavaPattern(name).Matches)
-        select name;
+    private static IEnumerable<string> MissingLiteralNames(string pattern, HashSet<string> existing)
+    {
+        var alternatives = pattern.Replace(@"\.", ".", StringComparison.Ordinal).Split('|');
+        foreach (var name in alternatives.Where(IsPlainName))
+        {
+            var exists = existing.Contains(name) || existing.Any(new JavaPattern(name).Matches);
+            if (!exists)
+                yield return name;
+        }
+    }
+
+    private static bool IsPlainName(string name) =>
+        name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
 }

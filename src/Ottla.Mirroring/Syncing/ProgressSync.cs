@@ -155,36 +155,53 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
         CancellationToken cancellation
     )
     {
+        var topics = host.View().Topics;
+        var eligiblePartitions = local
+            .LogStartOffsets.Keys.Intersect(passed.Ends.Offsets.Keys)
+            .Except(PartitionsOfFailedGroups(latest, passed, local));
+
+        List<ImportChunk> chunks = [];
+        foreach (var partition in eligiblePartitions)
+        {
+            var start = new Offset(passed.Progress.Starts.GetValueOrDefault(partition));
+            if (start.Value <= local.LogStartOffsets[partition])
+                continue;
+
+            if (!topics.TryGetValue(partition.Topic, out var topic) || topic.State.IsPaused)
+                continue;
+
+            var wasRecreatedHere = topic.Id != passed.DestinationTopicIds[topic.Name];
+            if (wasRecreatedHere)
+                continue;
+
+            // An append without batches only sets the log start offset.
+            chunks.Add(new ImportChunk(partition, start, Batches: default) { Start = start });
+        }
+
+        foreach (var ofMirror in chunks.GroupBy(chunk => topics[chunk.Partition.Topic].State.Mirror))
+            await destination.ImportClientFor(ofMirror.Key).Append([.. ofMirror], cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The partitions of the groups whose offsets could not be read at the source or written here.</summary>
+    private static IEnumerable<TopicPartition> PartitionsOfFailedGroups(
+        Checkpoint latest,
+        Checkpoint passed,
+        LocalGroups local
+    )
+    {
         var groupsUnreadAtSource = latest
             .Groups.Concat(passed.Groups)
             .Where(group => group.Error != ErrorCode.None)
             .Select(group => group.Group);
+
         // UNKNOWN_MEMBER_ID only means that the group has members at the destination.
         var groupsFailedLocally = local
             .Errors.Where(group => group.Value != ErrorCode.UnknownMemberId)
             .Select(group => group.Key);
         var failedGroups = groupsUnreadAtSource.Concat(groupsFailedLocally).ToHashSet();
-        var partitionsOfFailedGroups = local
-            .Offsets.Keys.Concat(latest.GroupOffsets().Keys)
-            .Where(key => failedGroups.Contains(key.Group))
-            .Select(key => key.Partition);
-        var topics = host.View().Topics;
-        var eligiblePartitions = local
-            .LogStartOffsets.Keys.Intersect(passed.Ends.Offsets.Keys)
-            .Except(partitionsOfFailedGroups);
 
-        // A chunk without batches only sets the log start offset. The ID check skips a topic that was recreated here.
-        var chunksByMirror =
-            from partition in eligiblePartitions
-            let start = new Offset(passed.Progress.Starts.GetValueOrDefault(partition))
-            let topic = topics.GetValueOrDefault(partition.Topic)
-            where
-                start.Value > local.LogStartOffsets[partition]
-                && topic is { State.IsPaused: false }
-                && topic.Id == passed.DestinationTopicIds[topic.Name]
-            group new ImportChunk(partition, start, Batches: default) { Start = start } by topic.State.Mirror;
-        foreach (var chunks in chunksByMirror)
-            await destination.ImportClientFor(chunks.Key).Append([.. chunks], cancellation).ConfigureAwait(false);
+        var groupPartitions = local.Offsets.Keys.Concat(latest.GroupOffsets().Keys);
+        return groupPartitions.Where(key => failedGroups.Contains(key.Group)).Select(key => key.Partition);
     }
 
     /// <summary>
@@ -201,6 +218,8 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
             LatestCheckpoint.Groups.Count > 0 && waitedMs > DelayToleranceMs + mirror.Definition.SyncIntervalMs;
         if (isLate && oldest.PendingPartitions(reports) is [var first, ..] pendingPartitions)
             yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {first}.";
+        // Leaders keep records that the source has deleted until a checkpoint is published, but only up to
+        // --hold-bytes. DroppedUpTo is how far a leader had to delete them anyway.
         var dropped = reports.Partitions.Where(one =>
             one.Value.DroppedUpTo > _publishedStarts.GetValueOrDefault(one.Key)
         );

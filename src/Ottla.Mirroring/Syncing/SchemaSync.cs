@@ -80,28 +80,7 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     /// <exception cref="RegistryException">A registry is unavailable.</exception>
     public async Task<List<string>> Run(bool trustsLastRun, CancellationToken cancellation)
     {
-        // If the source's _schemas topic is visible, a new end offset reveals a change.
-        TopicPartition[] schemasPartitionIfVisible = source.Cluster.Metadata.Partition(_schemasPartition) is null
-            ? []
-            : [_schemasPartition];
-        var endOffsets = await source
-            .OffsetReaderWithoutWait(cancellation)
-            .Ends(schemasPartitionIfVisible)
-            .ConfigureAwait(false);
-        var logEnd = endOffsets.GetValueOrDefault(_schemasPartition);
-        var mayBeCurrent = trustsLastRun && !_nextFullRead.Passed && logEnd == _schemasTopicEndOffset;
-        // Download everything, unless a cheap REST check (SeemsCurrent) also finds no change.
-        if (
-            _lastExport is null
-            || !mayBeCurrent
-            || !await _lastExport.SeemsCurrent(source.CreateRegistryClient(), cancellation).ConfigureAwait(false)
-        )
-        {
-            _lastExport = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
-            _schemasTopicEndOffset = logEnd;
-            _nextFullRead = Deadline.In(host.Time, FullReadMs);
-            _isLastExportCopied = false;
-        }
+        var export = await DownloadIfChanged(trustsLastRun, cancellation).ConfigureAwait(false);
 
         if (_isLastExportCopied)
             return [];
@@ -112,9 +91,42 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
         if (mode != SchemaWriter.ImportMode)
             await writer.SetMode("", SchemaWriter.ImportMode).ConfigureAwait(false);
         var existing = await SchemaExport.Read(host.Registry(), cancellation).ConfigureAwait(false);
-        var problems = await new SchemaUpdate(_lastExport, existing, writer).Run().ConfigureAwait(false);
+        var problems = await new SchemaUpdate(export, existing, writer).Run().ConfigureAwait(false);
         _isLastExportCopied = problems.Count == 0;
         return problems;
+    }
+
+    /// <summary>
+    /// Returns the source's schemas. The last download is reused if neither the end offset of `_schemas` nor a cheap
+    /// REST check shows a change.
+    /// </summary>
+    private async Task<SchemaExport> DownloadIfChanged(bool trustsLastRun, CancellationToken cancellation)
+    {
+        var endOffset = await ReadSchemasTopicEndOffset(cancellation).ConfigureAwait(false);
+        var mayBeCurrent = trustsLastRun && !_nextFullRead.Passed && endOffset == _schemasTopicEndOffset;
+        if (mayBeCurrent && _lastExport is not null)
+        {
+            var seemsCurrent = await _lastExport
+                .SeemsCurrent(source.CreateRegistryClient(), cancellation)
+                .ConfigureAwait(false);
+            if (seemsCurrent)
+                return _lastExport;
+        }
+
+        _lastExport = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
+        _schemasTopicEndOffset = endOffset;
+        _nextFullRead = Deadline.In(host.Time, FullReadMs);
+        _isLastExportCopied = false;
+        return _lastExport;
+    }
+
+    /// <summary>Returns 0 if the source's `_schemas` topic is not visible or cannot be read.</summary>
+    private async Task<long> ReadSchemasTopicEndOffset(CancellationToken cancellation)
+    {
+        var isVisible = source.Cluster.Metadata.Partition(_schemasPartition) is not null;
+        TopicPartition[] partitions = isVisible ? [_schemasPartition] : [];
+        var endOffsets = await source.OffsetReaderWithoutWait(cancellation).Ends(partitions).ConfigureAwait(false);
+        return endOffsets.GetValueOrDefault(_schemasPartition);
     }
 
     /// <summary>

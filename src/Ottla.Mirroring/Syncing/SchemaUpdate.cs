@@ -5,10 +5,12 @@ using Ottla.Schemas.Remote;
 namespace Ottla.Mirroring.Syncing;
 
 /// <summary>
-/// One pass that makes the subjects of a registry in import mode follow the source's. It can be interrupted anywhere.
+/// Updates this cluster's schema registry (the destination) to match the registry of a mirrored cluster (the source),
+/// given a download of each. The destination must be in IMPORT mode, in which it accepts given IDs and version numbers.
 /// </summary>
 /// <remarks>
-/// Every ID at the destination keeps its meaning. A problem with one subject does not delay the others.
+/// An ID at the destination is never given to another schema, because copied records refer to it. A problem with one
+/// subject does not delay the others. An interrupted update is completed by the next one.
 /// </remarks>
 internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination, SchemaWriter writer)
 {
@@ -26,6 +28,20 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
         var sourceVersions = ordered.ToDictionary(version => version.Key);
         // A scope is a subject, a context, or the whole registry (the empty string).
         var sourceScopes = SchemaExport.ScopesOf(ordered).ToHashSet();
+
+        await AddMissingVersions(ordered, sourceVersions).ConfigureAwait(false);
+        await SoftDeleteRemovedVersions(sourceVersions, sourceScopes).ConfigureAwait(false);
+        foreach (var scope in sourceScopes)
+            await AwaitAndReportRefusal(scope, SyncConfig(scope)).ConfigureAwait(false);
+
+        return _problems;
+    }
+
+    private async Task AddMissingVersions(
+        List<ExportedSchema> ordered,
+        Dictionary<SubjectVersion, ExportedSchema> sourceVersions
+    )
+    {
         var destinationVersionsById = destination.Versions.ToLookup(version => (version.Context, version.Id));
         foreach (var version in ordered)
         {
@@ -42,27 +58,29 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
                 Report(version.Subject, $"Version {version.Version} refers to a schema that is not copied.");
         }
 
-        // A referenced version cannot be deleted before the versions that refer to it.
-        foreach (
-            var version in Enumerable.Reverse(ExportedSchema.OrderReferencesFirst([.. _destinationVersions.Values]))
-        )
-        {
-            // If the source has the subject but not this version, the version was hard-deleted there. Subjects that the
-            // source does not have at all are left alone.
-            var isDeletedAtSource = sourceVersions.GetValueOrDefault(version.Key)?.IsDeleted
-                ?? sourceScopes.Contains(version.Subject);
-            if (isDeletedAtSource && !version.IsDeleted)
-                await AwaitAndReportRefusal(version.Subject, writer.SoftDelete(version)).ConfigureAwait(false);
-        }
-
-        foreach (var scope in sourceScopes)
-            await AwaitAndReportRefusal(scope, SyncConfig(scope)).ConfigureAwait(false);
-        return _problems;
-
         // A reference blocks a version only if the source has its target and the destination lacks it under the same
         // ID.
         bool IsReferenceSatisfied(SubjectVersion key) =>
-            !sourceVersions.TryGetValue(key, out var one) || _destinationVersions.GetValueOrDefault(key)?.Id == one.Id;
+            !sourceVersions.TryGetValue(key, out var target)
+            || _destinationVersions.GetValueOrDefault(key)?.Id == target.Id;
+    }
+
+    private async Task SoftDeleteRemovedVersions(
+        Dictionary<SubjectVersion, ExportedSchema> sourceVersions,
+        HashSet<string> sourceScopes
+    )
+    {
+        // A referenced version cannot be deleted before the versions that refer to it.
+        var referencesLast = Enumerable.Reverse(ExportedSchema.OrderReferencesFirst([.. _destinationVersions.Values]));
+        foreach (var version in referencesLast.Where(version => !version.IsDeleted))
+        {
+            // Subjects that the source does not have at all are left alone.
+            var atSource = sourceVersions.GetValueOrDefault(version.Key);
+            var wasSoftDeleted = atSource is { IsDeleted: true };
+            var wasHardDeleted = atSource is null && sourceScopes.Contains(version.Subject);
+            if (wasSoftDeleted || wasHardDeleted)
+                await AwaitAndReportRefusal(version.Subject, writer.SoftDelete(version)).ConfigureAwait(false);
+        }
     }
 
     private async Task AddOrReplace(ExportedSchema version)
