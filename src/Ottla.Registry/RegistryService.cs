@@ -139,13 +139,14 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 return cached.Response;
         }
 
+        // Otherwise catch up with the leader of `_schemas-0`, and retry while it is unavailable.
         using var timeout = new CancellationTokenSource(_timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
         var lastFailure = $"no response from the leader of {ISchemaTopic.Name}-0";
         var mayHaveWritten = false;
         try
         {
-            for (; ; await Task.Delay(_retryPause, time, linked.Token).ConfigureAwait(false))
+            while (true)
             {
                 try
                 {
@@ -165,6 +166,8 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                     if (failure.MayHaveWritten && request.Method == "DELETE")
                         return RestResponse.Error(RestException.StoreError, UnknownOutcomeMessage());
                 }
+
+                await Task.Delay(_retryPause, time, linked.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
@@ -213,6 +216,8 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
             return limitError;
         if (topic.Place == TopicPlace.Missing)
             await topic.Create(cancellation).ConfigureAwait(false);
+        // Continue with the request whose alias is resolved, so that the leader writes to the subject that was
+        // authorized here.
         request = decision.Request!;
         RestResponse response;
         if (topic.Place == TopicPlace.LedHere)

@@ -29,14 +29,15 @@ internal static class Md5
         bytes[^rest..].CopyTo(tail);
         tail[rest] = 0x80;
         BinaryPrimitives.WriteInt64LittleEndian(tail[^sizeof(long)..], 8L * bytes.Length);
-        Mix(state, bytes[..^rest]);
-        Mix(state, tail);
+        ProcessBlocks(state, bytes[..^rest]);
+        ProcessBlocks(state, tail);
+        // The digest is the final state. The padding buffer is reused for its bytes.
         for (var at = 0; at < state.Length; at++)
             BinaryPrimitives.WriteUInt32LittleEndian(tail[(4 * at)..], state[at]);
         return new(tail[..16], bigEndian: true);
     }
 
-    private static void Mix(Span<uint> state, ReadOnlySpan<byte> blocks)
+    private static void ProcessBlocks(Span<uint> state, ReadOnlySpan<byte> blocks)
     {
         for (var sines = _sines; !blocks.IsEmpty; blocks = blocks[BlockBytes..])
         {
@@ -44,7 +45,8 @@ internal static class Md5
             for (var step = 0; step < sines.Length; step++)
             {
                 // Each of the four rounds of 16 steps has its own bit function, and its own order of the block's words.
-                var (mixed, word) = (step >> 4) switch
+                var round = step >> 4;
+                var (mixed, word) = round switch
                 {
                     0 => ((b & c) | (~b & d), step),
                     1 => ((d & b) | (~d & c), (5 * step) + 1),
@@ -53,10 +55,16 @@ internal static class Md5
                 };
                 var sum =
                     a + mixed + sines[step] + BinaryPrimitives.ReadUInt32LittleEndian(blocks[(4 * (word & 15))..]);
-                (a, d, c, b) = (d, c, b, b + BitOperations.RotateLeft(sum, Shifts[((step >> 4) << 2) | (step & 3)]));
+                // Each round cycles through its own four shifts.
+                var shift = Shifts[(4 * round) + (step & 3)];
+                var nextB = b + BitOperations.RotateLeft(sum, shift);
+                (a, b, c, d) = (d, nextB, b, c);
             }
 
-            (state[0], state[1], state[2], state[3]) = (state[0] + a, state[1] + b, state[2] + c, state[3] + d);
+            state[0] += a;
+            state[1] += b;
+            state[2] += c;
+            state[3] += d;
         }
     }
 }

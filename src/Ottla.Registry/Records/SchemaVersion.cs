@@ -1,6 +1,4 @@
-using System.Runtime.Intrinsics;
 using System.Text.Json;
-using System.Text.Unicode;
 using Ottla.Schemas;
 
 namespace Ottla.Registry.Records;
@@ -52,7 +50,9 @@ internal sealed record SchemaVersion(
     public Fingerprints? Fingerprints { get; set; }
 
     /// <summary>
-    /// Parses the JSON value of a SCHEMA record. The result refers to the value's memory without copying it.
+    /// Parses the value of a SCHEMA record in the `_schemas` topic, such as
+    /// `{"id":7,"schema":"\"string\"","deleted":false}`. Unknown and null members are ignored. The result refers to the
+    /// value's memory without copying it.
     /// </summary>
     /// <exception cref="JsonException">The value is invalid; also other exceptions of the JSON reader.</exception>
     public static SchemaVersion Read(string subject, int version, ReadOnlyMemory<byte> value, long timestampMs = 0)
@@ -66,31 +66,22 @@ internal sealed record SchemaVersion(
             ruleSet = default;
         SchemaReference[] references = [];
         var reader = new Utf8JsonReader(value.Span);
-        // The position in the value at which the current reader's input starts.
+        // The reader's positions are relative to this index in the value. It changes when ReadSchemaText replaces the
+        // reader.
         var readerStart = 0;
+
+        // Skip the opening brace.
         reader.Read();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.ValueSpan;
-            var start = readerStart + (int)reader.BytesConsumed;
             if (name.SequenceEqual("schema"u8))
             {
-                // Utf8JsonReader is slow for a string with many escapes, which a schema text is. So find the end of the
-                // string with LengthOfString, give the reader "" in its place to keep the reader's state valid, and
-                // continue with a new reader after the real string.
-                start = value.Length - value.Span[start..].TrimStart(" \t\r\n"u8).Length;
-                text = value.Slice(start, LengthOfString(value.Span[start..]));
-                reader = new("\"\""u8, isFinalBlock: false, reader.CurrentState);
-                reader.Read();
-                readerStart = start + text.Length;
-                reader = new(value.Span[readerStart..], isFinalBlock: true, reader.CurrentState);
+                text = ReadSchemaText(value, ref reader, ref readerStart);
                 continue;
             }
 
-            reader.Read();
-            start = readerStart + (int)reader.TokenStartIndex;
-            reader.Skip();
-            var json = value[start..(readerStart + (int)reader.BytesConsumed)];
+            var json = ReadRawValue(value[readerStart..], ref reader);
             if (reader.TokenType == JsonTokenType.Null)
                 continue;
             if (name.SequenceEqual("id"u8))
@@ -107,77 +98,63 @@ internal sealed record SchemaVersion(
                 ruleSet = json;
             else if (name.SequenceEqual("guid"u8) && reader.TryGetGuid(out var stored))
                 guid = stored;
-            else if (name.SequenceEqual("md5"u8) && reader.TryGetBytesFromBase64(out var md5) && md5.Length == 16)
-                guid ??= new(md5, bigEndian: true);
+            else if (name.SequenceEqual("md5"u8) && GuidOfMd5(ref reader) is { } fromMd5)
+                guid ??= fromMd5;
         }
 
         if (id is null || text.IsEmpty)
             throw new JsonException("the value has no id or no schema");
-        return new(subject, version, id.Value, new(format, text, references, metadata, ruleSet), isDeleted, value)
-        {
-            _guid = guid,
-            TimestampMs = timestampMs,
-        };
+        var content = new SchemaContent(format, text, references, metadata, ruleSet);
+        return new(subject, version, id.Value, content, isDeleted, value) { _guid = guid, TimestampMs = timestampMs };
     }
 
     /// <summary>
-    /// Returns the length in bytes of the JSON string at the start of the input, including its quotes.
+    /// Advances the reader from a member's name to the end of its value, and returns the value's JSON.
     /// </summary>
-    /// <exception cref="JsonException">There is no valid string; also other exceptions of the JSON reader.</exception>
-    private static int LengthOfString(ReadOnlySpan<byte> json)
+    private static ReadOnlyMemory<byte> ReadRawValue(ReadOnlyMemory<byte> readerInput, ref Utf8JsonReader reader)
     {
-        var startsWithQuote = json is [(byte)'"', ..];
-        // The fast path: look for the closing quote, and give up at a control character, a rare escape or invalid
-        // UTF-8.
-        for (var at = SkipPlainBlocks(json); startsWithQuote && at < json.Length && json[at] >= ' '; at++)
-        {
-            if (json[at] == '"')
-            {
-                if (Utf8.IsValid(json[..at]))
-                    return at + 1;
-                break;
-            }
-
-            if (json[at] != '\\')
-                continue;
-            at++;
-            if (at >= json.Length)
-                break;
-
-            var isCommonEscape = json[at] is (byte)'"' or (byte)'\\' or (byte)'n';
-            if (!isCommonEscape)
-                break;
-        }
-
-        // Rare escapes and errors are left to the reader.
-        var reader = new Utf8JsonReader(json, isFinalBlock: false, default);
-        return reader.Read() && reader.GetString() is not null
-            ? (int)reader.BytesConsumed
-            : throw new JsonException("the schema is not a string");
+        reader.Read();
+        var start = (int)reader.TokenStartIndex;
+        reader.Skip();
+        return readerInput[start..(int)reader.BytesConsumed];
     }
 
     /// <summary>
-    /// Skips the opening quote and then 16-byte blocks of a JSON string, for as long as they have only text, escaped
-    /// quotes and escaped line feeds. The returned position is never inside an escape.
+    /// Returns the value of the `schema` member, still quoted and escaped, and replaces the reader with one that
+    /// continues after it. The reader is bypassed because it is slow for a string with many escapes.
     /// </summary>
-    private static int SkipPlainBlocks(ReadOnlySpan<byte> json)
+    private static ReadOnlyMemory<byte> ReadSchemaText(
+        ReadOnlyMemory<byte> value,
+        ref Utf8JsonReader reader,
+        ref int readerStart
+    )
     {
-        var at = 1;
-        for (; at + Vector128<byte>.Count <= json.Length; at += Vector128<byte>.Count)
-        {
-            var block = Vector128.Create(json[at..]);
-            var followsBackslash = Vector128.Equals(Vector128.Create(json[(at - 1)..]), Vector128.Create((byte)'\\'));
-            var quotes = Vector128.Equals(block, Vector128.Create((byte)'"'));
-            var lineFeeds = followsBackslash & Vector128.Equals(block, Vector128.Create((byte)'n'));
-            // A lane is set for an unescaped quote, or for an escape other than a quote or a line feed.
-            var special = followsBackslash ^ quotes ^ lineFeeds;
-            var controls = Vector128.LessThan(block, Vector128.Create((byte)' '));
-            if ((special | controls) != Vector128<byte>.Zero)
-                break;
-        }
+        var afterColon = readerStart + (int)reader.BytesConsumed;
+        var fromOpeningQuote = value.Span[afterColon..].TrimStart(" \t\r\n"u8);
+        var textStart = value.Length - fromOpeningQuote.Length;
+        var textEnd = textStart + JsonStringScanner.LengthOfString(fromOpeningQuote);
 
-        var isInsideEscape = at > 1 && json[at - 1] == '\\';
-        return isInsideEscape ? at - 1 : at;
+        // The reader's state still expects a value. Reading an empty string in place of the schema yields the state
+        // that expects the next member.
+        var placeholderReader = new Utf8JsonReader("\"\""u8, isFinalBlock: false, reader.CurrentState);
+        placeholderReader.Read();
+
+        reader = new Utf8JsonReader(value.Span[textEnd..], isFinalBlock: true, placeholderReader.CurrentState);
+        readerStart = textEnd;
+        return value[textStart..textEnd];
+    }
+
+    /// <summary>
+    /// A schema's GUID is its MD5 hash, so a record's Base64 `md5` member can stand in for a missing `guid`. Returns
+    /// null if the hash is invalid.
+    /// </summary>
+    private static Guid? GuidOfMd5(ref Utf8JsonReader reader)
+    {
+        const int md5Bytes = 16;
+        if (!reader.TryGetBytesFromBase64(out var md5) || md5.Length != md5Bytes)
+            return null;
+
+        return new Guid(md5, bigEndian: true);
     }
 }
 

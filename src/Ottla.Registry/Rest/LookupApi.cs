@@ -196,6 +196,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
                 .Find(use => SubjectNames.WithoutContext(use.Subject) == hint);
         if (inHintedSubject is not null && access.MayRead(inHintedSubject.Subject))
             return inHintedSubject;
+        // Within a context, an ID means the same schema in every subject, so any readable subject will do.
         var uses = UsesIn(inHintedSubject?.Context ?? SubjectNames.ContextOf(hint), requested, id);
         return uses.FirstOrDefault(use => !use.IsDeleted) ?? uses.First();
     }
@@ -259,15 +260,18 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         var matchesAnyContext = prefix.StartsWith(SubjectNames.AnyContext, StringComparison.Ordinal);
         if (matchesAnyContext)
             prefix = prefix[SubjectNames.AnyContext.Length..];
-        return subjects
-            .Where(subject => matchesAnyContext || prefix.Length > 0 || SubjectNames.ContextOf(subject).Length == 0)
-            .Where(subject =>
-                (matchesAnyContext ? SubjectNames.WithoutContext(subject) : subject).StartsWith(
-                    prefix,
-                    StringComparison.Ordinal
-                )
-            )
-            .Where(access.MayRead)
-            .Order(StringComparer.Ordinal);
+
+        return subjects.Where(MatchesPrefix).Where(access.MayRead).Order(StringComparer.Ordinal);
+
+        bool MatchesPrefix(string subject)
+        {
+            if (matchesAnyContext)
+                return SubjectNames.WithoutContext(subject).StartsWith(prefix, StringComparison.Ordinal);
+
+            if (prefix.Length == 0)
+                return SubjectNames.ContextOf(subject).Length == 0;
+
+            return subject.StartsWith(prefix, StringComparison.Ordinal);
+        }
     }
 }

@@ -49,6 +49,18 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
             };
         }
 
+        return RegisterNewVersion(submitted, search, contract, latest);
+    }
+
+    /// <summary>Validates a schema that the subject does not have yet, and chooses its version number and ID.</summary>
+    private Decision RegisterNewVersion(
+        SubmittedSchema submitted,
+        VersionSearch search,
+        DataContract contract,
+        SchemaVersion? latest
+    )
+    {
+        var subject = submitted.Subject;
         submitted.Settings.RequireWritable();
         if (submitted.Settings.IsImporting)
             throw Refused($"Subject {subject} is in import mode, so the request needs an id.");
@@ -75,6 +87,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         // Content that is already stored keeps its schema ID. Only new content gets the next ID.
         if (search.FindVersionWithSameContent(contract) is { } withSameContent)
             return AddVersion(subject, nextVersion, withSameContent.Id, withSameContent.Content);
+        var context = SubjectNames.ContextOf(subject);
         if (state.MaxId(context) == int.MaxValue)
             throw Refused("All schema IDs are used.");
         return AddVersion(subject, nextVersion, state.MaxId(context) + 1, contract.ApplyTo(submitted.ContentToStore));
@@ -118,25 +131,14 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         if (latest is null)
             return null;
         if (submitted.Version is { } versionNumber)
-        {
-            // An explicit version number acts as a compare-and-set, so a second request for the same number must fail
-            // even with the same content. There are two exceptions:
-            // - The request also has the stored version's ID, so it is a copy of that version.
-            // - The stored version has no number in its metadata, so no compare-and-set created it.
-            if (
-                state.Find(submitted.Subject, versionNumber) is not { IsDeleted: false } withSameNumber
-                || !search.MatchesSubmittedParts(withSameNumber)
-            )
-                return null;
-            var isSameRegistration =
-                submitted.Id == withSameNumber.Id || DataContract.Of(withSameNumber.Content).Version is null;
-            return isSameRegistration ? withSameNumber : null;
-        }
+            return FindRegisteredWithNumber(submitted, search, versionNumber);
 
         if (submitted.IsContractOnly)
             return contract.MatchesStored(latest) ? latest : null;
         var hasConfiguredContract =
             !submitted.Settings.DefaultContract.IsAbsent || !submitted.Settings.OverrideContract.IsAbsent;
+
+        // With version -1, the client wants a new version unless the latest one already has this content.
         if (submitted.MustBeLatest)
         {
             var isSame =
@@ -147,8 +149,29 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
 
         if (!hasConfiguredContract)
             return search.Find(submitted.Contract) ?? search.FindBySubmittedParts();
+        // A `confluent:version` property that was only inherited from the latest version must not prevent a match.
         var inheritsVersionProperty = contract.Version != submitted.Contract.Version;
         return search.Find(inheritsVersionProperty ? contract.WithoutVersion() : contract);
+    }
+
+    /// <summary>
+    /// An explicit version number acts as a compare-and-set, so a second request for the same number must normally
+    /// fail, even with the same content. Returns the stored version in the two cases where it succeeds, and otherwise
+    /// null.
+    /// </summary>
+    private SchemaVersion? FindRegisteredWithNumber(SubmittedSchema submitted, VersionSearch search, int versionNumber)
+    {
+        var stored = state.Find(submitted.Subject, versionNumber);
+        if (stored is null || stored.IsDeleted || !search.MatchesSubmittedParts(stored))
+            return null;
+
+        var isCopyOfStoredVersion = submitted.Id == stored.Id;
+        if (isCopyOfStoredVersion)
+            return stored;
+
+        // A compare-and-set stores the number in the version's metadata.
+        var wasCreatedByCompareAndSet = DataContract.Of(stored.Content).Version is not null;
+        return wasCreatedByCompareAndSet ? null : stored;
     }
 
     /// <summary>

@@ -16,7 +16,11 @@ internal static class RequestSubjects
     /// </summary>
     public static RestRequest ApplyContext(RestRequest request)
     {
-        if (request.Path is not ["contexts", var name, _, ..] || name.Trim(':').Contains(':', StringComparison.Ordinal))
+        if (request.Path is not ["contexts", var name, _, ..])
+            return request;
+
+        var isInvalidContextName = name.Trim(':').Contains(':', StringComparison.Ordinal);
+        if (isInvalidContextName)
             return request;
         var context = SubjectNames.PrefixOfContext(name);
         var path = request.Path[2..];
@@ -25,6 +29,7 @@ internal static class RequestSubjects
             path[subjectIndex] = Qualify(path[subjectIndex]);
         return path switch
         {
+            // Contexts cannot be nested. The unchanged request matches no route.
             ["contexts", _, _, ..] => request,
             ["config" or "mode"] => request.WithPath([path[0], context]),
             ["schemas" or "subjects"] => WithQualified("subjectPrefix"),
@@ -32,6 +37,7 @@ internal static class RequestSubjects
             _ => request.WithPath(path),
         };
 
+        // A subject that names its own context (`:.dev:`) or all contexts (`:*:`) stays as it is.
         string Qualify(string? subject) => subject is [':', '.' or '*', ..] ? subject : context + subject;
 
         RestRequest WithQualified(string parameter) =>

@@ -63,12 +63,19 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
     /// <summary>
     /// The subject for which this one is an alias, or null. An alias is not inherited from a wider scope.
     /// </summary>
-    public string? AliasTarget =>
-        subject is not null
-        && !SubjectNames.IsContext(subject)
-        && ValueInScope(RecordKey.Config, AliasName, subject) is { } alias
-            ? SubjectNames.Resolve(alias.ToString(), subject)
-            : null;
+    public string? AliasTarget
+    {
+        get
+        {
+            if (subject is null || SubjectNames.IsContext(subject))
+                return null;
+
+            if (ValueInScope(RecordKey.Config, AliasName, subject) is not { } alias)
+                return null;
+
+            return SubjectNames.Resolve(alias.ToString(), subject);
+        }
+    }
 
     /// <summary>
     /// The mode of the narrowest scope that has one, except that READONLY_OVERRIDE in any scope wins.
@@ -97,10 +104,14 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
     private JsonElement? EffectiveConfig(string name) =>
         Scopes.Select(scope => ValueInScope(RecordKey.Config, name, scope)).FirstOrDefault(value => value is not null);
 
-    private JsonElement? ValueInScope(string type, string name, string? scope) =>
-        state.Setting(type, scope) is { } setting
-        && setting.TryGetProperty(name, out var value)
-        && value.ToString().Length > 0
-            ? value
-            : null;
+    /// <summary>
+    /// Reads a member of the scope's own config or mode record. A null or empty value counts as not set.
+    /// </summary>
+    private JsonElement? ValueInScope(string type, string name, string? scope)
+    {
+        if (state.Setting(type, scope) is not { } setting || !setting.TryGetProperty(name, out var value))
+            return null;
+
+        return value.ToString().Length > 0 ? value : null;
+    }
 }

@@ -46,7 +46,8 @@ public interface ISchemaTopic
     TopicChunk Read(long from);
 
     /// <summary>
-    /// Proves that no other node led the partition at the time of the call. This node must be its leader.
+    /// Confirms that this node was still the partition's leader at the time of the call. A leader that was paused or
+    /// cut off may not know that it has been replaced, and would report a newer schema as missing.
     /// </summary>
     Task ConfirmLeadership(CancellationToken cancellation) => Task.CompletedTask;
 
@@ -56,7 +57,9 @@ public interface ISchemaTopic
     Task ConfirmMissing(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>
-    /// Like <see cref="SendToLeader"/>, for a message that waits for the followers and must not delay other messages.
+    /// Sends the message that makes a remote leader run <see cref="ConfirmLeadership"/>. It is separate from
+    /// <see cref="SendToLeader"/>, because the leader waits for its followers before it replies, and that must not
+    /// delay other messages.
     /// </summary>
     Task<ReadOnlyMemory<byte>> SendConfirmation(byte[] message, CancellationToken cancellation) =>
         SendToLeader(message, isWrite: false, cancellation);
@@ -67,7 +70,10 @@ public interface ISchemaTopic
     /// </summary>
     Task Append(Uuid topicId, long logEnd, ReadOnlyMemory<byte> batch, CancellationToken cancellation);
 
-    /// <summary>Why nothing may be written, such as another registry on the same topic; null if it may.</summary>
+    /// <summary>
+    /// Returns why the registry must not write, for example because another registry uses the same topic. Returns null
+    /// if writing is allowed.
+    /// </summary>
     Task<string?> WhyReadOnly(CancellationToken cancellation);
 
     /// <summary>Sends a message to the registry of the leader, and returns its reply.</summary>

@@ -55,10 +55,14 @@ internal static class PeerMessages
         };
 
     /// <exception cref="StoreException">The leader reports a failure.</exception>
-    public static TopicChunk ParseChunk(ReadOnlyMemory<byte> reply) =>
-        Split(reply) is ([ChunkKind, var id, var next, var end], var batches) && Uuid.TryParse(id, out var topicId)
-            ? new(topicId, batches, long.Parse(next), long.Parse(end))
-            : throw Failure(reply);
+    public static TopicChunk ParseChunk(ReadOnlyMemory<byte> reply)
+    {
+        var (words, batches) = Split(reply);
+        if (words is not [ChunkKind, var id, var nextOffset, var highWatermark] || !Uuid.TryParse(id, out var topicId))
+            throw Failure(reply);
+
+        return new(topicId, batches, long.Parse(nextOffset), long.Parse(highWatermark));
+    }
 
     /// <exception cref="StoreException">The leader reports a failure.</exception>
     public static RestResponse ParseResponse(ReadOnlyMemory<byte> reply) =>
@@ -66,6 +70,10 @@ internal static class PeerMessages
             ? new(int.Parse(status), body.ToArray())
             : throw Failure(reply);
 
+    /// <summary>
+    /// Converts a failure reply to an exception. After a reply that cannot be parsed, the outcome of a write is
+    /// unknown.
+    /// </summary>
     private static StoreException Failure(ReadOnlyMemory<byte> reply) =>
         Split(reply) is ([FailureKind, var mayHaveWritten], var text)
             ? new(Encoding.UTF8.GetString(text.Span), mayHaveWritten == bool.TrueString)
@@ -78,6 +86,7 @@ internal static class PeerMessages
         var end = message.Span.IndexOf((byte)0);
         if (end < 0)
             return ([], default);
+        // A valid message has at most four words. Any surplus stays together in a fifth.
         var words = Encoding.UTF8.GetString(message.Span[..end]).Split(' ', 5);
         return (words, message[(end + 1)..]);
     }

@@ -148,14 +148,15 @@ internal sealed partial class SchemaReader(
             if (isFromStart)
                 bytesRead += chunk.Batches.Length;
             var keepsChunk = isFromStart && bytesRead <= _keptBytesMax;
-            var isSameLog = chunk.TopicId == loaded.TopicId && chunk.Next >= loaded.End;
-            if (loaded.End > 0 && chunk.TopicId != loaded.TopicId)
+            var wasRecreated = loaded.End > 0 && chunk.TopicId != loaded.TopicId;
+            var wasTruncated = loaded.End > 0 && chunk.Next < loaded.End;
+            if (wasRecreated)
                 LogDeleted(log);
 
             // A load from the start fills a new state, so that readers keep using the old one meanwhile.
             if (loaded.End == 0)
                 loaded = loaded with { State = new() };
-            var mustReload = !isSameLog && loaded.End > 0;
+            var mustReload = wasRecreated || wasTruncated;
             if (!mustReload)
             {
                 // A gap means that compaction removed records that were not read here, and one of them may have been a
