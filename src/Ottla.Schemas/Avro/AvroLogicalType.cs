@@ -118,47 +118,66 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
     /// <param name="size">The size of a fixed type; null for bytes.</param>
     public byte[]? Encode(JsonElement value, int? size)
     {
-        var output = new BinaryOutput();
-        switch (name, value.ValueKind)
+        return (name, value.ValueKind) switch
         {
-            case ("uuid", JsonValueKind.String):
-                return Guid.TryParse(value.GetString(), out var uuid) ? uuid.ToByteArray(bigEndian: true) : null;
-            case ("duration", JsonValueKind.Object):
-                foreach (var part in (string[])["months", "days", "milliseconds"])
-                {
-                    if (
-                        !value.TryGetProperty(part, out var count)
-                        || count.ValueKind != JsonValueKind.Number
-                        || !count.TryGetUInt32(out var number)
-                    )
-                        return null;
-                    output.Fixed32(number);
-                }
+            ("uuid", JsonValueKind.String) => Guid.TryParse(value.GetString(), out var uuid)
+                ? uuid.ToByteArray(bigEndian: true)
+                : null,
+            ("duration", JsonValueKind.Object) => EncodeDuration(value),
+            ("big-decimal", JsonValueKind.Number) => EncodeBigDecimal(value),
+            ("decimal", JsonValueKind.Number) => EncodeDecimal(value, size),
+            _ => null,
+        };
+    }
 
-                return output.ToArray();
-            case ("big-decimal", JsonValueKind.Number) when ParseUnscaled(value.GetRawText()) is var (digits, places):
-                var unscaled = digits.ToByteArray(isBigEndian: true);
-                return output.ZigZag(unscaled.Length).Raw(unscaled).ZigZag(places).ToArray();
-            case ("decimal", JsonValueKind.Number)
-                when scale <= DecimalSizeMax && ParseUnscaled(value.GetRawText()) is var (digits, places):
-                // Convert to the schema's scale: with scale 2, 1.5 is stored as 150. A remainder means too many decimal
-                // places.
-                var (scaled, remainder) = BigInteger.DivRem(
-                    digits * BigInteger.Pow(10, scale),
-                    BigInteger.Pow(10, places)
-                );
-                var bytes = scaled.ToByteArray(isBigEndian: true);
-                var padding = (size ?? bytes.Length) - bytes.Length;
-                if (!remainder.IsZero || padding is < 0 or > DecimalSizeMax)
-                    return null;
-                var digitCount = BigInteger.Abs(scaled).ToString(CultureInfo.InvariantCulture).Length;
-                if (digitCount > precision)
-                    return null;
-                var signExtension = scaled.Sign < 0 ? byte.MaxValue : (byte)0;
-                return [.. Enumerable.Repeat(signExtension, padding), .. bytes];
-            default:
+    private static byte[]? EncodeDuration(JsonElement value)
+    {
+        var output = new BinaryOutput();
+        foreach (var part in (string[])["months", "days", "milliseconds"])
+        {
+            if (!value.TryGetProperty(part, out var count) || count.ValueKind != JsonValueKind.Number)
                 return null;
+
+            if (!count.TryGetUInt32(out var number))
+                return null;
+
+            output.Fixed32(number);
         }
+
+        return output.ToArray();
+    }
+
+    /// <summary>A big-decimal stores its own scale after its digits.</summary>
+    private static byte[]? EncodeBigDecimal(JsonElement value)
+    {
+        if (ParseUnscaled(value.GetRawText()) is not { } number)
+            return null;
+
+        var unscaled = number.Unscaled.ToByteArray(isBigEndian: true);
+        return new BinaryOutput().ZigZag(unscaled.Length).Raw(unscaled).ZigZag(number.Places).ToArray();
+    }
+
+    private byte[]? EncodeDecimal(JsonElement value, int? fixedSize)
+    {
+        if (scale > DecimalSizeMax || ParseUnscaled(value.GetRawText()) is not { } number)
+            return null;
+
+        // Convert to the schema's scale: with scale 2, 1.5 is stored as 150. A remainder means too many decimal places.
+        var (scaled, remainder) = BigInteger.DivRem(
+            number.Unscaled * BigInteger.Pow(10, scale),
+            BigInteger.Pow(10, number.Places)
+        );
+        var bytes = scaled.ToByteArray(isBigEndian: true);
+        var padding = (fixedSize ?? bytes.Length) - bytes.Length;
+        if (!remainder.IsZero || padding is < 0 or > DecimalSizeMax)
+            return null;
+
+        var digitCount = BigInteger.Abs(scaled).ToString(CultureInfo.InvariantCulture).Length;
+        if (digitCount > precision)
+            return null;
+
+        var signExtension = scaled.Sign < 0 ? byte.MaxValue : (byte)0;
+        return [.. Enumerable.Repeat(signExtension, padding), .. bytes];
     }
 
     /// <summary>

@@ -29,12 +29,18 @@ internal sealed class AvroType(string kind, JsonElement json)
     /// <summary>
     /// The name with its namespace, or the kind if the type has no name. It identifies a branch of a union.
     /// </summary>
-    public string FullName =>
-        Name is null ? kind
-        : Namespace.Length == 0 ? Name
-        : $"{Namespace}.{Name}";
+    public string FullName
+    {
+        get
+        {
+            if (Name is null)
+                return kind;
 
-    /// <summary>Full names.</summary>
+            return Namespace.Length == 0 ? Name : $"{Namespace}.{Name}";
+        }
+    }
+
+    /// <summary>The type's former names, each with its namespace.</summary>
     public List<string> Aliases { get; set; } = [];
 
     public List<AvroField> Fields { get; } = [];
@@ -46,6 +52,7 @@ internal sealed class AvroType(string kind, JsonElement json)
 
     public List<string> Symbols { get; set; } = [];
 
+    /// <summary>The length in bytes of a `fixed` type.</summary>
     public int Size { get; set; }
 
     public AvroLogicalType? Logical { get; set; }

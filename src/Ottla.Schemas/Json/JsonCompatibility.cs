@@ -158,12 +158,14 @@ internal sealed class JsonCompatibility
 
     /// <summary>
     /// Compares a writer's `anyOf` or `oneOf` with the reader's. Unchanged alternatives are paired first, which avoids
-    /// comparing every alternative with every other.
+    /// comparing every alternative with every other. If the writer has [A, B, C] and the reader [A, B2, C, D], only B
+    /// needs a proof, against B2 or else D.
     /// </summary>
-    private void CompareUnions(JsonShape reader, WrittenValues common, JsonShape union, string path)
+    /// <param name="common">The writer's facts that hold for all its alternatives.</param>
+    private void CompareUnions(JsonShape reader, WrittenValues common, JsonShape writerUnion, string path)
     {
         var readerBranches = reader.Branches!;
-        var writerBranches = union.Branches!;
+        var writerBranches = writerUnion.Branches!;
 
         // For each of the writer's alternatives, the index of an equal one of the reader, or -1.
         var equalIndexes = _equality.FindEqualIndexes(writerBranches, readerBranches);
@@ -173,25 +175,27 @@ internal sealed class JsonCompatibility
         {
             var values = WithFact(common, writerBranches[at]);
             var currentIndex = at;
-            var match = equalIndexes[at];
-            if (match < 0)
+            var acceptingIndex = equalIndexes[at];
+            if (acceptingIndex < 0)
             {
                 // Try first the changed alternative that has the same position among the changed ones.
                 var candidates = changedReaderIndexes.Skip(changesSeen).Take(1).Concat(changedReaderIndexes);
                 changesSeen++;
-                match = candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
+                acceptingIndex = candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
             }
 
             // If the reader is a oneOf, the values must match no second alternative. If the writer is a oneOf too, that
             // already holds for the unchanged alternatives, so only the changed ones need checking.
             IEnumerable<int> mustNotMatch = [];
             if (reader.IsOneOf)
-                mustNotMatch = union.IsOneOf ? changedReaderIndexes : Enumerable.Range(0, readerBranches.Count);
+                mustNotMatch = writerUnion.IsOneOf ? changedReaderIndexes : Enumerable.Range(0, readerBranches.Count);
             // A value of one alternative of the writer's oneOf matches none of its other alternatives.
-            var excluded = union.IsOneOf ? writerBranches.Where((_, index) => index != currentIndex) : [];
+            var excluded = writerUnion.IsOneOf ? writerBranches.Where((_, index) => index != currentIndex) : [];
             var isProven =
-                match >= 0
-                && mustNotMatch.All(index => index == match || Excludes(values, readerBranches[index], excluded));
+                acceptingIndex >= 0
+                && mustNotMatch.All(index =>
+                    index == acceptingIndex || Excludes(values, readerBranches[index], excluded)
+                );
             if (!isProven)
                 CompareCase(reader, values, path);
         }
@@ -248,20 +252,20 @@ internal sealed class JsonCompatibility
     private void CompareBranches(JsonShape reader, WrittenValues writer, string path)
     {
         var branches = reader.Branches!;
-        var match = branches.FindIndex(branch => Accepts(branch, writer));
-        if (match >= 0)
+        var acceptingIndex = branches.FindIndex(branch => Accepts(branch, writer));
+        if (acceptingIndex >= 0)
         {
             if (!reader.IsOneOf)
                 return;
             var overlapping = Enumerable
                 .Range(0, branches.Count)
-                .FirstOrDefault(index => index != match && !Excludes(writer, branches[index], []), -1);
+                .FirstOrDefault(index => index != acceptingIndex && !Excludes(writer, branches[index], []), -1);
             if (overlapping < 0)
                 return;
             _comparison.Report(
                 "COMBINED_TYPE_CHANGED",
                 path,
-                $"a value of {_comparison.Writer} may match both alternative {match + 1} and {overlapping + 1} of oneOf in {_comparison.Reader}. "
+                $"a value of {_comparison.Writer} may match both alternative {acceptingIndex + 1} and {overlapping + 1} of oneOf in {_comparison.Reader}. "
                     + "Use anyOf, or give each alternative a type and a required property with its own const"
             );
         }

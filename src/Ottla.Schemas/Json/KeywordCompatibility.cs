@@ -143,9 +143,12 @@ internal sealed class KeywordCompatibility(
             compareSubschema(reader.ItemAt(at), writtenItems, at < prefixLength ? $"{path}[{at}]" : $"{path}[]");
         }
 
-        if (reader.Contains is not { } contains)
-            return;
+        if (reader.Contains is { } contains)
+            CompareContains(reader, contains, writer, path);
+    }
 
+    private void CompareContains(JsonShape reader, JsonShape contains, WrittenValues writer, string path)
+    {
         // For minContains, every item that matches the writer's `contains` must also match the reader's. For
         // maxContains, every item that matches the reader's must also match the writer's.
         var min = reader.Min("Contains");
@@ -157,7 +160,7 @@ internal sealed class KeywordCompatibility(
                 fact.Min("Contains") >= min && Accepts(contains, table.Of(fact.Contains!))
             );
         var hasFewEnough =
-            writerMaxItems <= max
+            writer.Max("Items") <= max
             || factsWithContains.Exists(fact =>
                 fact.Max("Contains") <= max && Accepts(fact.Contains!, table.Of(contains))
             );
@@ -172,6 +175,14 @@ internal sealed class KeywordCompatibility(
         CompareListedProperties(reader, writer, path);
         if (comparison.HasTrialFailed)
             return;
+        CompareUnlistedProperties(reader, writer, path);
+        CompareDependencies(reader, writer, path);
+        ComparePropertyNames(reader, writer, path);
+    }
+
+    /// <summary>Checks the reader's `patternProperties` and `additionalProperties`.</summary>
+    private void CompareUnlistedProperties(JsonShape reader, WrittenValues writer, string path)
+    {
         // A null name selects the properties that the writer does not list. The callback states whether a pattern of
         // the writer matches them, or null if that is unknown.
         foreach (var (pattern, shape) in reader.PatternProperties)
@@ -193,7 +204,10 @@ internal sealed class KeywordCompatibility(
                     "additional properties are invalid"
                 );
         }
+    }
 
+    private void CompareDependencies(JsonShape reader, WrittenValues writer, string path)
+    {
         var anObject = JsonShape.Of(JsonTypes.Object);
         foreach (var (name, needed) in reader.Dependencies)
         {
@@ -208,7 +222,10 @@ internal sealed class KeywordCompatibility(
                 || Accepts(JsonShape.False, table.OfProperty(writer, name));
             Require(holds, "DEPENDENCY_ADDED", $"{path}.{name}", "the property has this dependency");
         }
+    }
 
+    private void ComparePropertyNames(JsonShape reader, WrittenValues writer, string path)
+    {
         if (reader.PropertyNames is not { } names)
             return;
         var writtenNames = writer
@@ -338,10 +355,13 @@ internal sealed class KeywordCompatibility(
     private sealed record RangeEnd(string Inclusive, string Exclusive, int Sign)
     {
         /// <summary>Whether the values have a bound at this end that is at least as strict as the limit.</summary>
-        public bool IsImpliedBy(WrittenValues values, JsonNumber limit, bool isExclusive) =>
-            values.Bounds(Exclusive).Any(bound => Sign * bound.CompareTo(limit) <= 0)
-            || values
-                .Bounds(Inclusive)
-                .Any(bound => Sign * bound.CompareTo(limit) < 0 || (bound == limit && !isExclusive));
+        public bool IsImpliedBy(WrittenValues values, JsonNumber limit, bool isExclusive)
+        {
+            // A bound that equals the limit suffices, unless the bound allows that number and the limit does not.
+            return values.Bounds(Exclusive).Any(bound => IsTighter(bound) || bound.CompareTo(limit) == 0)
+                || values.Bounds(Inclusive).Any(bound => IsTighter(bound) || (bound == limit && !isExclusive));
+
+            bool IsTighter(JsonNumber bound) => Sign * bound.CompareTo(limit) < 0;
+        }
     }
 }

@@ -27,7 +27,13 @@ internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
             return false;
         if (one.Outline.Children.Count == 0)
             return true;
-        // A breadth-first search over pairs of children. Each entry has the index of its parent pair.
+        return AreAllDescendantsSame(one, other);
+    }
+
+    /// <summary>Walks both shapes in step, breadth first, until a pair of subschemas differs in its keywords.</summary>
+    private bool AreAllDescendantsSame(JsonShape one, JsonShape other)
+    {
+        // This list is the search's queue. Each entry has the index of its parent pair, or -1 for the root.
         List<((JsonShape One, JsonShape Other) Pair, int Parent)> reached = [((one, other), -1)];
         HashSet<(JsonShape, JsonShape)> seen = [(one, other)];
         for (var at = 0; at < reached.Count; at++)
@@ -40,16 +46,14 @@ internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
             if (differs)
             {
                 // This pair differs, and so does every pair on the path to it.
-                for (; at >= 0; at = reached[at].Parent)
-                    _areSameCache[reached[at].Pair] = false;
+                for (var ancestor = at; ancestor >= 0; ancestor = reached[ancestor].Parent)
+                    _areSameCache[reached[ancestor].Pair] = false;
                 return false;
             }
 
-            foreach (
-                var children in pair
-                    .One.Outline.Children.Select(reading.Of)
-                    .Zip(pair.Other.Outline.Children.Select(reading.Of))
-            )
+            var childrenOfOne = pair.One.Outline.Children.Select(reading.Of);
+            var childrenOfOther = pair.Other.Outline.Children.Select(reading.Of);
+            foreach (var children in childrenOfOne.Zip(childrenOfOther))
             {
                 if (children.First == children.Second || !seen.Add(children))
                     continue;

@@ -4,8 +4,8 @@ using Ottla.Schemas.Text;
 namespace Ottla.Schemas.Json;
 
 /// <summary>
-/// The canonical form of a parsed schema (shape): its keywords as one text, and its subschemas in a fixed order. Shapes
-/// with equal keywords and equal children accept the same values.
+/// A canonical form of a parsed JSON Schema or subschema (a shape), with which the compatibility check recognizes
+/// unchanged parts. Shapes with equal keywords and pairwise equal children accept the same values.
 /// </summary>
 internal sealed class ShapeOutline
 {
@@ -14,28 +14,30 @@ internal sealed class ShapeOutline
         var text = new StringBuilder(
             $"{(int)shape.Types} {shape.IsOneOf} {shape.IsFalse} {shape.HasUniqueItems} {shape.AllowedValues?.Count}"
         );
-        AddWords("enum", shape.AllowedValues?.Keys);
-        AddWords("bound", shape.Bounds.Select(bound => $"{bound.Key}={bound.Value}"));
-        AddWords("required", shape.Required);
+        AddSortedValues("enum", shape.AllowedValues?.Keys);
+        AddSortedValues("bound", shape.Bounds.Select(bound => $"{bound.Key}={bound.Value}"));
+        AddSortedValues("required", shape.Required);
         if (shape.Pattern is not null)
-            AddWords("pattern", [shape.Pattern.Text]);
+            AddSortedValues("pattern", [shape.Pattern.Text]);
         if (shape.MetaSchema is not null)
-            AddWords("meta", [shape.MetaSchema]);
+            AddSortedValues("meta", [shape.MetaSchema]);
         Add("allOf", shape.Parts ?? []);
         Add("anyOf", shape.Branches ?? []);
         Add("prefixItems", shape.PrefixItems);
         Add("if", [shape.Condition?.If, shape.Condition?.Then, shape.Condition?.Else]);
         Add("unevaluated", [shape.Unevaluated?.Scope, shape.Unevaluated?.Properties, shape.Unevaluated?.Items]);
+
+        // These keywords have one subschema each. The position in this list tells them apart.
         Add("single", [shape.Not, shape.AdditionalProperties, shape.PropertyNames, shape.Items, shape.Contains]);
-        AddNamed("property", shape.Properties);
-        AddNamed("dependency", shape.Dependencies);
-        AddNamed(
+        AddChildrenByName("property", shape.Properties);
+        AddChildrenByName("dependency", shape.Dependencies);
+        AddChildrenByName(
             "patternProperty",
             shape.PatternProperties.Select(entry => KeyValuePair.Create(entry.Pattern.Text, entry.Shape))
         );
         Keywords = text.ToString();
 
-        void AddWords(string keyword, IEnumerable<string>? words)
+        void AddSortedValues(string keyword, IEnumerable<string>? words)
         {
             foreach (var word in (words ?? []).Order(StringComparer.Ordinal))
                 text.Append(keyword).AppendQuoted(word);
@@ -52,7 +54,7 @@ internal sealed class ShapeOutline
             }
         }
 
-        void AddNamed(string keyword, IEnumerable<KeyValuePair<string, JsonShape>> children)
+        void AddChildrenByName(string keyword, IEnumerable<KeyValuePair<string, JsonShape>> children)
         {
             text.Append(keyword);
             foreach (var (name, child) in children.OrderBy(entry => entry.Key, StringComparer.Ordinal))
@@ -63,7 +65,12 @@ internal sealed class ShapeOutline
         }
     }
 
+    /// <summary>
+    /// Encodes the shape's own constraints, and the keyword that each child belongs to. Names are sorted, so their
+    /// order in the schema does not matter. The text is only compared, never parsed or shown.
+    /// </summary>
     public string Keywords { get; }
 
+    /// <summary>The subschemas, in the order in which <see cref="Keywords"/> mentions them.</summary>
     public List<JsonShape> Children { get; } = [];
 }

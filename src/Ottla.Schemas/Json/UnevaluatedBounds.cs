@@ -17,48 +17,59 @@ internal static class UnevaluatedBounds
     /// the scope evaluates for every value.
     /// </summary>
     public static JsonShape Stricter(JsonShape shape, JsonReading reading) =>
-        Bound(shape, reading, includesConditional: false);
+        Approximate(shape, reading, includesConditional: false);
 
     /// <summary>
     /// Returns a schema that accepts at least what the given one accepts. It exempts every property and item that the
     /// scope may evaluate.
     /// </summary>
     public static JsonShape Looser(JsonShape shape, JsonReading reading) =>
-        Bound(shape, reading, includesConditional: true);
+        Approximate(shape, reading, includesConditional: true);
 
-    private static JsonShape Bound(JsonShape shape, JsonReading reading, bool includesConditional)
+    /// <summary>
+    /// Builds the approximation. For example, `{"allOf": [{"properties": {"a": ...}}], "unevaluatedProperties": false}`
+    /// gives `{"properties": {"a": true}, "additionalProperties": false}`.
+    /// </summary>
+    /// <param name="reading">Selects whether the keywords that a schema's draft ignores are applied.</param>
+    /// <param name="includesConditional">
+    /// Whether to also visit the subschemas that apply only to some values, such as those of `anyOf` and `if`.
+    /// </param>
+    private static JsonShape Approximate(JsonShape shape, JsonReading reading, bool includesConditional)
     {
         var (scope, properties, items) = shape.Unevaluated!.Value;
-        var bound = new JsonShape { AdditionalProperties = properties, Items = items };
+        var approximation = new JsonShape { AdditionalProperties = properties, Items = items };
         var pending = new Stack<JsonShape>([scope]);
         var seen = new HashSet<JsonShape>();
         while (pending.TryPop(out var part))
         {
             part = reading.Of(part);
+
+            // A subschema under `not` never marks anything as evaluated.
             if (!seen.Add(part) || part.Not is not null)
                 continue;
             foreach (var inner in includesConditional ? part.ShapesOfSameValue : part.Parts ?? [])
                 pending.Push(inner);
+            // Exempt what this subschema evaluates, by listing it with a schema that accepts any value.
             foreach (var name in part.Properties.Keys)
-                bound.Properties[name] = JsonShape.Any;
+                approximation.Properties[name] = JsonShape.Any;
             foreach (var entry in part.PatternProperties)
-                bound.PatternProperties.Add((entry.Pattern, JsonShape.Any));
-            while (bound.PrefixItems.Count < part.PrefixItems.Count)
-                bound.PrefixItems.Add(JsonShape.Any);
+                approximation.PatternProperties.Add((entry.Pattern, JsonShape.Any));
+            while (approximation.PrefixItems.Count < part.PrefixItems.Count)
+                approximation.PrefixItems.Add(JsonShape.Any);
             var evaluatesAllProperties =
                 part.AdditionalProperties is not null || part.Unevaluated?.Properties is not null;
             var evaluatesAllItems = part.Items is not null || part.Unevaluated?.Items is not null;
             if (evaluatesAllProperties)
-                bound.AdditionalProperties = null;
+                approximation.AdditionalProperties = null;
             if (evaluatesAllItems)
-                bound.Items = null;
+                approximation.Items = null;
             if (includesConditional && part.Contains is not null)
-                bound.Items = null;
+                approximation.Items = null;
             // The content of a meta-schema is unknown, so it may evaluate anything.
             if (includesConditional && part.MetaSchema is not null)
                 return JsonShape.Any;
         }
 
-        return bound;
+        return approximation;
     }
 }

@@ -26,14 +26,8 @@ internal sealed class NestedMessages
             var simpleName = name[(name.LastIndexOf('.') + 1)..];
             if (!byName.TryGetValue(simpleName, out var type))
                 continue;
-            var hasMapLayout =
-                field is { IsRepeated: true, Extendee: null, Oneof: null }
-                && type is { IsMapEntry: true, Fields.Count: 2 };
-            var isMap =
-                hasMapLayout
-                && type.Name == ProtoField.EntryNameOf(field.Name)
-                && (name == type.Name || name.EndsWith($"{scope.Name}.{type.Name}", StringComparison.Ordinal));
-            if ((isMap || field.IsGroup) && _fieldByMessage.TryAdd(type, field))
+            var definesType = field.IsGroup || IsMapFieldOf(field, type, scope);
+            if (definesType && _fieldByMessage.TryAdd(type, field))
                 _messageByField[field] = type;
         }
     }
@@ -51,5 +45,27 @@ internal sealed class NestedMessages
             _taken.Add(next);
             yield return (next, _fieldByMessage.GetValueOrDefault(next));
         }
+    }
+
+    /// <summary>
+    /// Whether the field and the message are what a map declaration expands to: a map named `tags` becomes `repeated
+    /// TagsEntry tags`, with a nested message `TagsEntry`.
+    /// </summary>
+    private static bool IsMapFieldOf(ProtoField field, ProtoMessage entryType, ProtoScope scope)
+    {
+        if (field is not { IsRepeated: true, Extendee: null, Oneof: null })
+            return false;
+
+        if (
+            !entryType.IsMapEntry
+            || entryType.Fields.Count != 2
+            || entryType.Name != ProtoField.EntryNameOf(field.Name)
+        )
+            return false;
+
+        // The field must refer to this scope's message, not to one of the same name elsewhere.
+        var typeName = field.Type.Text;
+        return typeName == entryType.Name
+            || typeName.EndsWith($"{scope.Name}.{entryType.Name}", StringComparison.Ordinal);
     }
 }

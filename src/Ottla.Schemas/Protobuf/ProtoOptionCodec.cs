@@ -62,10 +62,10 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         foreach (var (name, given) in options)
         {
             var path = PathOf(name);
-            if (
-                path.Count > SchemaLimits.ProtobufDepthMax
-                || FieldOf(OptionsTypeWithExtensions(kind), path[0], scope) is not { } field
-            )
+            if (path.Count > SchemaLimits.ProtobufDepthMax)
+                continue;
+
+            if (FieldOf(OptionsTypeWithExtensions(kind), path[0], scope) is not { } field)
                 continue;
             // Turn `a.b.c = 1` into `a = { b: { c: 1 } }`.
             var value = given;
@@ -97,14 +97,20 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
     /// Splits an option's name into field names: `(my.ext).size` gives `[my.ext]` and `size`. After the split, the
     /// parts at odd positions are those that were in parentheses.
     /// </summary>
-    private static List<string> PathOf(string option) =>
-        [
-            .. option
-                .Split('(', ')')
-                .SelectMany(
-                    (part, at) => at % 2 == 1 ? [$"[{part}]"] : part.Split('.', StringSplitOptions.RemoveEmptyEntries)
-                ),
-        ];
+    private static List<string> PathOf(string option)
+    {
+        List<string> path = [];
+        foreach (var (index, part) in option.Split('(', ')').Index())
+        {
+            var isExtensionName = index % 2 == 1;
+            if (isExtensionName)
+                path.Add($"[{part}]");
+            else
+                path.AddRange(part.Split('.', StringSplitOptions.RemoveEmptyEntries));
+        }
+
+        return path;
+    }
 
     private ProtoField? FieldOf(ProtoMessage? type, string name, string scope)
     {
@@ -196,19 +202,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
                 ProtoValueKind.String => JsonValue.Create(
                     field.Kind == "bytes" ? Convert.ToBase64String(value.ToBytes()) : value.DecodeUtf8()
                 ),
-                ProtoValueKind.Word when field.Kind == "bool" => JsonValue.Create(
-                    value.Text is "true" or "True" or "t" or "1"
-                ),
-                ProtoValueKind.Word
-                    when field.Kind is "float" or "double"
-                        && double.TryParse(
-                            value.Text.Replace("inf", "Infinity", StringComparison.Ordinal),
-                            CultureInfo.InvariantCulture,
-                            out var real
-                        ) => JsonValues.Number(real),
-                ProtoValueKind.Word => JsonValue.Create(
-                    ProtoTokens.ParseInteger(value.Text)?.ToString(CultureInfo.InvariantCulture) ?? value.Text
-                ),
+                ProtoValueKind.Word => WordToJson(value.Text, field.Kind),
                 _ => MessageToJson(value),
             };
 
@@ -224,5 +218,22 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
                 knownFields.Select(group => KeyValuePair.Create(group.Key!.Name, ToJson(group.Key, group, scope)))
             );
         }
+    }
+
+    /// <summary>Converts an unquoted value: a boolean, a number or the name of an enum value.</summary>
+    private static JsonNode? WordToJson(string word, string fieldKind)
+    {
+        if (fieldKind == "bool")
+            return JsonValue.Create(word is "true" or "True" or "t" or "1");
+
+        if (fieldKind is "float" or "double")
+        {
+            var dotNetSpelling = word.Replace("inf", "Infinity", StringComparison.Ordinal);
+            if (double.TryParse(dotNetSpelling, CultureInfo.InvariantCulture, out var real))
+                return JsonValues.Number(real);
+        }
+
+        // An integer may be hexadecimal or octal, so it is rewritten in decimal.
+        return JsonValue.Create(ProtoTokens.ParseInteger(word)?.ToString(CultureInfo.InvariantCulture) ?? word);
     }
 }

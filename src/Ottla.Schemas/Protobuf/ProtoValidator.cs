@@ -180,6 +180,10 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
         Require(type.Target.Visibility != "local", referrer, $"uses {type.Text}, which is local to its file");
     }
 
+    /// <summary>
+    /// Checks an element's built-in options. The kind selects their definition, such as "Field" for
+    /// google.protobuf.FieldOptions.
+    /// </summary>
     private void CheckOptions(ProtoElement element, string kind)
     {
         var names = new HashSet<string>();
@@ -192,14 +196,7 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
             // `php_generic_services`.
             if ((kind, name) is ("Field", "default" or "json_name") or ("File", "php_generic_services"))
                 continue;
-            // Follow a dotted name, such as `features.field_presence`, through the built-in options message.
-            var type = ProtoOptionCodec.BuiltInOptionsType(kind);
-            ProtoField? field = null;
-            foreach (var part in name.Split('.'))
-            {
-                field = type?.Fields.Find(known => known.Name == part);
-                type = field?.Message;
-            }
+            var field = FindBuiltInOption(kind, name);
 
             string? problem = null;
             if (field is null)
@@ -232,6 +229,23 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
         }
     }
 
+    /// <summary>
+    /// Follows a dotted name, such as `features.field_presence`, through the built-in options message. Returns null for
+    /// an unknown option.
+    /// </summary>
+    private static ProtoField? FindBuiltInOption(string kind, string name)
+    {
+        var type = ProtoOptionCodec.BuiltInOptionsType(kind);
+        ProtoField? field = null;
+        foreach (var part in name.Split('.'))
+        {
+            field = type?.Fields.Find(known => known.Name == part);
+            type = field?.Message;
+        }
+
+        return field;
+    }
+
     private void RequireDistinct(IEnumerable<ProtoElement> elements)
     {
         var names = new HashSet<string>();
@@ -248,6 +262,10 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
             throw tokens.Error(element.Position, $"{element.Name} {problem}");
     }
 
+    /// <summary>
+    /// An open enum accepts numbers that it does not declare. Enums are closed in proto2, and otherwise open by
+    /// default.
+    /// </summary>
     private static bool IsOpen(ProtoEnum type) =>
         type.File!.Syntax != "proto2" && (type.Feature("enum_type") ?? type.File.Feature("enum_type")) != "CLOSED";
 

@@ -70,40 +70,49 @@ internal static class ProtobufEncoder
     {
         if (field.IsMap && value.ValueKind == JsonValueKind.Object)
         {
-            var key = field.Message!.Fields[0];
-            var item = field.Message.Fields[1];
-            foreach (var member in value.EnumerateObject())
-            {
-                var entry = new BinaryOutput();
-                // JSON keys are always strings. Integers may stay quoted, but a Boolean must be unquoted.
-                var isBooleanKey = key.Kind == "bool" && (member.Name is "true" or "false");
-                var keyJson = JsonElement.Parse(
-                    isBooleanKey ? member.Name : $"\"{JsonEncodedText.Encode(member.Name)}\""
-                );
-                WriteField(entry, key, keyJson, path);
-                WriteField(entry, item, member.Value, $"{path}.{member.Name}");
-                output.Field(field.Number, entry.Written);
-            }
+            WriteMap(output, field, value, path);
         }
-        else if (!field.IsRepeated)
+        else if (field.IsRepeated)
         {
-            WriteValue(output.Tag(field.Number, field.WireType), field, value, path);
+            WriteRepeated(output, field, value, path);
         }
         else
         {
-            if (value.ValueKind != JsonValueKind.Array)
-                throw new InvalidDataException(Expected(path, field.IsMap ? "an object" : "an array", value));
-            var packed = field.IsPacked ? new BinaryOutput() : null;
-            foreach (var (index, item) in value.EnumerateArray().Index())
-            {
-                // Packed items share one tag; otherwise each has its own.
-                var target = packed ?? output.Tag(field.Number, field.WireType);
-                WriteValue(target, field, item, $"{path}[{index}]");
-            }
-
-            if (packed is { Written.Length: > 0 })
-                output.Field(field.Number, packed.Written);
+            WriteValue(output.Tag(field.Number, field.WireType), field, value, path);
         }
+    }
+
+    /// <summary>On the wire, a map is a repeated message with a key field and a value field.</summary>
+    private static void WriteMap(BinaryOutput output, ProtoField field, JsonElement value, string path)
+    {
+        var key = field.Message!.Fields[0];
+        var item = field.Message.Fields[1];
+        foreach (var member in value.EnumerateObject())
+        {
+            var entry = new BinaryOutput();
+            // JSON keys are always strings. Integers may stay quoted, but a Boolean must be unquoted.
+            var isBooleanKey = key.Kind == "bool" && (member.Name is "true" or "false");
+            var keyJson = JsonElement.Parse(isBooleanKey ? member.Name : $"\"{JsonEncodedText.Encode(member.Name)}\"");
+            WriteField(entry, key, keyJson, path);
+            WriteField(entry, item, member.Value, $"{path}.{member.Name}");
+            output.Field(field.Number, entry.Written);
+        }
+    }
+
+    private static void WriteRepeated(BinaryOutput output, ProtoField field, JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.Array)
+            throw new InvalidDataException(Expected(path, field.IsMap ? "an object" : "an array", value));
+        var packed = field.IsPacked ? new BinaryOutput() : null;
+        foreach (var (index, item) in value.EnumerateArray().Index())
+        {
+            // Packed items share one tag; otherwise each has its own.
+            var target = packed ?? output.Tag(field.Number, field.WireType);
+            WriteValue(target, field, item, $"{path}[{index}]");
+        }
+
+        if (packed is { Written.Length: > 0 })
+            output.Field(field.Number, packed.Written);
     }
 
     private static void WriteValue(BinaryOutput output, ProtoField field, JsonElement value, string path)
@@ -148,21 +157,11 @@ internal static class ProtobufEncoder
     {
         if (!ProtobufDecoder.IsJsonWrapperType(message))
             return Encode(message, value, path);
-        // The field numbers of google.protobuf.Value. Struct and ListValue have only field 1.
-        var number =
-            message.Name != "Value"
-                ? 1
-                : value.ValueKind switch
-                {
-                    JsonValueKind.Null => 1,
-                    JsonValueKind.Number => 2,
-                    JsonValueKind.String => 3,
-                    JsonValueKind.Object => 5,
-                    JsonValueKind.Array => 6,
-                    _ => 4,
-                };
+        // Struct and ListValue have only field 1.
+        var isValueMessage = message.Name == "Value";
+        var number = isValueMessage ? ValueFieldNumberOf(value.ValueKind) : 1;
         var output = new BinaryOutput();
-        var isNullValue = message.Name == "Value" && number == 1;
+        var isNullValue = isValueMessage && value.ValueKind == JsonValueKind.Null;
         if (isNullValue)
             return output.Field(number, 0);
         var field = message.FieldsByNumber.GetValueOrDefault(number)
@@ -196,6 +195,20 @@ internal static class ProtobufEncoder
         var min = isUnsigned ? 0 : -(Int128.One << (bits - 1));
         return number >= min && number < min + (Int128.One << bits);
     }
+
+    /// <summary>
+    /// The field of google.protobuf.Value that holds this kind of JSON value. Field 4 is for booleans.
+    /// </summary>
+    private static int ValueFieldNumberOf(JsonValueKind kind) =>
+        kind switch
+        {
+            JsonValueKind.Null => 1,
+            JsonValueKind.Number => 2,
+            JsonValueKind.String => 3,
+            JsonValueKind.Object => 5,
+            JsonValueKind.Array => 6,
+            _ => 4,
+        };
 
     private static BinaryOutput WriteLengthPrefixed(BinaryOutput output, ReadOnlySpan<byte> bytes) =>
         output.Varint((ulong)bytes.Length).Raw(bytes);

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Ottla.Schemas.Text;
 using Ottla.Schemas.Values;
 
@@ -140,24 +141,9 @@ public sealed class ProtobufSchema : Schema
         if (!isRegistered)
             return JsonValues.ToUtf8(ProtobufDecoder.DecodeBestFit(Candidates, payload).Json);
 
-        // A count and that many indexes into the nested messages. A count of 0 means the first message.
         var cursor = new BinaryCursor(payload);
-        var count = cursor.ZigZag();
-        List<long> indexes = count == 0 ? [0] : [];
-        while (indexes.Count < Math.Min(count, SchemaLimits.ProtobufDepthMax))
-            indexes.Add(cursor.ZigZag());
-
-        // Serializers differ in whether the indexes count the generated entry types of maps. Both interpretations are
-        // resolved, and if they differ, the type that fits the value better is used.
-        var typeIfMapEntriesCount = _chosenMessage ?? MessageAt(indexes, countsMapEntries: true);
-        var typeIfMapEntriesAreSkipped = _chosenMessage ?? MessageAt(indexes, countsMapEntries: false);
-        var preferred = typeIfMapEntriesCount
-            ?? typeIfMapEntriesAreSkipped
-            ?? throw new InvalidDataException("There is no such message type.");
-        var (message, json) =
-            typeIfMapEntriesAreSkipped is not null && preferred != typeIfMapEntriesAreSkipped
-                ? ProtobufDecoder.DecodeBestFit([preferred, typeIfMapEntriesAreSkipped], cursor.Rest)
-                : (preferred, new ProtobufDecoder().Decode(preferred, cursor.Rest));
+        var indexes = ReadMessageIndexes(ref cursor);
+        var (message, json) = DecodeByIndexes(indexes, cursor.Rest);
 
         // JSON without `@type` is encoded as the file's first message type. If this value has another type but its
         // field names also fit the first, add `@type`, so that encoding the JSON again does not silently change the
@@ -232,6 +218,40 @@ public sealed class ProtobufSchema : Schema
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Reads a count and that many indexes into the nested messages. A count of 0 means the first message.
+    /// </summary>
+    private static List<long> ReadMessageIndexes(ref BinaryCursor cursor)
+    {
+        var count = cursor.ZigZag();
+        if (count == 0)
+            return [0];
+
+        List<long> indexes = [];
+        while (indexes.Count < Math.Min(count, SchemaLimits.ProtobufDepthMax))
+            indexes.Add(cursor.ZigZag());
+
+        return indexes;
+    }
+
+    private (ProtoMessage Type, JsonObject Json) DecodeByIndexes(List<long> indexes, ReadOnlySpan<byte> value)
+    {
+        if (_chosenMessage is not null)
+            return (_chosenMessage, new ProtobufDecoder().Decode(_chosenMessage, value));
+
+        // Serializers differ in whether the indexes count the generated entry types of maps. If the two interpretations
+        // lead to different types, use the one that fits the value better.
+        var withMapEntries = MessageAt(indexes, countsMapEntries: true);
+        var withoutMapEntries = MessageAt(indexes, countsMapEntries: false);
+        if (withMapEntries is not null && withoutMapEntries is not null && withMapEntries != withoutMapEntries)
+            return ProtobufDecoder.DecodeBestFit([withMapEntries, withoutMapEntries], value);
+
+        var message = withMapEntries
+            ?? withoutMapEntries
+            ?? throw new InvalidDataException("There is no such message type.");
+        return (message, new ProtobufDecoder().Decode(message, value));
     }
 
     private static string TextOfDescriptor(byte[] descriptor, IReadOnlyDictionary<string, ProtobufSchema> references)
