@@ -174,6 +174,18 @@ internal sealed class AccessTokens
         }
     }
 
+    /// <summary>
+    /// A JWT's `exp` claim takes precedence over the lifetime that came with it, except for a callback's token. Returns
+    /// 0 if the lifetime is unknown.
+    /// </summary>
+    private double StatedLifetimeMs(string token, double? lifetimeSeconds, long nowMs)
+    {
+        if (!_isCallback && JwtText.ExpiryOf(token) is { } expirySeconds)
+            return (expirySeconds * 1000) - nowMs;
+
+        return (lifetimeSeconds ?? 0) * 1000;
+    }
+
     private TimeSpan TimeUntilRenewal()
     {
         var remainingMs = _current is { } token ? token.RenewAtMs - _environment.UnixMs : 0;
@@ -195,13 +207,7 @@ internal sealed class AccessTokens
             var (value, lifetimeSeconds) = await _requestToken().ConfigureAwait(false);
             var now = _environment.UnixMs;
 
-            // A JWT's `exp` claim takes precedence over the lifetime that came with it, except for a callback's token.
-            var jwtExpirySeconds = _isCallback ? null : JwtText.ExpiryOf(value);
-            double statedLifetimeMs = 0;
-            if (jwtExpirySeconds is { } expirySeconds)
-                statedLifetimeMs = (expirySeconds * 1000) - now;
-            else if (lifetimeSeconds is { } seconds)
-                statedLifetimeMs = seconds * 1000;
+            var statedLifetimeMs = StatedLifetimeMs(value, lifetimeSeconds, now);
             var lifetimeMs = (long)Math.Clamp(statedLifetimeMs, 0, int.MaxValue);
             var token = new AccessToken(value, now + (long)(lifetimeMs * RenewalFraction), now + lifetimeMs);
             _current = token;
@@ -256,20 +262,7 @@ internal sealed class AccessTokens
             : null;
         return async () =>
         {
-            var form = new Dictionary<string, string>
-            {
-                ["grant_type"] = usesJwtBearer ? "urn:ietf:params:oauth:grant-type:jwt-bearer" : "client_credentials",
-            };
-            if (scope is not null)
-                form["scope"] = scope;
-            if (assertion is not null)
-                form[usesJwtBearer ? "assertion" : "client_assertion"] = assertion.Create();
-            if (assertion is not null && !usesJwtBearer)
-            {
-                form["client_assertion_type"] = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
-                if (clientId is not null)
-                    form["client_id"] = clientId;
-            }
+            var form = BuildTokenRequestForm(assertion, clientId, scope, usesJwtBearer);
 
             var body = await endpoint.Request(form, basic, CancellationToken.None).ConfigureAwait(false);
             var response = JwtText.ParseObject(body);
@@ -278,6 +271,39 @@ internal sealed class AccessTokens
                 ?? throw new IOException("the response of the token endpoint has no access_token");
             return (token, JwtText.Number(response!["expires_in"]));
         };
+    }
+
+    private static Dictionary<string, string> BuildTokenRequestForm(
+        JwtAssertion? assertion,
+        string? clientId,
+        string? scope,
+        bool usesJwtBearer
+    )
+    {
+        var form = new Dictionary<string, string>
+        {
+            ["grant_type"] = usesJwtBearer ? "urn:ietf:params:oauth:grant-type:jwt-bearer" : "client_credentials",
+        };
+        if (scope is not null)
+            form["scope"] = scope;
+
+        // Without an assertion, the client's ID and secret are sent in the Authorization header.
+        if (assertion is null)
+            return form;
+
+        if (usesJwtBearer)
+        {
+            form["assertion"] = assertion.Create();
+            return form;
+        }
+
+        // In the client credentials grant, the assertion replaces the secret.
+        form["client_assertion"] = assertion.Create();
+        form["client_assertion_type"] = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
+        if (clientId is not null)
+            form["client_id"] = clientId;
+
+        return form;
     }
 
     /// <summary>A token for development, from the options of Kafka's unsecured login handler.</summary>

@@ -19,15 +19,20 @@ public static class DistinguishedName
             var attributes = new List<string>();
             var set = sequence.ReadSetOf();
             while (set.HasData)
-                attributes.Add(Attribute(set.ReadSequence()));
+                attributes.Add(FormatAttribute(set.ReadSequence()));
             parts.Add(string.Join('+', attributes));
         }
 
+        // RFC 2253 lists the parts in the reverse of their encoded order, as in CN=alice,O=Example,C=US.
         parts.Reverse();
         return string.Join(',', parts);
     }
 
-    private static string Attribute(AsnReader attribute)
+    /// <summary>
+    /// Formats one attribute, such as `CN=alice`. If its type has no keyword or its value is not a string, the encoded
+    /// value is written as `#` and hexadecimal digits.
+    /// </summary>
+    private static string FormatAttribute(AsnReader attribute)
     {
         var oid = attribute.ReadObjectIdentifier();
         var keyword = KeywordOf(oid);
@@ -51,27 +56,32 @@ public static class DistinguishedName
             _ => null,
         };
 
-    private static string? TextOf(AsnReader value) =>
-        value.PeekTag() is not { TagClass: TagClass.Universal, IsConstructed: false } tag
-            ? null
-            : (UniversalTagNumber)tag.TagValue switch
-            {
-                UniversalTagNumber.UTF8String
-                or UniversalTagNumber.PrintableString
-                or UniversalTagNumber.IA5String
-                or UniversalTagNumber.GeneralString => Encoding.UTF8.GetString(value.PeekContentBytes().Span),
-                UniversalTagNumber.T61String => Encoding.Latin1.GetString(value.PeekContentBytes().Span),
-                UniversalTagNumber.BMPString => Encoding.BigEndianUnicode.GetString(value.PeekContentBytes().Span),
-                _ => null,
-            };
+    private static string? TextOf(AsnReader value)
+    {
+        var tag = value.PeekTag();
+        if (tag.TagClass != TagClass.Universal || tag.IsConstructed)
+            return null;
+
+        return (UniversalTagNumber)tag.TagValue switch
+        {
+            UniversalTagNumber.UTF8String
+            or UniversalTagNumber.PrintableString
+            or UniversalTagNumber.IA5String
+            or UniversalTagNumber.GeneralString => Encoding.UTF8.GetString(value.PeekContentBytes().Span),
+            UniversalTagNumber.T61String => Encoding.Latin1.GetString(value.PeekContentBytes().Span),
+            UniversalTagNumber.BMPString => Encoding.BigEndianUnicode.GetString(value.PeekContentBytes().Span),
+            _ => null,
+        };
+    }
 
     private static string Escape(string value)
     {
-        var (first, last) = (value.AsSpan().IndexOfAnyExcept(" \r"), value.AsSpan().LastIndexOfAnyExcept(" \r"));
+        var firstNonSpace = value.AsSpan().IndexOfAnyExcept(" \r");
+        var lastNonSpace = value.AsSpan().LastIndexOfAnyExcept(" \r");
         var escaped = new StringBuilder(value.Length);
         for (var at = 0; at < value.Length; at++)
         {
-            var isLeadingOrTrailingSpace = at < first || at > last;
+            var isLeadingOrTrailingSpace = at < firstNonSpace || at > lastNonSpace;
             var needsEscape =
                 isLeadingOrTrailingSpace || value[at] is ',' or '=' or '+' or '<' or '>' or '#' or ';' or '"' or '\\';
             if (value[at] == '\0')

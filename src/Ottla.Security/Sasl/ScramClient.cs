@@ -33,26 +33,17 @@ internal sealed class ScramClient(
         var serverFirst = await exchange(Encoding.UTF8.GetBytes(Gs2Header.Empty + clientFirstBare))
             .ConfigureAwait(false);
         var challenge = Encoding.UTF8.GetString(serverFirst);
-        // The challenge is `r=nonce,s=salt,i=iterations`. Each variable keeps its two-character prefix.
-        if (
-            challenge.Split(',') is not [['r', '=', ..] fullNonce, ['s', '=', ..] salt, ['i', '=', ..] rounds, ..]
-            || !Base64.IsValid(salt.AsSpan(2))
-            || !int.TryParse(rounds.AsSpan(2), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
-        )
-            throw new SaslException("the server's first SCRAM message is malformed");
-        if (!fullNonce.AsSpan(2).StartsWith(nonce))
-            throw new SaslException("the server did not repeat the client's nonce");
-        if (iterations is < ScramHash.IterationsMin or > IterationsMax)
-            throw new SaslException(
-                $"the server asks for {iterations} iterations; {ScramHash.IterationsMin} to {IterationsMax} are allowed"
-            );
+        var (fullNonce, salt, iterations) = ParseChallenge(challenge, nonce);
 
-        var (keys, clientKey) = Derive(Convert.FromBase64String(salt[2..]), iterations);
-        var finalWithoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Gs2Header.Empty))},{fullNonce}";
+        // Prove knowledge of the password. The transcript is the RFC's AuthMessage, and the proof is the client key
+        // XORed with a signature of it.
+        var (keys, clientKey) = Derive(salt, iterations);
+        var finalWithoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Gs2Header.Empty))},r={fullNonce}";
         var transcript = Encoding.UTF8.GetBytes($"{clientFirstBare},{challenge},{finalWithoutProof}");
         var proof = Convert.ToBase64String(hash.Mask(clientKey, keys, transcript));
         var reply = await exchange(Encoding.UTF8.GetBytes($"{finalWithoutProof},p={proof}")).ConfigureAwait(false);
 
+        // The server proves that it has the user's keys. Its reply is `v=signature`, optionally followed by extensions.
         var expected = Encoding.UTF8.GetBytes(
             $"v={Convert.ToBase64String(hash.Hmac(keys.ServerKey.Span, transcript))}"
         );
@@ -60,6 +51,33 @@ internal sealed class ScramClient(
         var signature = comma >= 0 ? reply[..comma] : reply;
         if (!CryptographicOperations.FixedTimeEquals(signature, expected))
             throw new SaslException("the server's SCRAM signature is invalid");
+    }
+
+    /// <summary>Parses and validates the server's first message, `r=nonce,s=salt,i=iterations`.</summary>
+    private static (string FullNonce, byte[] Salt, int Iterations) ParseChallenge(string challenge, string clientNonce)
+    {
+        const string malformed = "the server's first SCRAM message is malformed";
+        if (
+            challenge.Split(',')
+            is not [['r', '=', .. var fullNonce], ['s', '=', .. var salt], ['i', '=', .. var iterationsText], ..]
+        )
+            throw new SaslException(malformed);
+
+        if (
+            !Base64.IsValid(salt)
+            || !int.TryParse(iterationsText, NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
+        )
+            throw new SaslException(malformed);
+
+        if (!fullNonce.StartsWith(clientNonce, StringComparison.Ordinal))
+            throw new SaslException("the server did not repeat the client's nonce");
+
+        if (iterations is < ScramHash.IterationsMin or > IterationsMax)
+            throw new SaslException(
+                $"the server asks for {iterations} iterations; {ScramHash.IterationsMin} to {IterationsMax} are allowed"
+            );
+
+        return (fullNonce, Convert.FromBase64String(salt), iterations);
     }
 
     private Derived Derive(byte[] salt, int iterations)

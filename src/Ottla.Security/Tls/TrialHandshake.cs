@@ -6,7 +6,8 @@ using System.Security.Cryptography;
 namespace Ottla.Security.Tls;
 
 /// <summary>
-/// Runs a TLS handshake between two contexts in memory. It blocks for the milliseconds that this takes.
+/// Tests key stores and trust stores before they are used, by running a TLS handshake between a client and a server in
+/// memory. It blocks for the milliseconds that this takes.
 /// </summary>
 internal static class TrialHandshake
 {
@@ -21,7 +22,7 @@ internal static class TrialHandshake
     /// <summary>Why the handshake fails; null if it succeeds. Host names are not verified.</summary>
     public static TlsException? Run(TlsContext client, TlsContext server, ClientAuth clientAuth)
     {
-        TlsException? first = null;
+        TlsException? firstFailure = null;
         var (toServer, toClient) = (new Pipe(_inline), new Pipe(_inline));
         var serving = RunSide(toServer, toClient, ssl =>
             ssl.AuthenticateAsServerAsync(server.ServerOptions(clientAuth, Fail))
@@ -30,9 +31,10 @@ internal static class TrialHandshake
             ssl.AuthenticateAsClientAsync(client.ClientOptions(null, Fail))
         );
         Task.WhenAll(serving, connecting).GetAwaiter().GetResult();
-        return first;
+        return firstFailure;
 
-        void Fail(TlsException reason) => first ??= reason;
+        // The first failure is the cause. The other side then fails only because the handshake was aborted.
+        void Fail(TlsException reason) => firstFailure ??= reason;
 
         async Task RunSide(Pipe input, Pipe output, Func<SslStream, Task> authenticate)
         {
