@@ -4,7 +4,14 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
 
-/// <summary>What happened to a client. The last four are not errors, but patterns that waste resources.</summary>
+/// <summary>
+/// The kinds of incident. An incident is a client's problem that a broker has observed and counted. The diagnosis
+/// command <c>ottla doctor</c> collects incidents from each broker in an <see cref="ActivityReport"/>.
+/// </summary>
+/// <remarks>
+/// The kinds from <see cref="NewProducer"/> on are not errors. They waste resources if they are frequent, as when an
+/// application creates a producer for each record.
+/// </remarks>
 internal enum IncidentKind
 {
     ErrorResponse,
@@ -19,7 +26,7 @@ internal enum IncidentKind
     OpenConnection,
 }
 
-/// <summary>What a client keeps running into. Occurrences with equal values are counted together.</summary>
+/// <summary>The cause of an incident. A client's incidents with equal causes are counted together.</summary>
 /// <param name="Action">The API of an error, the denied operation, the quota's config, or the listener.</param>
 /// <param name="ResourceType">Any if the incident concerns no resource.</param>
 internal readonly record struct IncidentCause(
@@ -34,21 +41,21 @@ internal readonly record struct IncidentCause(
 /// <param name="ClientIds">The first few IDs. IDs that differ only in numbers count as one client.</param>
 internal sealed record ClientIncident(IncidentCause Cause, string Principal, string Host, string[] ClientIds)
 {
-    /// <summary>The broker's latest message about it.</summary>
+    /// <summary>The broker's latest message about the incident.</summary>
     public string? Detail { get; init; }
 
     public long Count { get; init; }
 
-    /// <summary>The number of different seconds in which it occurred.</summary>
+    /// <summary>The number of different seconds in which the incident occurred.</summary>
     public int ActiveSeconds { get; init; }
 
     /// <summary>The time from the first occurrence to the last one.</summary>
     public long DurationMs { get; init; }
 
-    /// <summary>For how long it had occurred without a pause, at its last occurrence.</summary>
+    /// <summary>The duration of the latest series of occurrences without a pause.</summary>
     public long UninterruptedMs { get; init; }
 
-    /// <summary>The usual time between its recent occurrences. Those within one second count as one.</summary>
+    /// <summary>The usual time between recent occurrences. Occurrences within the same second count as one.</summary>
     public long RecentGapMs { get; init; }
 
     public long LastAgoMs { get; init; }
@@ -101,13 +108,18 @@ internal sealed record UncleanableLog(string Topic, int Partition, string Reason
 /// <param name="LaggingGroups">The groups for which the report includes the progress of the offsets.</param>
 internal sealed record ActivityRequest(string[] LaggingGroups)
 {
-    /// <summary>The client ID of a diagnosis. Brokers record no incidents for it, because it provokes errors.</summary>
+    /// <summary>
+    /// The client ID of <c>ottla doctor</c>. Its checks provoke errors, so brokers record no incidents for this ID.
+    /// </summary>
     public const string ClientId = "ottla-doctor";
 
     public static readonly ServiceEnvelope Envelope = new("ottla.activity.v0", "Describe");
 }
 
-/// <summary>What one broker has recently seen, as far as the user may describe the resources concerned.</summary>
+/// <summary>
+/// One broker's recent observations. It includes only resources for which the requesting user has the Describe
+/// permission.
+/// </summary>
 internal sealed record ActivityReport(
     ClientIncident[] Incidents,
     GroupActivity[] Groups,
@@ -115,7 +127,10 @@ internal sealed record ActivityReport(
     TrafficSample[] Traffic
 )
 {
-    /// <summary>Why the broker still holds back <c>/health/in-sync</c> after its start; null if it does not.</summary>
+    /// <summary>
+    /// Why the health endpoint <c>/health/in-sync</c> does not report success yet after the broker's start. Null if the
+    /// broker is no longer waiting.
+    /// </summary>
     public string? RestartWait { get; init; }
 }
 

@@ -20,6 +20,8 @@ internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partitio
     private const sbyte ReadCommitted = 1;
     private const int FetchBytes = 4 << 20;
     private const int RetryWaitMs = 500;
+
+    /// <summary>A read fails after this many consecutive fetches without progress.</summary>
     private const int EmptyFetchesMax = 20;
 
     public int Broker => broker;
@@ -68,7 +70,7 @@ internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partitio
                 data.Records.Memory,
                 data.AbortedTransactions,
                 checkCrcs: true,
-                new()
+                memory: new()
             );
             while (records.Next() is { } record)
                 onRecord(record);
@@ -82,7 +84,10 @@ internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partitio
         throw new BrokerException(ErrorCode.RequestTimedOut, $"Broker {broker} returns no records from offset {from}.");
     }
 
-    /// <summary>Null if a quota left the response empty.</summary>
+    /// <summary>
+    /// Sends one Fetch request. Returns null if the response has no partitions, which is how a broker throttles a
+    /// client.
+    /// </summary>
     private async Task<FetchResponse.PartitionData?> Fetch(
         Offset from,
         int bytesMax,

@@ -36,8 +36,12 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
         var topic = Header(letter, isHosted ? HostedDeadLetters.TopicHeader : DeadLetters.TopicHeader);
         var partition = NumericHeader(isHosted ? HostedDeadLetters.PartitionHeader : DeadLetters.PartitionHeader);
         var offset = NumericHeader(isHosted ? HostedDeadLetters.OffsetHeader : DeadLetters.OffsetHeader);
-        var isValid = topic is not null && partition is >= 0 and <= int.MaxValue && offset >= 0;
-        return isValid ? (new TopicPartition(topic!, (int)partition!), new Offset(offset!.Value)) : null;
+        if (topic is null || partition is null || offset is null)
+            return null;
+        if (partition.Value < 0 || partition.Value > int.MaxValue || offset.Value < 0)
+            return null;
+
+        return (new TopicPartition(topic, (int)partition.Value), new Offset(offset.Value));
     }
 
     /// <summary>
@@ -82,11 +86,12 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
     {
         if (IsComplete)
             return letter;
-        // A hosted consumer's incomplete letter cannot serve as the source. Its timestamp header identifies the
-        // original.
+        // A hosted consumer omits the value of a record that is too large, so only the original can be resent. The
+        // letter has the original's timestamp, which shows whether the found record is still that one.
         if (isHosted)
             return found?.TimestampMs == NumericHeader(HostedDeadLetters.TimestampHeader) ? found : null;
 
+        // A broker's letter may consist of headers only. There is then nothing to compare with.
         var letterHasCopy = letter.Key is not null || letter.Value is not null;
         if (!letterHasCopy)
             return found;

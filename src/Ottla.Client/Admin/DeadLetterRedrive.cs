@@ -47,7 +47,8 @@ internal sealed class DeadLetterRedrive(
     private readonly Consumer _letterConsumer = new(client, _consumerOptions, platform);
 
     /// <summary>
-    /// It skips an original that cannot be decoded, so that its letter does not block the later ones.
+    /// Reads the original records. It skips a batch that cannot be decoded, so that one such record does not block the
+    /// later letters.
     /// </summary>
     private readonly Consumer _originalConsumer = new(
         client,
@@ -63,6 +64,8 @@ internal sealed class DeadLetterRedrive(
         platform
     );
     private readonly List<string> _skipReasons = [];
+
+    /// <summary>The partitions that the group consumes, with their end offsets at the start of the run.</summary>
     private IReadOnlyDictionary<TopicPartition, FoundOffset> _consumedEndOffsets =
         new Dictionary<TopicPartition, FoundOffset>();
 
@@ -74,6 +77,8 @@ internal sealed class DeadLetterRedrive(
     private Producer? _compressingProducer;
     private long _sent;
     private long _skipped;
+
+    private bool HasReachedMaxRecords => _sent + _skipped >= options.MaxRecords;
 
     public async Task<RedriveResult> Run(
         string topic,
@@ -149,7 +154,7 @@ internal sealed class DeadLetterRedrive(
     )
     {
         _letterConsumer.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = StartAt.At(next) });
-        while (next < end && _sent + _skipped < options.MaxRecords)
+        while (next < end && !HasReachedMaxRecords)
         {
             List<PendingSend> pendingSends = [];
             var letters = await Poll(_letterConsumer, partition, end, cancellation).ConfigureAwait(false);
@@ -157,7 +162,7 @@ internal sealed class DeadLetterRedrive(
                 next = end;
             foreach (var letter in letters)
             {
-                if (_sent + _skipped >= options.MaxRecords)
+                if (HasReachedMaxRecords)
                     break;
                 next = Offset.Min(end, letter.Offset + 1);
                 // Skip letters that were written after this run began, and those of other groups.
@@ -166,15 +171,8 @@ internal sealed class DeadLetterRedrive(
                 if (await BuildRecordToResend(deadLetter, cancellation).ConfigureAwait(false) is not { } record)
                     continue;
                 _sent++;
-                if (options.IsDryRun)
-                    continue;
-                var fitsUncompressed = record.SizeBytes <= HostedDeadLetters.UncompressedBytesMax;
-                Task? delivery = null;
-                if (fitsUncompressed)
-                    delivery = await _producer.Enqueue(record, cancellation).ConfigureAwait(false);
-                pendingSends.Add(new(letter, record, delivery));
-                if (record.SizeBytes > PipelinedBytesMax)
-                    await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
+                if (!options.IsDryRun)
+                    await SendBack(letter, record, pendingSends, cancellation).ConfigureAwait(false);
             }
 
             if (options.IsDryRun)
@@ -188,6 +186,27 @@ internal sealed class DeadLetterRedrive(
                 )
                 .ConfigureAwait(false);
         }
+    }
+
+    /// <summary>
+    /// Queues a record in the producer and adds it to the pending sends. A record that needs compression is left for
+    /// <see cref="AwaitDeliveries"/> to send.
+    /// </summary>
+    private async Task SendBack(
+        ConsumedRecord letter,
+        ProducerRecord record,
+        List<PendingSend> pendingSends,
+        CancellationToken cancellation
+    )
+    {
+        var fitsUncompressed = record.SizeBytes <= HostedDeadLetters.UncompressedBytesMax;
+        Task? delivery = null;
+        if (fitsUncompressed)
+            delivery = await _producer.Enqueue(record, cancellation).ConfigureAwait(false);
+
+        pendingSends.Add(new(letter, record, delivery));
+        if (record.SizeBytes > PipelinedBytesMax)
+            await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -58,22 +58,16 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
 
         // A responding leader is enough if the caller trusts it, if it is the only voter, or if the cluster is secured,
         // where controllers would log each probe as a failed authentication.
-        if (
-            quorumAtLeader is not null
-            && (trustsLeader || platform.Security is not null || quorumAtLeader.CurrentVoters.Count == 1)
-        )
-            return null;
+        if (quorumAtLeader is not null)
+        {
+            var isSecured = platform.Security is not null;
+            var isOnlyVoter = quorumAtLeader.CurrentVoters.Count == 1;
+            if (trustsLeader || isSecured || isOnlyVoter)
+                return null;
+        }
+
         var (respondingNodeId, voters) = await FindVoters(cluster).ConfigureAwait(false);
-        // The responding node is known to be up, so it is not probed.
-        var probes = voters.Select(voter =>
-            voter.Id == respondingNodeId ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster)
-        );
-        var errors = await Task.WhenAll(probes).ConfigureAwait(false);
-        var down = voters
-            .Zip(errors)
-            .Where(probed => probed.Second is not null)
-            .Select(probed => (Voter: probed.First, Error: probed.Second!))
-            .ToList();
+        var down = await FindDownVoters(voters, respondingNodeId, cluster).ConfigureAwait(false);
         var upCount = voters.Count - down.Count;
         if (voters.Count == 0 || upCount > voters.Count / 2)
             return null;
@@ -102,16 +96,37 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         );
     }
 
+    /// <summary>Probes the voters concurrently, and returns those that are unreachable.</summary>
+    private async Task<List<(Node Voter, LinkError Error)>> FindDownVoters(
+        IReadOnlyList<Node> voters,
+        int respondingNodeId,
+        Cluster cluster
+    )
+    {
+        // The responding node is known to be up, so it is not probed.
+        var probes = voters.Select(voter =>
+            voter.Id == respondingNodeId ? Task.FromResult<LinkError?>(null) : Probe(voter, cluster)
+        );
+        var errors = await Task.WhenAll(probes).ConfigureAwait(false);
+
+        var down = new List<(Node Voter, LinkError Error)>();
+        foreach (var (voter, error) in voters.Zip(errors))
+        {
+            if (error is not null)
+                down.Add((voter, error));
+        }
+
+        return down;
+    }
+
     /// <summary>Builds the summary, such as "No controller quorum: 1 of 3 voters is up. Start node 2 or 3."</summary>
     /// <param name="down">The voters that are down; too many for a majority.</param>
     private static string Headline(int voterCount, IReadOnlyList<string> down)
     {
         var upCount = voterCount - down.Count;
         var missingForMajority = (voterCount / 2) + 1 - upCount;
-        var nodes =
-            down.Count == 1
-                ? down[0]
-                : $"{string.Join(", ", down.SkipLast(1))} {(missingForMajority == 1 ? "or" : "and")} {down[^1]}";
+        var conjunction = missingForMajority == 1 ? "or" : "and";
+        var nodes = down.Count == 1 ? down[0] : $"{string.Join(", ", down.SkipLast(1))} {conjunction} {down[^1]}";
         var which = "node";
         if (missingForMajority != 1)
             which = missingForMajority == down.Count ? "nodes" : $"{missingForMajority} of nodes";
@@ -175,7 +190,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// The ID of the responding node, and the voters; -1 and none if they cannot be read. For a dynamic quorum, the
     /// registered controllers are used as the voters.
     /// </summary>
-    private async Task<(int Self, IReadOnlyList<Node> Voters)> FindVoters(Cluster cluster)
+    private async Task<(int RespondingNodeId, IReadOnlyList<Node> Voters)> FindVoters(Cluster cluster)
     {
         // A node describes only its own configs, and its ID is not known yet. Request those of all nodes: the one
         // result without an error identifies it.

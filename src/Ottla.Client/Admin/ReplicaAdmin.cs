@@ -229,16 +229,7 @@ public sealed class ReplicaAdmin
                         .Select(directory => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
                         {
                             Path = directory.Key,
-                            Topics =
-                            [
-                                .. directory
-                                    .GroupBy(target => target.Key.Partition.Topic)
-                                    .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
-                                    {
-                                        Name = topic.Key,
-                                        Partitions = [.. topic.Select(target => target.Key.Partition.Partition)],
-                                    }),
-                            ],
+                            Topics = ToRequestTopics(directory.Select(target => target.Key.Partition)),
                         }),
                 ],
             };
@@ -264,6 +255,19 @@ public sealed class ReplicaAdmin
 
         return results;
     }
+
+    private static List<AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic> ToRequestTopics(
+        IEnumerable<TopicPartition> partitions
+    ) =>
+        [
+            .. partitions
+                .GroupBy(partition => partition.Topic)
+                .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+                {
+                    Name = topic.Key,
+                    Partitions = [.. topic.Select(partition => partition.Partition)],
+                }),
+        ];
 
     private static ReplicaSize[] Replicas(DescribeLogDirsResponse.DescribeLogDirsResult directory)
     {

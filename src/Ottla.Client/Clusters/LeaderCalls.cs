@@ -92,7 +92,8 @@ internal static class LeaderCalls
     {
         var pending = partitions.ToList();
         var results = new Dictionary<TopicPartition, PartitionResult<T>>();
-        var (isFirstAttempt, hasMetadata) = (true, false);
+        var isFirstAttempt = true;
+        var hasMetadata = false;
         try
         {
             return await cluster
@@ -101,6 +102,8 @@ internal static class LeaderCalls
         }
         catch (BrokerException timedOut) when (timedOut.Code == ErrorCode.RequestTimedOut && hasMetadata)
         {
+            // The cluster is reachable, so the timeout fails only the pending partitions. Those with an earlier error
+            // keep it.
             foreach (var partition in pending)
                 results.TryAdd(partition, new(partition, timedOut.Code, Message: timedOut.Message));
             return results;
@@ -122,17 +125,8 @@ internal static class LeaderCalls
                     .ConfigureAwait(false);
             hasMetadata = true;
             // Use one task per leader, so that the other leaders' results are kept if one of them times out.
-            await Task.WhenAll(
-                    pending
-                        .GroupBy(p => metadata.Partition(p)?.Leader)
-                        .Select(async leaderPartitions =>
-                        {
-                            var returned = await SendOnce(cluster, metadata, leaderPartitions, request, token)
-                                .ConfigureAwait(false);
-                            lock (results)
-                                returned.ForEach(result => results[result.Partition] = result);
-                        })
-                )
+            var byLeader = pending.GroupBy(partition => metadata.Partition(partition)?.Leader);
+            await Task.WhenAll(byLeader.Select(group => SendAndStoreResults(group, metadata, token)))
                 .ConfigureAwait(false);
             // A cached leader may be stale, so its failure is retried with fresh metadata even if the caller does not
             // wait for leaders.
@@ -145,6 +139,20 @@ internal static class LeaderCalls
             var reason = message ?? (error == ErrorCode.LeaderNotAvailable ? "it has no leader" : error.ProtocolName());
             // This retriable error makes Cluster.Retry back off and start the next attempt.
             throw new BrokerException(ErrorCode.LeaderNotAvailable, $"Partition {first} is not available: {reason}");
+        }
+
+        async Task SendAndStoreResults(
+            IEnumerable<TopicPartition> leaderPartitions,
+            ClusterMetadata metadata,
+            CancellationToken token
+        )
+        {
+            var returned = await SendOnce(cluster, metadata, leaderPartitions, request, token).ConfigureAwait(false);
+            lock (results)
+            {
+                foreach (var result in returned)
+                    results[result.Partition] = result;
+            }
         }
     }
 
@@ -187,7 +195,7 @@ internal static class LeaderCalls
     private static bool ShouldRetry<T>(PartitionResult<T> result, ClusterMetadata metadata, bool waitsForLeaders) =>
         result.Error switch
         {
-            // If the metadata has the partition, its leader has only not learned of it yet.
+            // If the metadata has the partition, it exists, and the leader's own metadata is lagging.
             ErrorCode.UnknownTopicOrPartition => metadata.Partition(result.Partition) is not null,
             ErrorCode.LeaderNotAvailable
             or ErrorCode.BrokerNotAvailable

@@ -20,8 +20,18 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
     private readonly Cluster _cluster;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
+
+    /// <summary>
+    /// The request for which each link was waiting at the last check. A link is one connection to a broker.
+    /// </summary>
     private Dictionary<NodeLink, PendingRequest> _pendingRequests = [];
+
+    /// <summary>The client's metadata at the previous check.</summary>
     private ClusterMetadata _previousMetadata;
+
+    /// <summary>
+    /// Rotates the metadata queries over the brokers. The next query goes to the broker after this index.
+    /// </summary>
     private int _queriedBrokerIndex;
 
     public UnresponsiveBrokerMonitor(Cluster cluster)
@@ -98,24 +108,9 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
     /// </summary>
     private async Task DisconnectFencedOrReplacedBrokers(List<PendingRequest> silent)
     {
-        var others = _cluster
-            .Metadata.Brokers.Values.Where(node => !silent.Exists(request => request.Broker == node.Id))
-            .ToList();
-
-        // All brokers can be silent because their acks=all writes wait for one frozen follower. Then query any of them.
-        if (others.Count == 0)
-            others = [.. _cluster.Metadata.Brokers.Values];
-        if (others.Count == 0)
+        var latestMetadata = await QueryAnotherBroker(silent).ConfigureAwait(false);
+        if (latestMetadata is null)
             return;
-        _queriedBrokerIndex = (_queriedBrokerIndex + 1) % others.Count;
-        using var timeout = new CancellationTokenSource(_silenceThreshold, _time);
-        var latestMetadata = await _cluster
-            .RefreshFrom(others[_queriedBrokerIndex], timeout.Token)
-            .ConfigureAwait(false);
-
-        // The index advances before each query, so that a broker that fails is not queried twice in a row. This one has
-        // responded, so undo that step (adding Count - 1 subtracts 1 modulo Count).
-        _queriedBrokerIndex += others.Count - 1;
         // A changed due time means that the response has arrived during the refresh.
         foreach (var request in silent.Where(request => request.Link.ResponseDueAt == request.DueAt))
         {
@@ -128,6 +123,31 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
             else if (isReplaced)
                 _cluster.Disconnect(link => link.Address == request.Link.Address && IsSilent(link));
         }
+    }
+
+    /// <summary>
+    /// Fetches metadata, if possible from a broker that is not silent. Returns null if no broker is known.
+    /// </summary>
+    private async Task<ClusterMetadata?> QueryAnotherBroker(List<PendingRequest> silent)
+    {
+        var candidates = _cluster
+            .Metadata.Brokers.Values.Where(node => !silent.Exists(request => request.Broker == node.Id))
+            .ToList();
+
+        // All brokers can be silent because their acks=all writes wait for one frozen follower. Then query any of them.
+        if (candidates.Count == 0)
+            candidates = [.. _cluster.Metadata.Brokers.Values];
+        if (candidates.Count == 0)
+            return null;
+
+        // Advance before the query, so that a broker that fails is not queried twice in a row.
+        _queriedBrokerIndex = (_queriedBrokerIndex + 1) % candidates.Count;
+        using var timeout = new CancellationTokenSource(_silenceThreshold, _time);
+        var metadata = await _cluster.RefreshFrom(candidates[_queriedBrokerIndex], timeout.Token).ConfigureAwait(false);
+
+        // The broker has responded, so step back by one (modulo Count) to query the same broker next time.
+        _queriedBrokerIndex += candidates.Count - 1;
+        return metadata;
     }
 
     private bool IsSilent(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();

@@ -50,7 +50,10 @@ internal sealed class WaitNotice : IDisposable
     {
         BrokerException? failure;
         lock (_gate)
-            (failure, _isCauseMissing) = (_failure, _failure is null);
+        {
+            failure = _failure;
+            _isCauseMissing = failure is null;
+        }
         _report(failure?.Message ?? $"no response yet from {string.Join(", ", servers)} (busy, or not a Kafka port)");
     }
 }

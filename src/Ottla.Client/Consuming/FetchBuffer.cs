@@ -8,6 +8,9 @@ namespace Ottla.Client.Consuming;
 /// Holds fetched records until a poll returns them, and advances the positions as it hands them out. It shares the
 /// consumer's assignment, and is not thread-safe.
 /// </summary>
+/// <param name="acceptsRecordsOf">
+/// Returns false while the application cannot take more records of a partition. Those records stay buffered.
+/// </param>
 internal sealed class FetchBuffer(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
@@ -52,6 +55,8 @@ internal sealed class FetchBuffer(
     public List<ConsumedRecord> Drain()
     {
         var records = new List<ConsumedRecord>();
+
+        // Visit each entry at most once, because the loop queues some entries again.
         for (
             var remaining = _completedFetches.Count;
             remaining > 0 && records.Count < options.MaxPollRecords;
@@ -93,6 +98,10 @@ internal sealed class FetchBuffer(
         return records;
     }
 
+    /// <summary>
+    /// Whether this state object is still the current one. A partition that is revoked and assigned again gets a new
+    /// state, and the records that were fetched for the old state are discarded.
+    /// </summary>
     public bool IsAssigned(PartitionState state) =>
         assigned.TryGetValue(state.Partition, out var current) && current == state;
 
@@ -102,7 +111,7 @@ internal sealed class FetchBuffer(
     /// </returns>
     private bool DrainPartition(PartitionState state, FetchedRecords fetched, List<ConsumedRecord> records)
     {
-        var before = records.Count;
+        var countBefore = records.Count;
         var isExhausted = false;
         while (!isExhausted && records.Count < options.MaxPollRecords)
         {
@@ -118,10 +127,11 @@ internal sealed class FetchBuffer(
             }
         }
 
-        if (records.Count > before)
+        if (records.Count > countBefore)
         {
-            var lag = Math.Max(0, state.HighWatermark.Value - state.Position!.Value.Value);
-            metrics.RecordConsumed(state.Partition, records.Count - before, lag);
+            var position = state.Position!.Value;
+            var lag = Math.Max(0, state.HighWatermark.Value - position.Value);
+            metrics.RecordConsumed(state.Partition, records.Count - countBefore, lag);
         }
         return isExhausted;
     }

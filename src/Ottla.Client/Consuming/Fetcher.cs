@@ -40,7 +40,8 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         var metadata = cluster.Metadata;
         foreach (var state in assigned)
         {
-            if (state.Position is null || state.Paused || state.IsFetchInFlight || state.Prefetched is not null)
+            var isBufferFull = state.Prefetched is not null;
+            if (state.Position is null || state.Paused || state.IsFetchInFlight || isBufferFull)
                 continue;
             if (SelectBroker(state, metadata) is not { } broker)
             {
@@ -103,7 +104,8 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         foreach (var outcome in outcomes)
         {
             // A broker returns errors immediately, so retries need a backoff.
-            if (outcome is { Data: not null, HasNewLeader: false } && outcome.Error.IsRetriable())
+            var hasBrokerResponded = outcome.Data is not null;
+            if (hasBrokerResponded && !outcome.HasNewLeader && outcome.Error.IsRetriable())
                 outcome.State.Backoff = Deadline.In(cluster.Platform.Time, cluster.Options.RetryBackoffMs);
         }
 
@@ -149,11 +151,15 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         var isLeaderStale = leaderEpochAtRequest != LeaderEpoch.None && leaderEpochAtRequest < state.FetchEpoch;
         if (outcome.Error != ErrorCode.OffsetOutOfRange || !isLeaderStale)
             return outcome;
-        var deadline = state.StaleLeaderDeadline ??= Deadline.In(
-            cluster.Platform.Time,
-            cluster.Options.MetadataMaxAgeMs
-        );
-        return deadline.Passed ? outcome : outcome with { Error = ErrorCode.UnknownLeaderEpoch };
+        state.StaleLeaderDeadline ??= Deadline.In(cluster.Platform.Time, cluster.Options.MetadataMaxAgeMs);
+        if (state.StaleLeaderDeadline.Value.Passed)
+            return outcome;
+
+        // This error is retriable: the consumer refreshes its metadata and keeps its position.
+        return outcome with
+        {
+            Error = ErrorCode.UnknownLeaderEpoch,
+        };
     }
 
     private async Task<List<FetchOutcome>> Fetch(
@@ -173,10 +179,10 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             var version = connection.VersionOf(Apis.Fetch);
             var startedAt = cluster.Platform.Time.GetTimestamp();
             var timeoutMs = options.FetchMaxWaitMs + cluster.Options.RequestTimeoutMs;
-            var borrowed = await connection
+            var pooledResponse = await connection
                 .SendRequestPooled(Apis.Fetch, BuildRequest(states, metadata, version), closed, timeoutMs)
                 .ConfigureAwait(false);
-            var response = borrowed.Message;
+            var response = pooledResponse.Message;
             var latency = cluster.Platform.Time.GetElapsedTime(startedAt);
             cluster.Traffic?.Node(broker).RecordLatency(latency);
             metrics.RecordFetch(latency, response.ThrottleTimeMs);
@@ -185,40 +191,12 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             var partitionsWithRecords = response.Responses.Sum(topic =>
                 topic.Partitions.Count(p => p.Records.Length > 0)
             );
-            // An empty response has no reader that would release its buffer.
+            // The buffer returns to the pool when each partition's records have been read. Without any records, it must
+            // be returned here.
             if (partitionsWithRecords == 0)
-                borrowed.Dispose();
-            var sharedBuffer = new SharedResponseBuffer(borrowed, partitionsWithRecords);
-            var outcomes = new List<FetchOutcome>();
-            foreach (var topic in response.Responses)
-            {
-                var name = version < FirstVersionWithIds ? topic.Topic : metadata.Topic(topic.TopicId)?.Name;
-                var bytes = topic.Partitions.Sum(p => p.Records.Length);
-                if (bytes > 0 && name is not null)
-                    metrics.RecordBytesFetched(name, bytes);
-                foreach (var data in topic.Partitions)
-                {
-                    var partition = new TopicPartition(name ?? "", data.PartitionIndex);
-                    if (!requested.Remove(partition, out var entry))
-                        continue;
-
-                    var hasNewLeader = ApplyLeaderHint(partition, data, response, metadata);
-                    outcomes.Add(
-                        new FetchOutcome(
-                            entry.State,
-                            entry.Position,
-                            data.ErrorCode,
-                            data,
-                            hasNewLeader,
-                            ResponseBuffer: sharedBuffer
-                        )
-                        {
-                            MetadataAtRequest = metadata,
-                        }
-                    );
-                }
-            }
-
+                pooledResponse.Dispose();
+            var sharedBuffer = new SharedResponseBuffer(pooledResponse, partitionsWithRecords);
+            var outcomes = ReadOutcomes(response, version, sharedBuffer, requested, metadata);
             outcomes.AddRange(OutcomesForRemaining(ErrorCode.None));
             return outcomes;
         }
@@ -230,7 +208,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         {
             return OutcomesForRemaining(ErrorCode.NetworkException);
         }
-#pragma warning disable CA1031 // thrown where the outcomes are taken
+#pragma warning disable CA1031 // The poll that collects these outcomes throws the fault.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
@@ -248,6 +226,52 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                     Fault: fault
                 )),
             ];
+    }
+
+    /// <summary>
+    /// Returns an outcome for each requested partition in the response, and removes those partitions from
+    /// <paramref name="requested"/>.
+    /// </summary>
+    private List<FetchOutcome> ReadOutcomes(
+        FetchResponse response,
+        short version,
+        SharedResponseBuffer sharedBuffer,
+        Dictionary<TopicPartition, (PartitionState State, Offset Position)> requested,
+        ClusterMetadata metadata
+    )
+    {
+        var outcomes = new List<FetchOutcome>();
+        foreach (var topic in response.Responses)
+        {
+            var name = version < FirstVersionWithIds ? topic.Topic : metadata.Topic(topic.TopicId)?.Name;
+            var bytes = topic.Partitions.Sum(p => p.Records.Length);
+            if (bytes > 0 && name is not null)
+                metrics.RecordBytesFetched(name, bytes);
+
+            foreach (var data in topic.Partitions)
+            {
+                var partition = new TopicPartition(name ?? "", data.PartitionIndex);
+                if (!requested.Remove(partition, out var entry))
+                    continue;
+
+                var hasNewLeader = ApplyLeaderHint(partition, data, response, metadata);
+                outcomes.Add(
+                    new FetchOutcome(
+                        entry.State,
+                        entry.Position,
+                        data.ErrorCode,
+                        data,
+                        hasNewLeader,
+                        ResponseBuffer: sharedBuffer
+                    )
+                    {
+                        MetadataAtRequest = metadata,
+                    }
+                );
+            }
+        }
+
+        return outcomes;
     }
 
     /// <summary>

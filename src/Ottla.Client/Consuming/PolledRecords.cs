@@ -7,11 +7,14 @@ namespace Ottla.Client.Consuming;
 /// The result of a poll. It tracks how far the application has read, so that unread records are not committed.
 /// </summary>
 /// <remarks>
-/// A record is received when the application takes it from the list, and processed when the application moves to the
-/// next record or reaches the end. For example, if a loop throws at the third of five records, three are received and
-/// two are processed. The end of an indexed loop cannot be detected, so the indexer counts the list's last record as
-/// processed as soon as it is received. Another thread may still read the list during the next poll; the consumer then
-/// uses the counts as they were at that time.
+/// Suppose that a <c>foreach</c> over five records throws at the third:
+/// - <see cref="Received"/> is 3, because the application has taken three records from the list.
+/// - <see cref="Processed"/> is 2, because a record counts only once the loop has moved past it.
+/// - <see cref="Consumed"/> is 3, so the next poll returns the last two again. While the loop still runs, it is 5.
+/// The end of a <c>for</c> loop cannot be detected, so the indexer counts the last record as processed as soon as it is
+/// received.
+/// Another thread may still read the list during the next poll. The consumer then uses the counts as they are at that
+/// moment.
 /// </remarks>
 internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyList<ConsumedRecord>
 {

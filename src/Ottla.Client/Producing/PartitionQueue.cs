@@ -64,10 +64,14 @@ internal sealed class PartitionQueue(TopicPartition partition)
     /// <summary>Whether the oldest batch must wait for the batches in flight.</summary>
     public bool MustWaitForInFlight(ProducerIdentity identity) => _inFlight > 0 && !CanPipelineFirstBatch(identity);
 
+    /// <summary>
+    /// Whether a batch has its producer ID, epoch and sequence number. It gets them when it is first sent.
+    /// </summary>
+    private static bool HasSequence(ProducerBatch batch) => !batch.Identity.IsNone;
+
     private bool CanPipelineFirstBatch(ProducerIdentity identity)
     {
-        // A batch gets its producer ID when it is first sent.
-        var isFullAndUnsent = OldestBatch is { IsClosed: true, Identity.IsNone: true };
+        var isFullAndUnsent = OldestBatch is { IsClosed: true } oldest && !HasSequence(oldest);
         return _canPipeline && _inFlight < InFlightMax && identity == _sequenceIdentity && isFullAndUnsent;
     }
 
@@ -98,12 +102,12 @@ internal sealed class PartitionQueue(TopicPartition partition)
         _inFlight++;
         // Pipelining stops until the next successful write in two cases: this batch was sent before, or the producer
         // ID or epoch has changed.
-        if (!batch.Identity.IsNone || identity != _sequenceIdentity)
+        if (HasSequence(batch) || identity != _sequenceIdentity)
             _canPipeline = false;
 
         // A batch gets its sequence number on the first attempt, and a retry keeps that number, so that the broker can
         // detect a duplicate. A batch that is known to be unwritten is renumbered if the producer ID or epoch changed.
-        var needsSequence = batch.Identity.IsNone || (batch.IsKnownUnwritten && batch.Identity != identity);
+        var needsSequence = !HasSequence(batch) || (batch.IsKnownUnwritten && batch.Identity != identity);
         batch.IsKnownUnwritten = false;
         // A producer without idempotence has no identity, and uses no sequences.
         if (identity.IsNone || !needsSequence)
@@ -121,10 +125,12 @@ internal sealed class PartitionQueue(TopicPartition partition)
         if (batch.IsInFlight)
             _inFlight--;
         batch.IsInFlight = false;
+
+        var isIdempotent = !_sequenceIdentity.IsNone;
+        var leaderKnowsNextSequence = isWritten && isIdempotent && batch.Identity == _sequenceIdentity;
         // Pipelining stops when the queue is empty: after an idle time, the leader may have expired the producer and
         // would accept any first sequence.
-        _canPipeline =
-            isWritten && !_sequenceIdentity.IsNone && batch.Identity == _sequenceIdentity && IncompleteBatchCount > 0;
+        _canPipeline = leaderKnowsNextSequence && IncompleteBatchCount > 0;
     }
 
     /// <summary>Returns a batch to its original position, to be retried with the same sequence numbers.</summary>
@@ -136,7 +142,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
         var insertBefore = _batches.First;
         // A pipelined batch goes behind its requeued predecessors, which are the batches that already have a producer
         // ID.
-        while (batch.IsPipelined && insertBefore is { Value.Identity.IsNone: false })
+        while (batch.IsPipelined && insertBefore is not null && HasSequence(insertBefore.Value))
             insertBefore = insertBefore.Next;
         foreach (var part in split ? batch.Split() : [batch])
         {

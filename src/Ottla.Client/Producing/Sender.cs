@@ -173,20 +173,15 @@ internal sealed class Sender(
                 return false;
             // The leader's address can be missing if it has just died, or if this topic's metadata is older than the
             // broker list.
-            if (
-                metadata.Partition(partition) is not { HasLeader: true } partitionMetadata
-                || !metadata.Brokers.ContainsKey(partitionMetadata.Leader)
-            )
+            var partitionMetadata = metadata.Partition(partition);
+            if (partitionMetadata is not { HasLeader: true } || !metadata.Brokers.ContainsKey(partitionMetadata.Leader))
             {
                 topicsWithoutLeader.Add(partition.Topic);
                 return false;
             }
 
-            lock (_inFlightByBroker)
-            {
-                if (_inFlightByBroker.GetValueOrDefault(partitionMetadata.Leader) >= options.MaxInFlightPerBroker)
-                    return false;
-            }
+            if (!HasFreeInFlightSlot(partitionMetadata.Leader))
+                return false;
 
             var requestBytes = bytesByLeader.GetValueOrDefault(partitionMetadata.Leader) + size;
             var isFirstBatch = requestBytes == size;
@@ -274,7 +269,8 @@ internal sealed class Sender(
         CancellationToken closed
     )
     {
-        // This part runs on the sender loop, before the first await, so the table needs no lock.
+        // Requests to a broker must reach the connection in order, so each waits until the previous one has been sent.
+        // These lines run on the sender loop, before the first await, so _lastSendByBroker needs no lock.
         var previousSend = _lastSendByBroker.GetValueOrDefault(leader, Task.CompletedTask);
         var sent = new TaskCompletionSource();
         _lastSendByBroker[leader] = sent.Task;
@@ -312,6 +308,12 @@ internal sealed class Sender(
             sent.TrySetResult();
             ReleaseInFlightSlot(leader);
         }
+    }
+
+    private bool HasFreeInFlightSlot(int leader)
+    {
+        lock (_inFlightByBroker)
+            return _inFlightByBroker.GetValueOrDefault(leader) < options.MaxInFlightPerBroker;
     }
 
     private void ReleaseInFlightSlot(int leader)
@@ -443,7 +445,8 @@ internal sealed class Sender(
             is ErrorCode.NotEnoughReplicas
                 or ErrorCode.NotEnoughReplicasAfterAppend
                 or ErrorCode.KafkaStorageError;
-        if (!isRetriable || !MayRetry(batch) || (isUnwritable && !RetriesUnwritablePartitions))
+        var mustFailFast = isUnwritable && !RetriesUnwritablePartitions;
+        if (!isRetriable || !MayRetry(batch) || mustFailFast)
         {
             FailBatch(batch, error);
             return;

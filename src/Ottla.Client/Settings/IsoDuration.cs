@@ -12,15 +12,28 @@ public static class IsoDuration
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = default;
-        var rest = text.Replace(',', '.').AsSpan(); // Java accepts a decimal comma
+        // Java accepts a decimal comma.
+        var rest = text.Replace(',', '.').AsSpan();
         var isNegative = rest.StartsWith("-");
         if (rest.Length > 0 && rest[0] is '-' or '+')
             rest = rest[1..];
+
         if (rest.Length < 2 || rest[0] is not ('P' or 'p'))
             return false;
-        rest = rest[1..];
+
+        if (!TrySumComponents(rest[1..], out var totalSeconds))
+            return false;
+
+        duration = TimeSpan.FromSeconds(Math.Clamp(isNegative ? -totalSeconds : totalSeconds, -SecondsMax, SecondsMax));
+        return true;
+    }
+
+    /// <summary>Adds up the components after the P, such as <c>1DT2H</c>.</summary>
+    private static bool TrySumComponents(ReadOnlySpan<char> rest, out double totalSeconds)
+    {
+        totalSeconds = 0;
         var allowedUnits = "DHMS".AsSpan();
-        var (totalSeconds, isAfterT) = (0.0, false);
+        var isAfterT = false;
         while (rest.Length > 0)
         {
             if (!isAfterT && rest[0] is 'T' or 't')
@@ -29,40 +42,48 @@ public static class IsoDuration
                 rest = rest[1..];
                 if (rest.Length == 0)
                     return false;
+
                 continue;
             }
 
+            // A component is a number that is followed by the letter of its unit.
             var unitPosition = rest.IndexOfAnyInRange('A', 'z');
-            if (
-                unitPosition <= 0
-                || !double.TryParse(
-                    rest[..unitPosition],
-                    NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
-                    CultureInfo.InvariantCulture,
-                    out var number
-                )
-            )
+            if (unitPosition <= 0 || !TryParseNumber(rest[..unitPosition], out var number))
                 return false;
-            var unitIndex = allowedUnits.IndexOf(char.ToUpperInvariant(rest[unitPosition]));
-            var isDays = rest[unitPosition] is 'D' or 'd';
+
+            var unit = char.ToUpperInvariant(rest[unitPosition]);
+            var unitIndex = allowedUnits.IndexOf(unit);
+
             // Days must come before the T, and all other units after it.
-            var isInWrongPart = isDays ? isAfterT : !isAfterT;
-            var hasInvalidFraction = number % 1 != 0 && rest[unitPosition] is not ('S' or 's');
+            var isInWrongPart = unit == 'D' ? isAfterT : !isAfterT;
+            var hasInvalidFraction = number % 1 != 0 && unit != 'S';
             if (unitIndex < 0 || isInWrongPart || hasInvalidFraction)
                 return false;
-            var secondsPerUnit = rest[unitPosition] switch
-            {
-                'D' or 'd' => 86_400,
-                'H' or 'h' => 3_600,
-                'M' or 'm' => 60,
-                _ => 1,
-            };
-            totalSeconds += number * secondsPerUnit;
-            allowedUnits = allowedUnits[(unitIndex + 1)..]; // Each unit may appear once, in descending order.
+
+            totalSeconds += number * SecondsPerUnit(unit);
+
+            // Each unit may appear once, in descending order.
+            allowedUnits = allowedUnits[(unitIndex + 1)..];
             rest = rest[(unitPosition + 1)..];
         }
 
-        duration = TimeSpan.FromSeconds(Math.Clamp(isNegative ? -totalSeconds : totalSeconds, -SecondsMax, SecondsMax));
         return true;
     }
+
+    private static bool TryParseNumber(ReadOnlySpan<char> text, out double number) =>
+        double.TryParse(
+            text,
+            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+            CultureInfo.InvariantCulture,
+            out number
+        );
+
+    private static int SecondsPerUnit(char unit) =>
+        unit switch
+        {
+            'D' => 86_400,
+            'H' => 3_600,
+            'M' => 60,
+            _ => 1,
+        };
 }

@@ -36,51 +36,90 @@ internal static class OtlpPayload
         bool isDelta
     )
     {
-        // The constants in this class's methods are field numbers of OpenTelemetry's protobuf messages.
-        const int attributes = 1,
-            metricsOfScope = 2,
-            resource = 1,
-            scopeMetrics = 2,
-            resourceMetrics = 1;
-        var client = new ProtobufWriter();
+        var resource = new ProtobufWriter();
         foreach (var label in labels)
-            client.Message(attributes, Attribute(label));
-        var scope = new ProtobufWriter();
+            resource.Message(Field.ResourceAttributes, EncodeAttribute(label.Key, label.Value));
+
+        var scopeMetrics = new ProtobufWriter();
         foreach (var metric in metrics)
-            scope.Message(metricsOfScope, Metric(metric, from, now, isDelta));
-        var all = new ProtobufWriter().Message(resource, client).Message(scopeMetrics, scope);
-        return new ProtobufWriter().Message(resourceMetrics, all).Written.ToArray();
+            scopeMetrics.Message(Field.ScopeMetricsMetrics, EncodeMetric(metric, from, now, isDelta));
+
+        var resourceMetrics = new ProtobufWriter()
+            .Message(Field.ResourceMetricsResource, resource)
+            .Message(Field.ResourceMetricsScopeMetrics, scopeMetrics);
+        var metricsData = new ProtobufWriter().Message(Field.MetricsDataResourceMetrics, resourceMetrics);
+        return metricsData.Written.ToArray();
     }
 
-    private static ProtobufWriter Metric(ClientMetric metric, DateTimeOffset from, DateTimeOffset now, bool isDelta)
+    private static ProtobufWriter EncodeMetric(
+        ClientMetric metric,
+        DateTimeOffset from,
+        DateTimeOffset now,
+        bool isDelta
+    )
     {
-        const int name = 1,
-            gauge = 5,
-            sum = 7,
-            dataPoints = 1,
-            temporality = 2,
-            isMonotonic = 3;
-        const int startTime = 2,
-            time = 3,
-            asDouble = 4,
-            attributes = 7;
+        var point = EncodeDataPoint(metric, from, now);
+        var encoded = new ProtobufWriter().Text(Field.MetricName, NameOf(metric));
+        if (!metric.IsTotal)
+        {
+            var gauge = new ProtobufWriter().Message(Field.GaugeDataPoints, point);
+            return encoded.Message(Field.MetricGauge, gauge);
+        }
+
+        var temporality = isDelta ? DeltaTemporality : CumulativeTemporality;
+        var sum = new ProtobufWriter()
+            .Message(Field.SumDataPoints, point)
+            .Number(Field.SumTemporality, (ulong)temporality)
+            .Number(Field.SumIsMonotonic, 1);
+        return encoded.Message(Field.MetricSum, sum);
+    }
+
+    private static ProtobufWriter EncodeDataPoint(ClientMetric metric, DateTimeOffset from, DateTimeOffset now)
+    {
         var point = new ProtobufWriter();
         if (metric.IsTotal)
-            point.Time(startTime, from);
-        point.Time(time, now).Double(asDouble, metric.Value);
+            point.Time(Field.DataPointStartTime, from);
+
+        point.Time(Field.DataPointTime, now).Double(Field.DataPointAsDouble, metric.Value);
         foreach (var tag in metric.Tags)
-            point.Message(attributes, Attribute(KeyValuePair.Create(tag.Key.Replace('-', '_'), tag.Value)));
-        var data = new ProtobufWriter().Message(dataPoints, point);
-        if (metric.IsTotal)
-            data.Number(temporality, isDelta ? DeltaTemporality : (ulong)CumulativeTemporality).Number(isMonotonic, 1);
-        return new ProtobufWriter().Text(name, NameOf(metric)).Message(metric.IsTotal ? sum : gauge, data);
+            point.Message(Field.DataPointAttributes, EncodeAttribute(tag.Key.Replace('-', '_'), tag.Value));
+
+        return point;
     }
 
-    private static ProtobufWriter Attribute(KeyValuePair<string, string> label)
+    private static ProtobufWriter EncodeAttribute(string key, string value)
     {
-        const int key = 1,
-            value = 2,
-            asText = 1;
-        return new ProtobufWriter().Text(key, label.Key).Message(value, new ProtobufWriter().Text(asText, label.Value));
+        var anyValue = new ProtobufWriter().Text(Field.AnyValueString, value);
+        return new ProtobufWriter().Text(Field.AttributeKey, key).Message(Field.AttributeValue, anyValue);
+    }
+
+    /// <summary>
+    /// The field numbers of OpenTelemetry's protobuf messages. Each name has the message first and then the field.
+    /// </summary>
+    private static class Field
+    {
+        public const int MetricsDataResourceMetrics = 1;
+        public const int ResourceMetricsResource = 1;
+        public const int ResourceMetricsScopeMetrics = 2;
+        public const int ResourceAttributes = 1;
+        public const int ScopeMetricsMetrics = 2;
+
+        public const int MetricName = 1;
+        public const int MetricGauge = 5;
+        public const int MetricSum = 7;
+
+        public const int GaugeDataPoints = 1;
+        public const int SumDataPoints = 1;
+        public const int SumTemporality = 2;
+        public const int SumIsMonotonic = 3;
+
+        public const int DataPointStartTime = 2;
+        public const int DataPointTime = 3;
+        public const int DataPointAsDouble = 4;
+        public const int DataPointAttributes = 7;
+
+        public const int AttributeKey = 1;
+        public const int AttributeValue = 2;
+        public const int AnyValueString = 1;
     }
 }

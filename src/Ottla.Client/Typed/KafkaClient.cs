@@ -41,7 +41,9 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public KafkaClient(KafkaClientOptions options, ILoggerFactory? loggerFactory = null)
         : this(options, loggerFactory, new ShutdownBudget(TimeProvider.System)) { }
 
-    /// <param name="shutdown">Shared by all clients of a host.</param>
+    /// <param name="shutdown">
+    /// Lets all clients of an application host share one close timeout when the host stops.
+    /// </param>
     internal KafkaClient(KafkaClientOptions options, ILoggerFactory? loggerFactory, ShutdownBudget shutdown)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -57,8 +59,8 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         {
             Shutdown = shutdown,
         };
-        // The client was registered more than once with different bootstrap servers, which must all belong to one
-        // cluster.
+        // The application registered this client for dependency injection more than once, with different bootstrap
+        // servers, which must all belong to one cluster.
         if (options.ReplacedServers.Count > 0)
         {
             var check = new SameClusterCheck(clientOptions, [.. options.ReplacedServers], _context.NewPlatform);
@@ -123,17 +125,24 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public async ValueTask DisposeAsync()
     {
         _context.Shutdown.Begin();
-        ILookup<bool, IAsyncDisposable> openByIsProducer;
+        var openProducers = new List<IAsyncDisposable>();
+        var openConsumers = new List<IAsyncDisposable>();
         lock (_lock)
         {
             _isDisposed = true;
-            openByIsProducer = _open.ToLookup(entry => entry.Value, entry => entry.Key);
+            foreach (var (client, isProducer) in _open)
+            {
+                if (isProducer)
+                    openProducers.Add(client);
+                else
+                    openConsumers.Add(client);
+            }
         }
 
         // Close the consumers first, because a revocation callback may still use a producer.
-        var consumers = Task.WhenAll(openByIsProducer[false].Select(consumer => consumer.DisposeAsync().AsTask()));
+        var consumers = Task.WhenAll(openConsumers.Select(consumer => consumer.DisposeAsync().AsTask()));
         await consumers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var producers = Task.WhenAll(openByIsProducer[true].Select(producer => producer.DisposeAsync().AsTask()));
+        var producers = Task.WhenAll(openProducers.Select(producer => producer.DisposeAsync().AsTask()));
         await producers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _tokenRenewal?.Dispose();
         _admin.Dispose();

@@ -18,30 +18,30 @@ internal static class EmbeddedProtocol
     /// Whether to put the previous assignment in the user data. The eager <c>sticky</c> assignor reads it there,
     /// because its members own no partitions when they join.
     /// </param>
-    public static byte[] EncodeSubscription(Subscriber subscriber, string? rack = null, bool isEagerSticky = false) =>
-        WriteWithVersion(
-            new ConsumerProtocolSubscription
-            {
-                Topics = [.. subscriber.Topics.Order(StringComparer.Ordinal)],
-                // Without the cast, null would convert to empty user data.
-                UserData = isEagerSticky ? WriteStickyData(subscriber) : (ReadOnlyMemory<byte>?)null,
-                OwnedPartitions = isEagerSticky
-                    ? []
-                    :
-                    [
-                        .. subscriber
-                            .Owned.GroupBy(p => p.Topic)
-                            .Select(topic => new ConsumerProtocolSubscription.TopicPartition
-                            {
-                                Topic = topic.Key,
-                                Partitions = [.. topic.Select(p => p.Partition)],
-                            }),
-                    ],
-                GenerationId = subscriber.Generation,
-                RackId = rack,
-            },
-            SubscriptionVersion
-        );
+    public static byte[] EncodeSubscription(Subscriber subscriber, string? rack = null, bool isEagerSticky = false)
+    {
+        var message = new ConsumerProtocolSubscription
+        {
+            Topics = [.. subscriber.Topics.Order(StringComparer.Ordinal)],
+            UserData = default(ReadOnlyMemory<byte>?),
+            OwnedPartitions = [],
+            GenerationId = subscriber.Generation,
+            RackId = rack,
+        };
+        if (isEagerSticky)
+        {
+            message.UserData = WriteStickyData(subscriber);
+        }
+        else
+        {
+            foreach (var topic in subscriber.Owned.GroupBy(p => p.Topic))
+                message.OwnedPartitions.Add(
+                    new() { Topic = topic.Key, Partitions = [.. topic.Select(p => p.Partition)] }
+                );
+        }
+
+        return WriteWithVersion(message, SubscriptionVersion);
+    }
 
     /// <summary>Decodes a member's subscription, which any Kafka client may have written.</summary>
     /// <exception cref="MalformedMessageException">The bytes are not a valid subscription.</exception>

@@ -58,26 +58,7 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
             GenerationIdOrMemberEpoch = member.Generation,
             GroupInstanceId = member.InstanceId,
             UnknownTags = CommitTags,
-            Topics =
-            [
-                .. offsets
-                    .GroupBy(o => o.Key.Topic)
-                    .Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
-                    {
-                        Name = topic.Key,
-                        TopicId = topicIdOf?.Invoke(topic.First().Key) ?? default,
-                        Partitions =
-                        [
-                            .. topic.Select(o => new OffsetCommitRequest.OffsetCommitRequestPartition
-                            {
-                                PartitionIndex = o.Key.Partition,
-                                CommittedOffset = o.Value.Offset.Value,
-                                CommittedLeaderEpoch = o.Value.LeaderEpoch.Value,
-                                CommittedMetadata = metadata?[o.Key] ?? "",
-                            }),
-                        ],
-                    }),
-            ],
+            Topics = BuildCommitTopics(offsets, topicIdOf, metadata),
         };
         var api = request.Topics.TrueForAll(topic => topic.TopicId != default)
             ? Apis.OffsetCommitById
@@ -85,6 +66,8 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
         var response = await connection.SendRequest(api, request, cancellation).ConfigureAwait(false);
         foreach (var topic in response.Topics)
         {
+            // A response that identifies topics by ID has no names, so the error message takes the name from the
+            // request.
             var name =
                 topic.TopicId == default
                     ? topic.Name
@@ -172,6 +155,41 @@ internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
             offsets[partition] = new CommittedOffset(new Offset(offset), new LeaderEpoch(epoch));
             details?.Metadata[partition] = metadata ?? "";
         }
+    }
+
+    private static List<OffsetCommitRequest.OffsetCommitRequestTopic> BuildCommitTopics(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        Func<TopicPartition, Uuid?>? topicIdOf,
+        IReadOnlyDictionary<TopicPartition, string>? metadata
+    )
+    {
+        var topics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
+        foreach (var topicOffsets in offsets.GroupBy(entry => entry.Key.Topic))
+        {
+            var firstPartition = topicOffsets.First().Key;
+            var topic = new OffsetCommitRequest.OffsetCommitRequestTopic
+            {
+                Name = topicOffsets.Key,
+                TopicId = topicIdOf?.Invoke(firstPartition) ?? default,
+                Partitions = [],
+            };
+            foreach (var (partition, committed) in topicOffsets)
+            {
+                topic.Partitions.Add(
+                    new()
+                    {
+                        PartitionIndex = partition.Partition,
+                        CommittedOffset = committed.Offset.Value,
+                        CommittedLeaderEpoch = committed.LeaderEpoch.Value,
+                        CommittedMetadata = metadata?[partition] ?? "",
+                    }
+                );
+            }
+
+            topics.Add(topic);
+        }
+
+        return topics;
     }
 
     private OffsetFetchRequest BuildFetchRequest(IReadOnlyCollection<TopicPartition> partitions, bool usesGroupList)

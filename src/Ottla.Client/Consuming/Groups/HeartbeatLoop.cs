@@ -1,5 +1,4 @@
 using Ottla.Client.Clusters;
-using Ottla.Network.Links;
 
 namespace Ottla.Client.Consuming.Groups;
 
@@ -48,8 +47,10 @@ internal sealed class HeartbeatLoop(
 
     private async Task Run()
     {
-        for (var failures = 0; !_closed.IsCancellationRequested; )
+        var failures = 0;
+        while (!_closed.IsCancellationRequested)
         {
+            // Reset the signal before sending, so that a RequestHeartbeat call during the request is not lost.
             Task wakeUp;
             lock (_lock)
             {
@@ -60,7 +61,8 @@ internal sealed class HeartbeatLoop(
             TimeSpan wait;
             try
             {
-                wait = TimeSpan.FromMilliseconds(Math.Max(1, await sendHeartbeat(_closed.Token).ConfigureAwait(false)));
+                var intervalMs = await sendHeartbeat(_closed.Token).ConfigureAwait(false);
+                wait = TimeSpan.FromMilliseconds(Math.Max(1, intervalMs));
                 failures = 0;
                 _retryNotifier.OnSuccess();
             }
@@ -70,12 +72,8 @@ internal sealed class HeartbeatLoop(
                 if (!handleError(failed))
                     return;
                 _retryNotifier.OnFailure(failed);
-                wait = Backoff.After(
-                    ++failures,
-                    cluster.Options.RetryBackoffMs,
-                    cluster.Options.RetryBackoffMaxMs,
-                    cluster.Platform.Random
-                );
+                failures++;
+                wait = cluster.RetryBackoff(failures);
                 // A request for an early heartbeat must not shorten the backoff.
                 wakeUp = Task.Delay(wait, cluster.Platform.Time, _closed.Token);
             }

@@ -28,9 +28,11 @@ public sealed class ShareConsumer : IAsyncDisposable
     private readonly Dictionary<TopicPartition, ShareFetchedRecords> _sourceByPartition = [];
 
     /// <summary>
-    /// The result of the last poll, which tracks how far the application has read it. <c>Received</c> counts the
-    /// records that a commit accepts, <c>Consumed</c> those that the next poll accepts, and <c>Processed</c> those that
-    /// closing accepts.
+    /// The result of the last poll, which tracks how far the application has iterated over it. For example, if a
+    /// <c>foreach</c> over five records is at the third, or was left there:
+    /// - <c>Received</c> is 3, including the current record. A commit accepts these.
+    /// - <c>Processed</c> is 2, excluding the current record. Closing accepts these.
+    /// - <c>Consumed</c> is 3 if the loop was left, but 5 while it still runs. The next poll accepts these.
     /// </summary>
     private PolledRecords _lastPoll = new([]);
 
@@ -75,10 +77,11 @@ public sealed class ShareConsumer : IAsyncDisposable
     /// </summary>
     public void Acknowledge(ConsumedRecord record, AcknowledgeType type)
     {
-        var key = (new TopicPartition(record.Topic, record.Partition), record.Offset.Value);
+        var partition = new TopicPartition(record.Topic, record.Partition);
+        var key = (partition, record.Offset.Value);
         if (!_unacknowledged.ContainsKey(key))
             throw new InvalidOperationException(
-                $"{key.Item1} at offset {record.Offset} was not returned by the last poll."
+                $"{partition} at offset {record.Offset} was not returned by the last poll."
             );
         _unacknowledged[key] = type;
     }
@@ -92,11 +95,10 @@ public sealed class ShareConsumer : IAsyncDisposable
         var results = new Dictionary<TopicPartition, ErrorCode>();
         foreach (var session in _fetcher.ReadySessions)
         {
-            foreach (
-                var (partition, error) in await session
-                    .CommitAcknowledgements(closesSession: false, cancellation)
-                    .ConfigureAwait(false)
-            )
+            var sessionResults = await session
+                .CommitAcknowledgements(closesSession: false, cancellation)
+                .ConfigureAwait(false);
+            foreach (var (partition, error) in sessionResults)
                 results[partition] = error;
         }
 

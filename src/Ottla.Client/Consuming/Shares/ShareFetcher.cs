@@ -30,8 +30,8 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     public bool IsClosed => _closed.IsCancellationRequested;
 
     /// <summary>
-    /// The sessions without a request in flight, which can therefore send one. A session is also idle once the result
-    /// of its last fetch has been taken.
+    /// The sessions without a request in flight. They can send acknowledgements. To start another fetch, a session must
+    /// also be idle, which means that the result of its last fetch has been collected.
     /// </summary>
     public IEnumerable<ShareSession> ReadySessions =>
         _sessions.Values.Where(session => session.PendingFetch.IsCompleted);
@@ -72,6 +72,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             await SendFetches(recordsMax, cancellation).ConfigureAwait(false);
             if (deadline.Passed)
                 return records;
+            // Wait for a fetch to complete. If none could be started, try again after the backoff.
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var wakeEvents = _sessions.Values.Where(s => !s.IsIdle).Select(s => (Task)s.PendingFetch).ToList();
             var pause = wakeEvents.Count == 0 ? TimeSpan.FromMilliseconds(RetryBackoffMs) : deadline.Left;
@@ -96,13 +97,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             {
                 var sessionRecords = await session.TakeFetched().ConfigureAwait(false);
                 acquired.AddRange(sessionRecords.Where(fetched => fetched.IsHeld));
-                // Track the first successful fetch of each partition. NeedsMetadata means that this fetch had a
-                // partition error.
-                if (FirstFetch.IsCompleted || session.NeedsMetadata)
-                    continue;
-                _fetchedOnce.UnionWith(session.Partitions);
-                if (_fetchedOnce.IsSupersetOf(_assigned))
-                    _firstFetch.SetResult();
+                TrackFirstFetch(session);
             }
             catch (BrokerException failed)
             {
@@ -154,7 +149,9 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
         _topicWatch.CheckExistence(_topics, []);
     }
 
-    /// <summary>Starts a fetch at every leader that is not busy.</summary>
+    /// <summary>
+    /// Refreshes the metadata if necessary, and starts a fetch at every leader whose session is idle.
+    /// </summary>
     private async Task SendFetches(int? recordsMax, CancellationToken cancellation)
     {
         var assignedByTopic = _member.Assigned;
@@ -179,16 +176,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
                 .ToDictionary(g => g.Key, g => g.ToList());
             if (partitionsByLeader.ContainsKey(NoLeader))
                 await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-            var recordsPerLeader = recordsMax is { } total
-                ? Math.Max(1, total / Math.Max(1, partitionsByLeader.Count))
-                : options.MaxPollRecords;
-            foreach (var (leader, partitions) in partitionsByLeader.Where(l => l.Key >= 0))
-            {
-                if (!_sessions.TryGetValue(leader, out var session))
-                    _sessions[leader] = session = new ShareSession(cluster, options, _member.MemberId, leader);
-                if (session.IsIdle)
-                    session.StartFetch(partitions, recordsPerLeader, _closed.Token);
-            }
+            StartFetches(partitionsByLeader, recordsMax);
 
             _retryNotifier.OnSuccess();
         }
@@ -196,5 +184,37 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
         {
             _retryNotifier.OnFailure(failure);
         }
+    }
+
+    private void StartFetches(Dictionary<int, List<(Uuid Topic, int Partition)>> partitionsByLeader, int? recordsMax)
+    {
+        var leaderCount = Math.Max(1, partitionsByLeader.Count);
+        var recordsPerLeader = recordsMax is { } total ? Math.Max(1, total / leaderCount) : options.MaxPollRecords;
+        foreach (var (leader, partitions) in partitionsByLeader)
+        {
+            if (leader < 0)
+                continue;
+
+            if (!_sessions.TryGetValue(leader, out var session))
+            {
+                session = new ShareSession(cluster, options, _member.MemberId, leader);
+                _sessions[leader] = session;
+            }
+
+            if (session.IsIdle)
+                session.StartFetch(partitions, recordsPerLeader, _closed.Token);
+        }
+    }
+
+    /// <summary>Completes <see cref="FirstFetch"/> once every assigned partition has had a successful fetch.</summary>
+    private void TrackFirstFetch(ShareSession session)
+    {
+        var hadPartitionError = session.NeedsMetadata;
+        if (FirstFetch.IsCompleted || hadPartitionError)
+            return;
+
+        _fetchedOnce.UnionWith(session.Partitions);
+        if (_fetchedOnce.IsSupersetOf(_assigned))
+            _firstFetch.SetResult();
     }
 }

@@ -232,21 +232,34 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             // The broker took the locks no later than the end of the fetch's maximum wait. If the response was delayed
             // beyond that, count the lock time from there.
             var lockedAt = Math.Min(time.GetTimestamp(), waitEnd);
-            var acquiredByPartition = response.Responses.SelectMany(
-                topic => topic.Partitions,
-                (topic, partitionData) =>
-                {
-                    var partitionLock = new AcquisitionLock(time, lockedAt, response.AcquisitionLockTimeoutMs);
-                    return ReadAcquiredRecords(topic.TopicId, partitionData, partitionLock);
-                }
-            );
-            return [.. acquiredByPartition.Where(acquired => acquired.Records.Count > 0)];
+            return ReadResponse(response, lockedAt);
         }
         catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
         {
             Restart();
             throw;
         }
+    }
+
+    private List<ShareFetchedRecords> ReadResponse(ShareFetchResponse response, long lockedAt)
+    {
+        var acquiredByPartition = new List<ShareFetchedRecords>();
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partitionData in topic.Partitions)
+            {
+                var partitionLock = new AcquisitionLock(
+                    cluster.Platform.Time,
+                    lockedAt,
+                    response.AcquisitionLockTimeoutMs
+                );
+                var acquired = ReadAcquiredRecords(topic.TopicId, partitionData, partitionLock);
+                if (acquired.Records.Count > 0)
+                    acquiredByPartition.Add(acquired);
+            }
+        }
+
+        return acquiredByPartition;
     }
 
     private ShareFetchRequest BuildFetchRequest(HashSet<(Uuid Topic, int Partition)> partitions, int recordsMax)
@@ -309,7 +322,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 Partitions = [.. topic.Select(p => p.Partition)],
             });
 
-    /// <summary>Decodes the acquired records, and acknowledges acquired offsets without a record.</summary>
+    /// <summary>Handles the errors in one partition's response, and returns its acquired records.</summary>
     private ShareFetchedRecords ReadAcquiredRecords(
         Uuid topic,
         ShareFetchResponse.PartitionData partitionData,
@@ -340,6 +353,23 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         var acquired = new ShareFetchedRecords(this, topic, partition, records, acquisitionLock);
         if (partitionData.ErrorCode != ErrorCode.None || partitionData.AcquiredRecords.Count == 0)
             return acquired;
+
+        DecodeAcquiredRanges(topic, partition, partitionData, records);
+        return acquired;
+    }
+
+    /// <summary>
+    /// Adds the acquired records to <paramref name="records"/>, and acknowledges the acquired offsets that have no
+    /// record. For example, if offsets 5 to 8 are acquired and the batch has 4, 5 and 8, it adds 5 and 8 and
+    /// acknowledges 6 and 7 as a gap.
+    /// </summary>
+    private void DecodeAcquiredRanges(
+        Uuid topic,
+        TopicPartition partition,
+        ShareFetchResponse.PartitionData partitionData,
+        List<ConsumedRecord> records
+    )
+    {
         var firstAcquiredOffset = new Offset(partitionData.AcquiredRecords[0].FirstOffset);
         List<UnreadableBatch> unreadable = [];
         var fetched = new FetchedRecords(
@@ -384,7 +414,6 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
 
         if (unreadable is [var batch, ..])
             cluster.Options.Waiting?.Invoke($"Group {options.GroupId}: {batch.Message}");
-        return acquired;
     }
 
     /// <summary>

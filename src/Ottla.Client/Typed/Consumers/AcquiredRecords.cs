@@ -10,6 +10,8 @@ namespace Ottla.Client;
 /// thread-safe.
 /// </summary>
 /// <remarks>
+/// The broker locks acquired records for this member for a limited time (KIP-932). The records of one partition in one
+/// ShareFetch response, called a source, share a lock. They are held until that lock expires or the share session ends.
 /// A failed acknowledgement or renewal is only logged, because the broker delivers those records again.
 /// </remarks>
 internal sealed class AcquiredRecords(
@@ -110,45 +112,61 @@ internal sealed class AcquiredRecords(
         var offsetsBySource = CurrentAndWaiting
             .Where(held => held.Source.Session == session)
             .ToLookup(held => held.Source, held => held.Record.Offset.Value);
+        var sources = offsetsBySource.Select(static offsets => offsets.Key);
         try
         {
-            var acknowledgementErrors = await session
-                .CommitAcknowledgements(closesSession: false, cancellationToken)
-                .ConfigureAwait(false);
-            foreach (var (partition, error) in acknowledgementErrors)
-            {
-                if (error == ErrorCode.None)
-                    continue;
-                ClientLog.CommitFailed(log, options.GroupId, $"{partition}: {error.ProtocolName()}");
-                foreach (var source in offsetsBySource.Where(source => source.Key.Partition == partition))
-                    source.Key.Lock.MarkLost();
-            }
-
-            foreach (var offsets in offsetsBySource.Where(entry => entry.Key.Lock.NeedsRenewal))
+            await SendAcknowledgements(session, sources, cancellationToken).ConfigureAwait(false);
+            foreach (var offsets in offsetsBySource)
             {
                 var source = offsets.Key;
-                var error = await session.Renew(source, offsets, cancellationToken).ConfigureAwait(false);
-                if (error == ErrorCode.None)
-                    continue;
-                source.Lock.MarkLost();
-                ClientLog.RenewalFailed(
-                    log,
-                    options.GroupId,
-                    KafkaPartition.From(source.Partition),
-                    error.ProtocolName()
-                );
+                if (source.Lock.NeedsRenewal)
+                    await RenewLock(source, offsets, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
         {
-            foreach (var source in offsetsBySource)
-                source.Key.Lock.MarkLost();
+            foreach (var source in sources)
+                source.Lock.MarkLost();
             ClientLog.CommitFailed(
                 log,
                 options.GroupId,
                 failed is BrokerException ? failed.Message : "the broker did not respond in time"
             );
         }
+    }
+
+    private async Task SendAcknowledgements(
+        ShareSession session,
+        IEnumerable<ShareFetchedRecords> sources,
+        CancellationToken cancellationToken
+    )
+    {
+        var errors = await session
+            .CommitAcknowledgements(closesSession: false, cancellationToken)
+            .ConfigureAwait(false);
+        foreach (var (partition, error) in errors)
+        {
+            if (error == ErrorCode.None)
+                continue;
+
+            ClientLog.CommitFailed(log, options.GroupId, $"{partition}: {error.ProtocolName()}");
+            foreach (var source in sources.Where(source => source.Partition == partition))
+                source.Lock.MarkLost();
+        }
+    }
+
+    private async Task RenewLock(
+        ShareFetchedRecords source,
+        IEnumerable<long> offsets,
+        CancellationToken cancellationToken
+    )
+    {
+        var error = await source.Session.Renew(source, offsets, cancellationToken).ConfigureAwait(false);
+        if (error == ErrorCode.None)
+            return;
+
+        source.Lock.MarkLost();
+        ClientLog.RenewalFailed(log, options.GroupId, KafkaPartition.From(source.Partition), error.ProtocolName());
     }
 
     private void EnqueueRecords(List<ShareFetchedRecords> acquired)
@@ -162,6 +180,8 @@ internal sealed class AcquiredRecords(
 
     private void ReleaseWaitingWhere(Func<HeldRecord, bool> shouldRelease)
     {
+        // Cycle through the queue once, so that the remaining records keep their order. A record whose lock is lost is
+        // dropped without an acknowledgement.
         for (var left = _waiting.Count; left > 0; left--)
         {
             var held = _waiting.Dequeue();

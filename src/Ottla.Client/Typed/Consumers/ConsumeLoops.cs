@@ -23,6 +23,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     string? groupId
 )
 {
+    /// <summary>Keeps the consumer in its group while a current record waits for a deserializer or a retry.</summary>
     public CurrentRecords Current { get; } = new(poller, state);
 
     public async IAsyncEnumerable<KafkaRecord<TKey, TValue>> ReadRecords(
@@ -133,7 +134,10 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                 }
 
                 var positions = await state.EnterAndGetPositions(cancellationToken).ConfigureAwait(false);
-                if (endOffsets.All(end => positions.GetValueOrDefault(end.Key, Offset.None) >= end.Value))
+                var hasReachedAllEnds = endOffsets.All(end =>
+                    positions.GetValueOrDefault(end.Key, Offset.None) >= end.Value
+                );
+                if (hasReachedAllEnds)
                     break;
             }
 
@@ -146,6 +150,10 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         }
     }
 
+    /// <summary>
+    /// Passes records to concurrent handlers until the loop is stopped or a handler throws. It then drains the
+    /// handlers, which means that it waits for the work in progress, so that the final commit covers that work.
+    /// </summary>
     public async Task ProcessInParallel(
         Func<KafkaRecord<TKey, TValue>, CancellationToken, Task> handler,
         KafkaParallelOptions options,
@@ -163,19 +171,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         state.BeginParallel(handlers);
         try
         {
-            while (handlers.Failure is null && await TryPollForRecord(stop.Token).ConfigureAwait(false))
-            {
-                for (
-                    var record = state.BeginNextRecord();
-                    record is not null && handlers.Failure is null;
-                    record = NextWithoutPoll(stop)
-                )
-                {
-                    if (await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false) is not { } decoded)
-                        break;
-                    state.Dispatch(record, () => Handle(handler, decoded, handlerCancellation.Token));
-                }
-            }
+            await DispatchRecords(handlers, handler, stop, handlerCancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -193,6 +189,27 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         if (!hasHandlerError)
             cancellationToken.ThrowIfCancellationRequested();
         handlers.Failure?.Throw();
+    }
+
+    private async Task DispatchRecords(
+        ParallelHandlers handlers,
+        Func<KafkaRecord<TKey, TValue>, CancellationToken, Task> handler,
+        CancellationTokenSource stop,
+        CancellationTokenSource handlerCancellation
+    )
+    {
+        while (handlers.Failure is null && await TryPollForRecord(stop.Token).ConfigureAwait(false))
+        {
+            var record = state.BeginNextRecord();
+            while (record is not null && handlers.Failure is null)
+            {
+                if (await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false) is not { } decoded)
+                    break;
+
+                state.Dispatch(record, () => Handle(handler, decoded, handlerCancellation.Token));
+                record = NextWithoutPoll(stop);
+            }
+        }
     }
 
     private async Task Handle(
@@ -246,7 +263,8 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     }
 
     /// <summary>
-    /// Releases the current records if a pause, a seek or a rebalance has affected them while a deserializer waited.
+    /// While a deserializer waits, the records' partition can be paused, revoked or moved by a seek. If that has
+    /// happened, this releases the records and returns true, and the caller must not pass them to the application.
     /// </summary>
     private bool ReleaseIfUndeliverable(params ReadOnlySpan<ConsumedRecord> records)
     {

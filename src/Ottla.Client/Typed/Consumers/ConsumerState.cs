@@ -13,8 +13,9 @@ namespace Ottla.Client;
 /// <see cref="EnterExclusive"/> and <see cref="ExitExclusive"/>. A synchronous change, such as a pause or seek, runs
 /// immediately if no operation has that access. Otherwise it is deferred until the operation exits, which is before the
 /// application gets another record.
-/// The oldest record in the queue is the one that the application is processing (the current record), so the queue
-/// decides what may be committed.
+/// The oldest record in the queue is the one that the application is processing (the current record), and it leaves the
+/// queue when the application has finished it. For example, if a poll has returned offsets 10 to 19 and the application
+/// is processing 12, the queue holds 12 to 19. The offset to commit is then 12, although the consumer's position is 20.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class ConsumerState(Func<Consumer> createConsumer)
@@ -42,7 +43,10 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
 
     public bool HasSubscriptionOrAssignment => _subscribedTopicFilter is not null || IsAssignedManually;
 
-    /// <summary>The handlers of a parallel loop. Their records are older than those in the queue.</summary>
+    /// <summary>
+    /// Runs the application's handlers concurrently during <c>ProcessAsync</c>, and is null at other times. Records
+    /// move from the queue to these handlers, so a partition's first unfinished offset is looked up there first.
+    /// </summary>
     public ParallelHandlers? Parallel { get; private set; }
 
     /// <summary>How many partitions have started over because their topic was created again.</summary>
@@ -113,11 +117,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             var queued = _unfinished.GetEnumerator();
             foreach (var record in records)
             {
-                if (
-                    !queued.MoveNext()
-                    || !ReferenceEquals(queued.Current, record)
-                    || _paused.Contains(PartitionOf(record))
-                )
+                var isNextInQueue = queued.MoveNext() && ReferenceEquals(queued.Current, record);
+                if (!isNextInQueue || _paused.Contains(PartitionOf(record)))
                     return false;
             }
 
@@ -147,7 +148,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            if (_unfinished.TryPeek(out var oldest) && ReferenceEquals(oldest, record))
+            if (IsOldestUnfinished(record))
                 Parallel!.Add(_unfinished.Dequeue(), run);
         }
     }
@@ -185,13 +186,14 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            if (_unfinished.TryPeek(out var oldest) && ReferenceEquals(oldest, record))
+            if (IsOldestUnfinished(record))
                 _unfinished.Dequeue();
         }
     }
 
     /// <summary>
-    /// Finishes the records of the current batch that precede these offsets, so that no later commit goes back to them.
+    /// Finishes the records of the current batch that precede the offsets of an explicit commit. Otherwise the next
+    /// automatic commit would move the committed offsets back to those records.
     /// </summary>
     public void FinishBatchBefore(Dictionary<TopicPartition, Offset> offsets)
     {
@@ -207,8 +209,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     /// <summary>
-    /// Clears the current record and batch when the application no longer holds them, so that a pause drops them like
-    /// any others.
+    /// Notes that the application no longer holds the current record or batch. A pause leaves held records in the
+    /// queue, so the pauses are applied again to drop them now.
     /// </summary>
     public void ReleaseCurrent() =>
         RunOrDefer(() =>
@@ -322,12 +324,16 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         var target = partition.ToProtocol();
         lock (_lock)
         {
-            // With parallel handlers, the seek is applied only after the partition's running handlers have finished.
-            Parallel?.Seek(target, start);
             if (Parallel is null)
+            {
                 RunOrDefer(() => ApplySeek(target, start));
-            else
-                RunOrDefer(ApplyDueSeeks);
+                return;
+            }
+
+            // With parallel handlers, the seek becomes due only after the partition's running handlers have finished.
+            // If some are still running, a later ExitExclusive applies the seek.
+            Parallel.Seek(target, start);
+            RunOrDefer(ApplyDueSeeks);
         }
     }
 
@@ -359,6 +365,11 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     private static TopicPartition PartitionOf(ConsumedRecord record) => new(record.Topic, record.Partition);
+
+    private bool IsOldestUnfinished(ConsumedRecord record) =>
+        _unfinished.TryPeek(out var oldest) && ReferenceEquals(oldest, record);
+
+    private bool IsUnsubscribed(string topic) => _subscribedTopicFilter is { } isSubscribed && !isSubscribed(topic);
 
     private void RunOrDefer(Action change)
     {
@@ -394,9 +405,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// </summary>
     private void ApplyPauses()
     {
-        var paused = Consumer
-            .Assignment.Where(p => _paused.Contains(p) || _subscribedTopicFilter?.Invoke(p.Topic) == false)
-            .ToHashSet();
+        var paused = Consumer.Assignment.Where(p => _paused.Contains(p) || IsUnsubscribed(p.Topic)).ToHashSet();
         foreach (var partition in Consumer.Assignment)
             Consumer.Pause(partition, paused.Contains(partition));
         if (paused.Count == 0)

@@ -3,13 +3,16 @@ using Ottla.Client.Consuming;
 namespace Ottla.Client;
 
 /// <summary>
-/// Keeps a consumer in its group while the library itself delays the current records, which are those being processed.
-/// This happens while a deserializer waits, for example for a schema registry, and between the retries of a handler.
+/// Keeps a consumer in its group while the records being processed have to wait, for example for a schema registry or
+/// for the next retry of a failed handler.
 /// </summary>
 /// <remarks>
-/// Merely resetting the poll timer would block a rebalance until the group removes the member. The consumer therefore
-/// takes part in rebalances, and the caller must check afterwards which records it still owns.
-/// Call it from the consume loop, from its body or from a parallel handler.
+/// Such a wait can exceed <c>max.poll.interval.ms</c>. Only resetting the poll timer would block a rebalance until the
+/// group removes the member, so the consumer polls during the wait. A rebalance may then revoke a record's partition,
+/// and the caller must check <see cref="Owns"/> afterwards.
+/// A consumer runs in one of two modes. Sequentially, one loop both polls and calls the application's handler, so the
+/// wait itself must poll. In parallel mode, handlers run on the thread pool while the loop keeps polling. This class
+/// may be called from the loop or from a handler in either mode.
 /// </remarks>
 internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state)
 {
@@ -25,7 +28,8 @@ internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state
     public void Finish(ConsumedRecord record) => state.Finish(record);
 
     /// <summary>
-    /// Lets a parallel handler return without finishing its record, which it no longer owns or whose loop is stopping.
+    /// Leaves a record uncommitted although its parallel handler returns normally. A handler calls this when it gives
+    /// up, because it no longer owns the record or the consumer is stopping.
     /// </summary>
     public void Abandon(ConsumedRecord record) => state.Parallel?.Abandon(record);
 
@@ -33,16 +37,22 @@ internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state
     /// Waits on the consume loop until the task has completed, and polls meanwhile to stay in the group. It does not
     /// throw the task's exception.
     /// </summary>
-    public Task WaitInLoop(Task task, CancellationToken stop) => Wait(task, polls: true, static () => true, stop);
+    public Task WaitInLoop(Task task, CancellationToken stop) =>
+        Wait(task, polls: true, isNeeded: static () => true, stop);
 
     /// <summary>
     /// Waits until the task has completed or is no longer needed. With parallel handlers it does not poll, because the
     /// consume loop keeps polling while they run.
     /// </summary>
-    public Task WaitInHandler(Task task, Func<bool> isNeeded, CancellationToken stop) =>
-        state.Parallel is { } handlers
-            ? handlers.SuspendDuring(Wait(task, polls: false, isNeeded, stop))
-            : Wait(task, polls: true, isNeeded, stop);
+    public Task WaitInHandler(Task task, Func<bool> isNeeded, CancellationToken stop)
+    {
+        if (state.Parallel is not { } handlers)
+            return Wait(task, polls: true, isNeeded, stop);
+
+        // A suspended handler does not count toward the concurrency limit, so another record can run meanwhile.
+        var waiting = Wait(task, polls: false, isNeeded, stop);
+        return handlers.SuspendDuring(waiting);
+    }
 
     private async Task Wait(Task task, bool polls, Func<bool> isNeeded, CancellationToken stop)
     {

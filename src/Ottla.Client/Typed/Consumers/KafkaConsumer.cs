@@ -20,8 +20,8 @@ namespace Ottla.Client;
 internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>, IRebalanceListener, IConsumerPoller
 {
     /// <summary>
-    /// The longest time between polls while a record is being retried. A rebalance waits that long, so that short
-    /// retries finish here instead of starting over at another member.
+    /// The longest time between polls while a record is being retried. The consumer joins a rebalance only in a poll,
+    /// so short retries can finish here before the partition moves to another member.
     /// </summary>
     private const int KeepAliveMsMax = 10_000;
 
@@ -76,6 +76,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         );
         _loops = new ConsumeLoops<TKey, TValue>(this, _state, decoder, context.Options.ClientId, _groupId);
         _committer = new AutoCommitter(_state, consumerOptions, context.Log);
+        // Even while records are queued, poll often enough for automatic commits and well within max.poll.interval.ms.
         var pollIntervalMs = Math.Min(
             ConsumerLifetime.PollMs,
             Math.Min(consumerOptions.AutoCommitIntervalMs, consumerOptions.MaxPollIntervalMs / 10)
@@ -280,14 +281,15 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         if (isLost)
             ClientLog.MembershipLost(_context.Log, _groupId);
         await DrainParallelHandlers(partitions, isLost).ConfigureAwait(false);
-        // If the loop is stopped during the rebalance, the commit of its finished records still gets a grace period,
-        // unless the consumer is closing. During an unsubscribe or close, that call's own timeout applies instead.
+        // During a poll, the token is the one that stops the consume loop. A stop must not abort the commit below at
+        // once, so the commit uses a token that is cancelled a grace period later. A closing consumer gets no grace
+        // period.
         using var gracePeriod = new CancellationTokenSource();
         using var stopped = cancellation.Register(() =>
             gracePeriod.CancelAfter(_lifetime.IsClosing ? TimeSpan.Zero : _context.LoopCommitTimeLeft)
         );
-        if (!_isLeaving)
-            cancellation = gracePeriod.Token;
+        // During an unsubscribe or close, the token is that call's timeout, which applies directly.
+        var commitToken = _isLeaving ? cancellation : gracePeriod.Token;
         var callback = _callbacks.OnPartitionsRevoked;
         if (isLost && _callbacks.OnPartitionsLost is { } onLost)
             callback = onLost;
@@ -295,7 +297,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             .ConfigureAwait(false);
         // Do not commit after a failed callback, which may not have stored the results of the finished records.
         if (callbackSucceeded)
-            _commitFailure = await _committer.TryCommitPositions(withRetries: true, cancellation).ConfigureAwait(false);
+            _commitFailure = await _committer.TryCommitPositions(withRetries: true, commitToken).ConfigureAwait(false);
         _committer.ForgetCommittedOffsets(partitions);
         _state.OnAssignmentChanged(revoked: partitions);
     }
@@ -334,6 +336,9 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     Task IConsumerPoller.KeepAliveIfDue(CancellationToken stop) =>
         IsKeepAliveDue ? TryPoll(minBufferedRecords: 0, timeoutMs: 0, stop) : Task.CompletedTask;
 
+    /// <summary>
+    /// Polls once. Returns false if the consume loop must end, because it was stopped or has nothing to read.
+    /// </summary>
     public async Task<bool> TryPoll(int minBufferedRecords, int timeoutMs, CancellationToken stop)
     {
         if (stop.IsCancellationRequested || !_state.HasSubscriptionOrAssignment)
@@ -345,7 +350,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             if (_isLeaving)
                 await Task.Delay(TimeSpan.FromMilliseconds(timeoutMs), TimeProvider.System, stop).ConfigureAwait(false);
             await PollOnce(minBufferedRecords, timeoutMs, stop).ConfigureAwait(false);
-            Interlocked.Exchange(ref _callbackFailure, null)?.Throw();
+            RethrowCallbackFailure();
             _lastPolledAt = TimeProvider.System.GetTimestamp();
         }
         catch (Exception ended)
@@ -445,7 +450,9 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     {
         try
         {
-            (_activeCallToken, _commitFailure, _isLeaving) = (cancellation, null, true);
+            _activeCallToken = cancellation;
+            _commitFailure = null;
+            _isLeaving = true;
             // A subscription commits when its partitions are revoked, but a manual assignment must commit here.
             if (_state.IsAssignedManually)
             {
@@ -465,7 +472,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             _state.ExitExclusive();
         }
 
-        Interlocked.Exchange(ref _callbackFailure, null)?.Throw();
+        RethrowCallbackFailure();
         return _commitFailure;
     }
 
@@ -479,8 +486,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             return;
         // The group removes a member that delays a rebalance for its whole poll interval.
         var timeoutMax = TimeSpan.FromMilliseconds(_options.MaxPollIntervalMs / 2);
-        // Filling gaps also runs the records that a later one has overtaken, so that all finished work can be
-        // committed. Lost partitions cannot be committed anyway.
+        // If offset 7 has started but 6 has not, then 6 is a gap, and must run before 7 can be committed. Lost
+        // partitions cannot be committed anyway, so their gaps are not filled.
         var draining = handlers
             .Drain([.. partitions], fillsGaps: !isLost, timeoutMax)
             .WaitAsync(_isLeaving ? _activeCallToken : CancellationToken.None);
@@ -537,6 +544,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             ThrowIfClosing();
         return [.. partitions.Select(partition => partition.ToProtocol()).Distinct()];
     }
+
+    private void RethrowCallbackFailure() => Interlocked.Exchange(ref _callbackFailure, null)?.Throw();
 
     private void ThrowIfNothingToRead()
     {

@@ -5,13 +5,17 @@ namespace Ottla.Client;
 
 /// <summary>
 /// Schedules consumed records for parallel handlers, so that records with the same key run in order, and tracks how far
-/// each partition may be committed. A job is one record with its handler call. It has no I/O and no lock.
+/// each partition may be committed. A job is one record with its handler call. This class is not thread-safe.
 /// </summary>
 /// <remarks>
-/// Records with the same partition and key form a lane, of which only the first may run. The oldest runnable record
-/// starts first. A <see cref="PartitionWindow"/> limits how far a partition may run ahead of its first unfinished
-/// record. Each partition has its own, so a slow key stalls no other partition. A record is cut off if it will never
-/// start, because of a stop, a seek or an earlier record that was left unfinished.
+/// A job passes three stages before it runs:
+/// - Jobs with the same partition and key form a queue, called a lane. If offsets 5 and 6 have key A and 7 has key B,
+/// then 5 and 7 are runnable, while 6 waits in its lane until 5 has ended.
+/// - Runnable jobs wait, oldest first, for one of <c>MaxConcurrency</c> slots.
+/// - Each partition has a <see cref="PartitionWindow"/>, which blocks a job while the partition is paused or the job is
+/// too far ahead of the first unfinished offset. A blocked job takes no slot, so a slow key stalls no other partition.
+/// A job is cut off if it will never start: its partition was stopped, a seek skips it, or an earlier record was left
+/// unfinished. Such a job is discarded when its turn comes.
 /// </remarks>
 internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
 {
@@ -27,6 +31,8 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     private readonly Dictionary<ConsumedRecord, ParallelJob> _running = new(ReferenceEqualityComparer.Instance);
     private HashSet<TopicPartition> _paused = [];
     private long _nextSequence;
+
+    /// <summary>The running jobs that have given up their slot while they wait for a retry.</summary>
     private int _suspendedCount;
     private bool _hasFailed;
 
@@ -48,15 +54,7 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     {
         var job = GetOrCreateWindow(new TopicPartition(record.Topic, record.Partition))
             .Add(record, _nextSequence++, run);
-        ParallelJob? previous = null;
-        // This job becomes the last of its lane, and waits for the one before it. A job without a lane has no order to
-        // keep.
-        if (job.Lane is { } lane)
-        {
-            _lastOfLane.Remove(lane, out previous);
-            _lastOfLane.Add(lane, job);
-        }
-
+        var previous = JoinLane(job);
         if (previous is null)
             _runnable.Enqueue(job, job.Sequence);
         else
@@ -126,7 +124,10 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     }
 
     /// <summary>Starts no more records of these partitions.</summary>
-    /// <inheritdoc cref="PartitionWindow.Stop"/>
+    /// <param name="fillsGaps">
+    /// Makes an exception for records below one that has started. If offset 7 has started, 6 still runs, so that both
+    /// can be committed.
+    /// </param>
     public void Stop(IEnumerable<TopicPartition> partitions, bool fillsGaps)
     {
         foreach (var partition in partitions)
@@ -146,7 +147,10 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
 
     public void Seek(TopicPartition partition, StartAt target) => GetOrCreateWindow(partition).Seek(target);
 
-    /// <summary>The seeks that the consumer can apply now. It must then drop their partitions.</summary>
+    /// <summary>
+    /// Returns the requested seeks that no longer wait for a handler. The caller must apply them to the consumer, and
+    /// <see cref="Drop"/> their partitions.
+    /// </summary>
     public Dictionary<TopicPartition, StartAt> DueSeeks() =>
         _windows
             .Values.Where(window => window.DueSeek is not null)
@@ -173,7 +177,11 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     {
         if (_running.Values.Any(job => partitions.Contains(job.Window.Partition)))
             return false;
-        return _hasFailed || !partitions.Any(partition => _windows.GetValueOrDefault(partition)?.HasWork == true);
+        // After a failure, no waiting job starts any more.
+        if (_hasFailed)
+            return true;
+
+        return !partitions.Any(partition => _windows.GetValueOrDefault(partition)?.HasWork == true);
     }
 
     public HashSet<TopicPartition> Partitions() =>
@@ -201,6 +209,20 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     {
         while (window.Blocked.TryPeek(out var job, out _) && !window.MustWait(job))
             _runnable.Enqueue(window.Blocked.Dequeue(), job.Sequence);
+    }
+
+    /// <summary>
+    /// Makes a job the last of its lane, and returns the job for which it must wait, if any. A record without a key has
+    /// no lane.
+    /// </summary>
+    private ParallelJob? JoinLane(ParallelJob job)
+    {
+        if (job.Lane is not { } lane)
+            return null;
+
+        _lastOfLane.Remove(lane, out var previous);
+        _lastOfLane.Add(lane, job);
+        return previous;
     }
 
     /// <summary>Removes a job from the front of its lane, and makes the next one runnable.</summary>

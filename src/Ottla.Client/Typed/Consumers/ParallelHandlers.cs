@@ -9,14 +9,30 @@ namespace Ottla.Client;
 /// <see cref="KeyOrderedJobs"/> decides which record may start, so that records with the same key stay in order. Each
 /// running handler takes one of <c>MaxConcurrency</c> slots. It is thread-safe, and no handler runs under its lock.
 /// </summary>
+/// <remarks>
+/// The consume loop adds each polled record as a job, and commits <see cref="FirstUnfinishedOffsets"/>.
+/// Records with different keys can run out of offset order. If offsets 5 and 6 have key A and 7 has key B, then 7
+/// starts while 6 still waits for 5. Offset 6 is then called a gap: until it has finished, no commit can cover 7. A
+/// stop or rebalance therefore first fills the gaps by running them, so that the next consumer need not repeat 7.
+/// </remarks>
 internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpressure
 {
     private readonly Lock _lock = new();
     private readonly KeyOrderedJobs _jobs = new(options);
+
+    /// <summary>
+    /// The partitions whose records the consumer withholds because <see cref="Accepts"/> returned false.
+    /// </summary>
     private readonly HashSet<TopicPartition> _refusedPartitions = [];
+
+    /// <summary>
+    /// The handlers that gave up their slot in <see cref="SuspendDuring"/> and now need one to continue.
+    /// </summary>
     private readonly Queue<TaskCompletionSource> _slotWaiters = new();
     private TaskCompletionSource _relieved = NewSignal();
-    private TaskCompletionSource? _nextChange;
+
+    /// <summary>Wakes the callers of <see cref="Drain"/> when the jobs change. Null if no caller is waiting.</summary>
+    private TaskCompletionSource? _jobsChanged;
     private volatile ExceptionDispatchInfo? _failure;
 
     /// <summary>The first exception of a handler.</summary>
@@ -40,24 +56,32 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
         }
     }
 
+    /// <summary>Queues a record. <paramref name="run"/> calls the application's handler for it.</summary>
     public void Add(ConsumedRecord record, Func<Task> run) => UpdateAndSchedule(() => _jobs.Add(record, run));
 
+    /// <summary>
+    /// Discards the queued records of partitions, for example after a revocation. Running handlers continue.
+    /// </summary>
     public void Drop(IEnumerable<TopicPartition> partitions) => UpdateAndSchedule(() => _jobs.Drop(partitions));
 
     public void SetPaused(IEnumerable<TopicPartition> partitions) =>
         UpdateAndSchedule(() => _jobs.SetPaused(partitions));
 
+    /// <summary>
+    /// Requests a seek. It must wait for the partition's running handlers and gaps, and is then returned by
+    /// <see cref="TakeDueSeeks"/>.
+    /// </summary>
     public void Seek(TopicPartition partition, StartAt target) =>
         UpdateAndSchedule(() => _jobs.Seek(partition, target));
 
     /// <summary>
-    /// Stops starting new records. A record that a later one of its partition has overtaken still starts, because the
-    /// later one cannot be committed before it.
+    /// Stops starting records in all partitions, except to fill gaps. It does not wait for running handlers.
     /// </summary>
     public void BeginStop() => UpdateAndSchedule(() => _jobs.Stop(_jobs.Partitions(), fillsGaps: true));
 
     /// <summary>
-    /// Frees the calling handler's concurrency slot until a task has completed, and then waits for a free slot.
+    /// Lets another record use the calling handler's slot while the handler waits, as during a retry backoff. Completes
+    /// when the wait has ended and the handler has a slot again.
     /// </summary>
     public async Task SuspendDuring(Task waiting)
     {
@@ -69,8 +93,8 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     }
 
     /// <summary>
-    /// Whether the handler of this running record should give up. That is so if a seek or a timed-out drain no longer
-    /// needs the record to finish, and only waits for its handler to return.
+    /// Whether the handler of a running record should stop retrying and return. For example, a seek has moved back
+    /// before the record, or <see cref="Drain"/> has timed out. In both cases the record will be delivered again.
     /// </summary>
     public bool IsCutOff(ConsumedRecord record)
     {
@@ -81,7 +105,10 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
         }
     }
 
-    /// <summary>Leaves a running record unfinished without stopping the other partitions.</summary>
+    /// <summary>
+    /// Marks a running record as not processed, so that it is not committed when its handler returns. Unlike an
+    /// exception from the handler, this does not stop the other partitions.
+    /// </summary>
     public void Abandon(ConsumedRecord record)
     {
         lock (_lock)
@@ -89,7 +116,8 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     }
 
     /// <summary>
-    /// Returns the seeks that the consumer must apply now, and forgets the records of their partitions.
+    /// Returns the requested seeks that no longer wait for a handler, and discards the queued records of their
+    /// partitions. The caller must apply the seeks to the consumer.
     /// </summary>
     public Dictionary<TopicPartition, StartAt> TakeDueSeeks()
     {
@@ -114,12 +142,9 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
             return _jobs.FirstUnfinishedOffsets();
     }
 
-    /// <summary>Stops partitions, and waits until none of their handlers runs.</summary>
-    /// <param name="fillsGaps">
-    /// Whether to first run, within the drain timeout, the records that precede a started one, so that all finished
-    /// work can be committed.
-    /// </param>
-    /// <param name="timeoutMax">Shortens the drain timeout.</param>
+    /// <summary>Stops starting the records of these partitions, and waits until none of their handlers runs.</summary>
+    /// <param name="fillsGaps">Whether to run the gaps first, for at most the configured <c>DrainTimeout</c>.</param>
+    /// <param name="timeoutMax">Replaces <c>DrainTimeout</c> if it is shorter.</param>
     public async Task Drain(HashSet<TopicPartition> partitions, bool fillsGaps, TimeSpan? timeoutMax = null)
     {
         if (fillsGaps)
@@ -130,6 +155,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        // From here on, not even gaps start. Handlers that are already running are awaited without a timeout.
         await StopAndWait(partitions, fillsGaps: false).ConfigureAwait(false);
     }
 
@@ -152,8 +178,8 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
             if (_jobs.IsDrained(partitions))
                 return null;
 
-            _nextChange ??= NewSignal();
-            return _nextChange.Task;
+            _jobsChanged ??= NewSignal();
+            return _jobsChanged.Task;
         }
     }
 
@@ -176,8 +202,16 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
             _slotWaiters.Dequeue().SetResult();
         while (_jobs.StartNextJob() is { } job)
             _ = RunJob(job);
-        _nextChange?.SetResult();
-        _nextChange = null;
+        _jobsChanged?.SetResult();
+        _jobsChanged = null;
+        SignalIfBackpressureRelieved();
+    }
+
+    /// <summary>
+    /// Wakes the consumer's poll if a refused partition can take records again. The caller must hold the lock.
+    /// </summary>
+    private void SignalIfBackpressureRelieved()
+    {
         var isBackpressureRelieved = !_jobs.IsSaturated && _refusedPartitions.Any(_jobs.Accepts);
         if (!isBackpressureRelieved)
             return;

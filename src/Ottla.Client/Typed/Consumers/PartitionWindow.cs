@@ -9,12 +9,13 @@ namespace Ottla.Client;
 /// stays at 10. It has no I/O and no lock.
 /// </summary>
 /// <remarks>
-/// Records are indexed in arrival order. Only those within the window may start: it begins at the first unfinished
-/// record and also counts finished ones, because a restart repeats those.
-/// The cutoff is the highest index that may still start. A stop, a seek or a record that ends unfinished lowers it. It
-/// never rises, so once a record is skipped, no later record with its key can start.
-/// A record is overtaken if a later one has started before it. A seek waits for the running and the overtaken records,
-/// because it would otherwise skip them.
+/// Each record gets a consecutive index when it arrives. The window begins at the first unfinished record. Finished
+/// records after that one still count toward its size, because they are uncommitted and a restart would repeat them.
+/// Records with the same key run in order, so 12 can start while 11 still waits for 10. Record 11 is then called
+/// overtaken. A seek waits for running and overtaken records, because it could otherwise skip them.
+/// The cutoff is the highest index that may still start. There is none until the partition is stopped, a seek is
+/// requested, or a handler leaves its record unfinished. The cutoff never rises, because a record could then run
+/// although an earlier one with its key was skipped. After a seek, a new window replaces this one.
 /// </remarks>
 /// <param name="runningMax">
 /// The most records that may run at once. Records that wait for a retry count too, so that an outage does not use up
@@ -51,7 +52,10 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// <summary>Where another consumer would have to continue. Null if all records are finished.</summary>
     public Offset? CommitPosition => _pendingSeek?.CommitPosition ?? FirstUnfinished?.Record.Offset;
 
-    /// <summary>The target of a seek that no longer waits for a record.</summary>
+    /// <summary>
+    /// The target of the requested seek, once the consumer may apply it. Null if there is no seek, or while running or
+    /// overtaken records delay it.
+    /// </summary>
     public StartAt? DueSeek
     {
         get
@@ -94,6 +98,10 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
         _runningCount++;
     }
 
+    /// <summary>
+    /// Notes that a handler has returned. If it failed or gave up, its record stays unfinished, and no later record
+    /// starts.
+    /// </summary>
     public void End(ParallelJob job, bool isFinished)
     {
         Invariant.That(_runningCount > 0);
@@ -117,18 +125,26 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// </summary>
     public void Seek(StartAt target)
     {
-        // Several handlers may each seek to their own record, and all of those records must be delivered again.
+        // Concurrent handlers may each seek back to their own record, say to 11 and to 13. The earlier target wins, so
+        // that both are delivered again.
         if (_pendingSeek is { } pending && DueSeek is null)
             target = EarlierTarget(pending.Target, target);
 
-        // Wait for the records up to the last started one, except those that the seek delivers again anyway. For a seek
-        // to a timestamp, the beginning or the end, target.Offset is null, and the comparisons with it below are false.
+        // Wait for the records up to the last started one.
         var lastIndexToFinish = _pendingSeek?.LastIndexToFinish ?? _highestStartedIndex;
-        var firstRedelivered = _unfinished.FirstOrDefault(job => job.Record.Offset >= target.Offset);
-        if (firstRedelivered is not null)
-            lastIndexToFinish = Math.Min(lastIndexToFinish, firstRedelivered.Index - 1);
+        var commitPosition = CommitPosition;
 
-        var commitPosition = target.Offset < CommitPosition ? target.Offset : CommitPosition;
+        // Only a seek to an explicit offset shows which records it delivers again. Those need not finish first, and
+        // must not be committed.
+        if (target.Offset is { } targetOffset)
+        {
+            var firstRedelivered = _unfinished.FirstOrDefault(job => job.Record.Offset >= targetOffset);
+            if (firstRedelivered is not null)
+                lastIndexToFinish = Math.Min(lastIndexToFinish, firstRedelivered.Index - 1);
+
+            if (targetOffset < commitPosition)
+                commitPosition = targetOffset;
+        }
         _pendingSeek = new PendingSeek(target, lastIndexToFinish, commitPosition);
         _cutoffIndex = Math.Min(_cutoffIndex, lastIndexToFinish);
     }
@@ -148,7 +164,8 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
             return left.Timestamp <= right.Timestamp ? left : right;
 
         // One is an offset and the other a timestamp, which only the broker could compare. Seek to the offset or the
-        // commit position, whichever is earlier. The latter is not after the record of either seeking handler.
+        // commit position, whichever is earlier. The commit position is at or before every running record, so both
+        // handlers get their records again.
         return StartAt.At(Offset.Min(offset, CommitPosition ?? offset));
     }
 

@@ -3,11 +3,15 @@ using System.Threading.Tasks.Sources;
 
 namespace Ottla.Client;
 
-/// <summary>Wraps the body of a consume loop in a <c>process</c> span per record, and measures it.</summary>
+/// <summary>
+/// Traces and times an application's <c>await foreach</c> over consumed records. An OpenTelemetry <c>process</c> span
+/// starts when the loop receives a record, and ends when the loop requests the next one or exits.
+/// </summary>
 /// <remarks>
-/// An async method cannot change its caller's <see cref="Activity.Current"/>, so an iterator cannot do this.
-/// This enumerator starts the span in the awaiter's GetResult, which runs in the caller's context, and ends it in
-/// methods that are not async.
+/// The span must be <see cref="Activity.Current"/> in the loop's body. An async iterator cannot achieve that, because
+/// .NET discards an async method's change of that value when the method returns. So the enumerator acts as its own
+/// awaitable, and starts the span in <c>GetResult</c>, which the application's <c>await</c> calls directly. For the
+/// same reason, the methods that end the span are not async.
 /// </remarks>
 internal sealed class ObservedRecords<TKey, TValue>(
     IAsyncEnumerable<KafkaRecord<TKey, TValue>> records,
@@ -29,7 +33,7 @@ internal sealed class ObservedRecords<TKey, TValue>(
         : IAsyncEnumerator<KafkaRecord<TKey, TValue>>,
             IValueTaskSource<bool>
     {
-        private Task<bool> _next = Task.FromResult(false);
+        private Task<bool> _pendingMoveNext = Task.FromResult(false);
         private ProcessObservation? _observation;
 
         public KafkaRecord<TKey, TValue> Current => inner.Current;
@@ -39,7 +43,7 @@ internal sealed class ObservedRecords<TKey, TValue>(
             EndRecord();
             if (!KafkaTelemetry.ObservesProcessing)
                 return inner.MoveNextAsync();
-            _next = inner.MoveNextAsync().AsTask();
+            _pendingMoveNext = inner.MoveNextAsync().AsTask();
             return new ValueTask<bool>(this, 0);
         }
 
@@ -50,7 +54,7 @@ internal sealed class ObservedRecords<TKey, TValue>(
         }
 
         public ValueTaskSourceStatus GetStatus(short token) =>
-            _next.Status switch
+            _pendingMoveNext.Status switch
             {
                 TaskStatus.RanToCompletion => ValueTaskSourceStatus.Succeeded,
                 TaskStatus.Canceled => ValueTaskSourceStatus.Canceled,
@@ -65,7 +69,7 @@ internal sealed class ObservedRecords<TKey, TValue>(
             ValueTaskSourceOnCompletedFlags flags
         )
         {
-            var awaiter = _next
+            var awaiter = _pendingMoveNext
                 .ConfigureAwait(flags.HasFlag(ValueTaskSourceOnCompletedFlags.UseSchedulingContext))
                 .GetAwaiter();
             awaiter.OnCompleted(() => continuation(state));
@@ -73,7 +77,7 @@ internal sealed class ObservedRecords<TKey, TValue>(
 
         public bool GetResult(short token)
         {
-            if (!_next.GetAwaiter().GetResult())
+            if (!_pendingMoveNext.GetAwaiter().GetResult())
                 return false;
             _observation = ProcessObservation.Begin(inner.Current, clientId, groupId);
             return true;

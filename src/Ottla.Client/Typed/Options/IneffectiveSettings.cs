@@ -60,7 +60,8 @@ internal static class IneffectiveSettings
 
     /// <summary>Reports the consumer options that a share consumer ignores.</summary>
     /// <param name="inherited">
-    /// The client's defaults. Their tuning is meant for its other consumers, so it is not reported.
+    /// The client's defaults. They are meant for its regular consumers, so an option that still has its inherited value
+    /// is usually not reported.
     /// </param>
     public static IEnumerable<string> FindForShareConsumer<TKey, TValue>(
         string groupId,
@@ -73,47 +74,36 @@ internal static class IneffectiveSettings
         const string RemoveAdvice = "Remove it.";
         var setsOffsetReset = options.ChosenOffsetReset is not null || overrides.ContainsKey("auto.offset.reset");
         var setsIsolationLevel = options.ChosenIsolationLevel is not null || overrides.ContainsKey("isolation.level");
-        (bool IsSet, string Name, string Advice)[] candidates =
-        [
-            (setsOffsetReset, nameof(options.AutoOffsetReset), GroupConfigAdvice("auto.offset.reset")),
-            (setsIsolationLevel, nameof(options.IsolationLevel), GroupConfigAdvice("isolation.level")),
-            (
-                options.SessionTimeout != inherited.SessionTimeout,
-                nameof(options.SessionTimeout),
-                GroupConfigAdvice("session.timeout.ms")
-            ),
-            (
-                options.HeartbeatInterval != inherited.HeartbeatInterval,
-                nameof(options.HeartbeatInterval),
-                GroupConfigAdvice("heartbeat.interval.ms")
-            ),
-            (
-                !settings.Bool("enable.auto.commit", true),
-                nameof(options.AutoCommit),
-                "Call Release or Reject to not accept a record."
-            ),
-            (
-                options.AutoCommitInterval != inherited.AutoCommitInterval,
-                nameof(options.AutoCommitInterval),
-                RemoveAdvice
-            ),
-            (
-                options.MaxPollInterval != inherited.MaxPollInterval,
-                nameof(options.MaxPollInterval),
-                "Locks are renewed without a limit."
-            ),
-            (
-                options.MaxPartitionFetchSize != inherited.MaxPartitionFetchSize,
-                nameof(options.MaxPartitionFetchSize),
-                RemoveAdvice
-            ),
-            (options.GroupProtocol != inherited.GroupProtocol, nameof(options.GroupProtocol), RemoveAdvice),
-            (options.GroupInstanceId != inherited.GroupInstanceId, nameof(options.GroupInstanceId), RemoveAdvice),
-            (HasRebalanceCallbacks(options), "A rebalance callback", RemoveAdvice),
-        ];
-        return candidates
-            .Where(option => option.IsSet)
-            .Select(option => $"{option.Name} has no effect on the share consumer of group {groupId}. {option.Advice}");
+        var warnings = new List<string>();
+        if (setsOffsetReset)
+            Warn(nameof(options.AutoOffsetReset), GroupConfigAdvice("auto.offset.reset"));
+        if (setsIsolationLevel)
+            Warn(nameof(options.IsolationLevel), GroupConfigAdvice("isolation.level"));
+        if (options.SessionTimeout != inherited.SessionTimeout)
+            Warn(nameof(options.SessionTimeout), GroupConfigAdvice("session.timeout.ms"));
+        if (options.HeartbeatInterval != inherited.HeartbeatInterval)
+            Warn(nameof(options.HeartbeatInterval), GroupConfigAdvice("heartbeat.interval.ms"));
+
+        if (!settings.Bool("enable.auto.commit", true))
+            Warn(nameof(options.AutoCommit), "Call Release or Reject to not accept a record.");
+        if (options.AutoCommitInterval != inherited.AutoCommitInterval)
+            Warn(nameof(options.AutoCommitInterval), RemoveAdvice);
+        if (options.MaxPollInterval != inherited.MaxPollInterval)
+            Warn(nameof(options.MaxPollInterval), "Locks are renewed without a limit.");
+        if (options.MaxPartitionFetchSize != inherited.MaxPartitionFetchSize)
+            Warn(nameof(options.MaxPartitionFetchSize), RemoveAdvice);
+
+        if (options.GroupProtocol != inherited.GroupProtocol)
+            Warn(nameof(options.GroupProtocol), RemoveAdvice);
+        if (options.GroupInstanceId != inherited.GroupInstanceId)
+            Warn(nameof(options.GroupInstanceId), RemoveAdvice);
+        if (HasRebalanceCallbacks(options))
+            Warn("A rebalance callback", RemoveAdvice);
+
+        return warnings;
+
+        void Warn(string option, string advice) =>
+            warnings.Add($"{option} has no effect on the share consumer of group {groupId}. {advice}");
 
         string GroupConfigAdvice(string name) =>
             $"Set the group's config instead: Admin.SetGroupConfigAsync(\"{groupId}\", \"share.{name}\", \"{settings.Text(name, "")}\").";
@@ -122,6 +112,9 @@ internal static class IneffectiveSettings
     private static bool HasRebalanceCallbacks<TKey, TValue>(KafkaConsumerOptions<TKey, TValue> options) =>
         (options.OnPartitionsAssigned ?? options.OnPartitionsRevoked ?? options.OnPartitionsLost) is not null;
 
+    /// <summary>
+    /// Returns what to do instead of setting a property, or null if the property does have an effect.
+    /// </summary>
     private static string? AdviceFor(string name, bool usesTls, bool usesSasl) =>
         name switch
         {

@@ -116,8 +116,14 @@ public sealed class KafkaSecurityOptions
         if (!protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase))
             properties["security.protocol"] = protocol;
 
-        // Reject credentials that the protocol would ignore: connecting without the configured security is worse than
-        // failing.
+        // Both steps reject credentials that the protocol would ignore: connecting without the configured security is
+        // worse than failing.
+        AddAuthentication(protocol, properties, overrides);
+        AddEncryption(protocol, properties);
+    }
+
+    private void AddAuthentication(string protocol, OptionProperties properties, IDictionary<string, string> overrides)
+    {
         var usesSasl = protocol.StartsWith("SASL", StringComparison.OrdinalIgnoreCase);
         OptionChecks.Require(
             OAuthExtensions.Count == 0 || OAuthTokenProvider is not null,
@@ -136,6 +142,10 @@ public sealed class KafkaSecurityOptions
                 Protocol,
                 "a user name and password need SaslSsl or SaslPlaintext"
             );
+    }
+
+    private void AddEncryption(string protocol, OptionProperties properties)
+    {
         var hasCertificates =
             (CaCertificatePath ?? CaCertificatePem ?? CertificatePath ?? CertificatePem ?? KeyPath ?? KeyPem)
             is not null;
@@ -188,8 +198,9 @@ public sealed class KafkaSecurityOptions
         foreach (var (name, value) in OAuthExtensions)
         {
             // RFC 7628 reserves the name "auth" for the token.
-            var isValid =
-                name is not ("" or "auth") && name.All(char.IsAsciiLetter) && value?.Any(char.IsControl) == false;
+            var isNameValid = name is not ("" or "auth") && name.All(char.IsAsciiLetter);
+            var isValueValid = value is not null && !value.Any(char.IsControl);
+            var isValid = isNameValid && isValueValid;
             OptionChecks.Require(
                 isValid,
                 nameof(OAuthExtensions),
@@ -244,7 +255,8 @@ public sealed class KafkaSecurityOptions
         // As in Kafka, an empty algorithm disables host name verification.
         properties["ssl.endpoint.identification.algorithm"] = VerifyHostName ? null : "";
         properties["ssl.key.password"] = KeyPassword;
-        if ((KeyPem ?? ReadPem(KeyPath)) is { } key)
+        var key = KeyPem ?? ReadPem(KeyPath);
+        if (key is not null)
         {
             properties["ssl.keystore.key"] = key;
             properties["ssl.keystore.certificate.chain"] = CertificatePem ?? ReadPem(CertificatePath);

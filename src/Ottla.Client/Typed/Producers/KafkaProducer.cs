@@ -31,7 +31,13 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     /// Whether a custom serializer or partitioner needs an asynchronous step before each record is serialized.
     /// </summary>
     private readonly bool _needsPreparation;
+
+    /// <summary>The failures of records that no caller awaits. The next flush or close throws them.</summary>
     private readonly DeliveryFailures _failures;
+
+    /// <summary>
+    /// Holds serialized keys and values until delivery, in reference-counted chunks that several records share.
+    /// </summary>
     private readonly SendBuffer _buffer;
 
     /// <summary>
@@ -126,6 +132,9 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     /// <summary>For service containers that are disposed synchronously.</summary>
     public void Dispose() => CloseAsync().GetAwaiter().GetResult();
 
+    /// <param name="result">
+    /// Receives the delivery for <c>SendAsync</c>. Null for <c>EnqueueAsync</c>, whose caller does not wait for it.
+    /// </param>
     private ValueTask Enqueue(
         KafkaMessage<TKey, TValue> message,
         TaskCompletionSource<KafkaDelivery>? result,
@@ -214,22 +223,24 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     )
     {
         var (hasKey, hasValue) = (message.HasKey, !message.IsTombstone);
-        // Detach the buffer from the thread while it is in use, because a serializer may itself send a record.
-        var scratch = t_scratch ?? new ArrayBufferWriter<byte>();
-        t_scratch = null;
+        var scratch = RentScratch();
         // The headers can be null only with built-in serializers, which ignore the context.
         if (hasKey)
             _keySerializer.Serialize(message.Key!, scratch, KeyContext(message.Topic, headers!));
         var keyLength = scratch.WrittenCount;
 
         // A value that already is bytes bypasses the scratch buffer. The send buffer stores it right after the key.
-        var rawValue = hasValue && _getValueBytes is not null ? _getValueBytes(message.Value!).Span : default;
-        if (hasValue && _getValueBytes is null)
-            _valueSerializer.Serialize(message.Value!, scratch, ValueContext(message.Topic, headers!));
+        ReadOnlySpan<byte> rawValue = default;
+        if (hasValue)
+        {
+            if (_getValueBytes is not null)
+                rawValue = _getValueBytes(message.Value!).Span;
+            else
+                _valueSerializer.Serialize(message.Value!, scratch, ValueContext(message.Topic, headers!));
+        }
+
         var chunk = _buffer.Add(scratch.WrittenSpan, rawValue, out var keyAndValue);
-        scratch.ResetWrittenCount();
-        if (scratch.Capacity <= ScratchBytesMax)
-            t_scratch = scratch;
+        ReturnScratch(scratch);
 
         var record = new ProducerRecord(message.Topic)
         {
@@ -246,6 +257,24 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             return default;
         var queuing = _producer.Enqueue(record, observer, cancellationToken);
         return queuing.IsCompletedSuccessfully ? queuing : ReleaseIfRejected(queuing, chunk);
+    }
+
+    /// <summary>
+    /// Takes the thread's serialization buffer. It is detached from the thread while in use, because a serializer may
+    /// itself send a record.
+    /// </summary>
+    private static ArrayBufferWriter<byte> RentScratch()
+    {
+        var scratch = t_scratch ?? new ArrayBufferWriter<byte>();
+        t_scratch = null;
+        return scratch;
+    }
+
+    private static void ReturnScratch(ArrayBufferWriter<byte> scratch)
+    {
+        scratch.ResetWrittenCount();
+        if (scratch.Capacity <= ScratchBytesMax)
+            t_scratch = scratch;
     }
 
     private static KafkaSerializationContext KeyContext(string topic, KafkaHeaders headers) =>

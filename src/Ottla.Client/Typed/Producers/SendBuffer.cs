@@ -13,6 +13,7 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
     /// <summary>Large enough for the large object heap, where the garbage collector does not move it.</summary>
     private const int ChunkBytes = 128 << 10;
 
+    /// <summary>A larger record gets an array of its own.</summary>
     private const int SharedBytesMax = ChunkBytes / 4;
 
     private readonly Lock _lock = new();
@@ -55,15 +56,23 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
         // The current chunk is full, so drop the buffer's own reference. It is reused once its records are released
         // too.
         _current?.Release();
-        if (!_free.TryPop(out _current) && _chunksLeft > 0)
-        {
-            _chunksLeft--;
-            _current = new Chunk(this, ChunkBytes) { IsShared = true };
-        }
+        _current = ReuseOrAllocateChunk();
 
-        // The buffer holds its own reference, which keeps the chunk from being reused while it is being filled.
+        // Taking zero bytes adds the buffer's own reference, which keeps the chunk from being reused while it is being
+        // filled.
         _current?.Take(0);
         return _current;
+    }
+
+    private Chunk? ReuseOrAllocateChunk()
+    {
+        if (_free.TryPop(out var reused))
+            return reused;
+        if (_chunksLeft <= 0)
+            return null;
+
+        _chunksLeft--;
+        return new Chunk(this, ChunkBytes) { IsShared = true };
     }
 
     private void Reuse(Chunk chunk)
@@ -96,7 +105,8 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
 
         public void Release()
         {
-            if (Interlocked.Decrement(ref _references) > 0 || !IsShared)
+            var remainingReferences = Interlocked.Decrement(ref _references);
+            if (remainingReferences > 0 || !IsShared)
                 return;
             _used = 0;
             owner.Reuse(this);
