@@ -25,8 +25,11 @@ internal static class AvroEncoding
         }
     }
 
+    /// <summary>Decodes a value, and converts it by Avro's schema resolution.</summary>
+    /// <param name="written">The writer's schema.</param>
     /// <param name="expected">
-    /// The schema to resolve to. Null uses that of the generated class, or else the written one.
+    /// The reader's schema. If null, a specific record uses the schema of its generated class, and a generic record
+    /// uses the writer's schema.
     /// </param>
     /// <param name="isSpecific">Creates generated classes instead of generic records.</param>
     public static object Read(byte[] payload, Schema written, Schema? expected, bool isSpecific)
@@ -55,7 +58,8 @@ internal static class AvroEncoding
     }
 
     /// <summary>
-    /// The schema of the generated class with the written schema's name. It may have its fields in other positions.
+    /// Finds the generated class by the name of the writer's schema, and returns the class's own schema. The writer's
+    /// schema cannot fill that class, because its fields may be in other positions.
     /// </summary>
     private static Schema SchemaOfClass(Schema written) =>
         ((ISpecificRecord)ObjectCreator.Instance.New(written.Fullname, Schema.Type.Record)).Schema;

@@ -4,13 +4,15 @@ using Avro;
 namespace Ottla.Client.SchemaRegistry;
 
 /// <summary>
-/// Converts between Avro schemas that name types of other subjects and those that contain all their types.
+/// Converts between two forms of an Avro schema. In a schema registry, <c>Order</c> can use the type <c>Address</c>
+/// just by name, with a reference to the subject that defines it. Apache.Avro needs and prints schemas with all
+/// definitions included.
 /// </summary>
 internal static class AvroReferences
 {
     /// <exception cref="FormatException">Apache.Avro cannot parse the schema.</exception>
     public static async Task<Schema> Parse(RegistrySchema schema, SchemaRegistryClient registry) =>
-        Parse(schema.Text, await Load(schema.References, registry).ConfigureAwait(false));
+        Parse(schema.Text, await LoadReferencedTypes(schema.References, registry).ConfigureAwait(false));
 
     /// <summary>Replaces the definitions of referenced types with their names.</summary>
     /// <param name="text">A schema as Apache.Avro prints it, with a namespace in each definition that has one.</param>
@@ -22,7 +24,7 @@ internal static class AvroReferences
     {
         if (references.Count == 0)
             return new RegistrySchema(SchemaFormat.Avro, text);
-        var names = await Load(references, registry).ConfigureAwait(false);
+        var names = await LoadReferencedTypes(references, registry).ConfigureAwait(false);
         var referenced = names.Names.Keys.Select(name => name.Fullname).ToHashSet();
         return new RegistrySchema(
             SchemaFormat.Avro,
@@ -41,8 +43,9 @@ internal static class AvroReferences
         if (node is not JsonObject)
             return copy;
         var name = node["namespace"] is { } space ? $"{space}.{node["name"]}" : $"{node["name"]}";
-        if (referenced.Contains(name) && node["type"]?.ToString() is "record" or "enum" or "fixed")
+        if (referenced.Contains(name) && DefinesNamedType(node))
             return name;
+        // These members can contain nested schemas.
         foreach (var member in (string[])["type", "fields", "items", "values"])
         {
             if (node[member] is { } child)
@@ -52,7 +55,12 @@ internal static class AvroReferences
         return copy;
     }
 
-    private static async Task<SchemaNames> Load(
+    private static bool DefinesNamedType(JsonNode node) => node["type"]?.ToString() is "record" or "enum" or "fixed";
+
+    /// <summary>
+    /// Fetches the referenced schemas and those that they reference in turn, and returns all types that they define.
+    /// </summary>
+    private static async Task<SchemaNames> LoadReferencedTypes(
         IReadOnlyList<SchemaReference> references,
         SchemaRegistryClient registry
     )

@@ -34,12 +34,18 @@ internal static class JsonMembers
             .Properties.Where(isMapped)
             .Select(property => (property.AttributeProvider as MemberInfo)?.Name)
             .ToHashSet();
-        return type
-            .Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-            .Where(member => !mapped.Contains(member.Name))
-            .Where(member => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.Always)
-            .FirstOrDefault(member => NewtonsoftName(member) is { } other && AreSimilar(other, name))
-            ?.Name;
+        foreach (
+            var member in type.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+        )
+        {
+            if (mapped.Contains(member.Name) || IsAlwaysIgnored(member))
+                continue;
+
+            if (NewtonsoftName(member) is { } jsonName && AreSimilar(jsonName, name))
+                return member.Name;
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -58,14 +64,19 @@ internal static class JsonMembers
         var isCollection =
             member.PropertyType != typeof(string) && member.PropertyType.IsAssignableTo(typeof(IEnumerable));
         var isAutoProperty = member.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
-        var hasAnnotatedSetter = member.CanWrite && Annotation(member) is not null;
-        return hasAnnotatedSetter || (isCollection && isAutoProperty && type.CreateObject is not null);
+        var hasAnnotatedSetter = member.CanWrite && FindNewtonsoftAnnotation(member) is not null;
+        var hasParameterlessConstructor = type.CreateObject is not null;
+        var isFilledByAdding = isCollection && isAutoProperty && hasParameterlessConstructor;
+        return hasAnnotatedSetter || isFilledByAdding;
     }
+
+    private static bool IsAlwaysIgnored(MemberInfo member) =>
+        member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.Always;
 
     private static string WithoutSeparators(string name) =>
         string.Concat(name.Where(letter => letter is not ('_' or '-')));
 
-    private static CustomAttributeData? Annotation(MemberInfo member) =>
+    private static CustomAttributeData? FindNewtonsoftAnnotation(MemberInfo member) =>
         member.CustomAttributes.FirstOrDefault(attribute =>
             attribute.AttributeType.FullName
                 is "Newtonsoft.Json.JsonPropertyAttribute"
@@ -78,10 +89,13 @@ internal static class JsonMembers
     /// </summary>
     private static string? NewtonsoftName(MemberInfo member)
     {
-        if (Annotation(member) is not { } annotation)
-            return member is FieldInfo { IsPublic: true } or PropertyInfo { CanWrite: true, GetMethod.IsPublic: true }
-                ? member.Name
-                : null;
+        if (FindNewtonsoftAnnotation(member) is not { } annotation)
+        {
+            var isPublicField = member is FieldInfo { IsPublic: true };
+            var isWritablePublicProperty = member is PropertyInfo { CanWrite: true, GetMethod.IsPublic: true };
+            return isPublicField || isWritablePublicProperty ? member.Name : null;
+        }
+        // The name is given as [JsonProperty("id")], [JsonProperty(PropertyName = "id")] or [DataMember(Name = "id")].
         var named = annotation.NamedArguments.Where(argument => argument.MemberName is "PropertyName" or "Name");
         var names = annotation.ConstructorArguments.Concat(named.Select(argument => argument.TypedValue));
         return names.FirstOrDefault().Value as string ?? member.Name;

@@ -3,8 +3,13 @@ using System.Text.Json.Nodes;
 namespace Ottla.Client.SchemaRegistry;
 
 /// <summary>
-/// What a JSON schema states about one value other than null, after following local references and <c>allOf</c>.
+/// A flattened view of the rules that a JSON schema sets for one value: its types, properties and enum names.
 /// </summary>
+/// <remarks>
+/// A schema can spread these rules over several objects with <c>$ref</c> and <c>allOf</c>. This class collects those
+/// objects, called parts, and merges their keywords. It ignores nullability, so "a string or null" has the same shape
+/// as "a string".
+/// </remarks>
 internal sealed class JsonShape
 {
     /// <summary>
@@ -24,33 +29,43 @@ internal sealed class JsonShape
 
     /// <summary>Whether the schema forbids properties that it does not define.</summary>
     public bool IsClosed =>
-        !IsPartial && All("additionalProperties").Any(node => node is JsonValue && $"{node}" == "false");
+        !IsPartial && ValuesOf("additionalProperties").Any(node => node is JsonValue && $"{node}" == "false");
 
     public Dictionary<string, JsonNode?> Properties =>
-        field ??= All("properties")
+        field ??= ValuesOf("properties")
             .OfType<JsonObject>()
             .SelectMany(properties => properties)
             .DistinctBy(property => property.Key)
             .ToDictionary();
 
-    public IEnumerable<string> Required => All("required").SelectMany(Items).Select(name => $"{name}");
+    public IEnumerable<string> Required => ValuesOf("required").SelectMany(Items).Select(name => $"{name}");
 
     /// <summary>The allowed values of an enumeration of strings.</summary>
-    public List<string> Names => [.. All("enum").SelectMany(Items).Where(IsString).Select(name => $"{name}")];
+    public List<string> Names => [.. ValuesOf("enum").SelectMany(Items).Where(IsString).Select(name => $"{name}")];
 
     /// <summary>Empty if any type is allowed.</summary>
-    public List<string> Types =>
-        Keyword("type") is null && Names.Count > 0
-            ? ["string"]
-            : [.. All("type").SelectMany(Items).Select(type => $"{type}").Where(type => type != "null").Distinct()];
+    public List<string> Types
+    {
+        get
+        {
+            var isUntypedStringEnum = Keyword("type") is null && Names.Count > 0;
+            if (isUntypedStringEnum)
+                return ["string"];
+
+            var declaredTypes = ValuesOf("type").SelectMany(Items).Select(type => $"{type}");
+            return [.. declaredTypes.Where(type => type != "null").Distinct()];
+        }
+    }
 
     public bool ForbidsFractions => Types.Contains("integer") && !Types.Contains("number");
 
-    public JsonNode? Keyword(string name) => All(name).FirstOrDefault();
+    public JsonNode? Keyword(string name) => ValuesOf(name).FirstOrDefault();
 
     /// <summary>The elements of an array, or the node itself if it is not an array.</summary>
     private static IEnumerable<JsonNode> Items(JsonNode? node) =>
         (node is JsonArray array ? array.ToArray() : [node]).OfType<JsonNode>();
+
+    private static bool IsNullType(JsonNode schema) => schema is JsonObject members && $"{members["type"]}" == "null";
 
     private static bool IsString(JsonNode node) => node.GetValueKind() == System.Text.Json.JsonValueKind.String;
 
@@ -61,16 +76,23 @@ internal sealed class JsonShape
     {
         if (Uri.UnescapeDataString(reference).Split('/') is not ["#", .. var steps])
             return null;
-        return steps.Aggregate((JsonNode?)root, (node, step) => node switch
+        JsonNode? node = root;
+        foreach (var step in steps)
+        {
+            node = node switch
             {
+                // A pointer escapes "/" as "~1" and "~" as "~0".
                 JsonObject members => members[step.Replace("~1", "/").Replace("~0", "~")],
                 JsonArray items when int.TryParse(step, out var index) => items.ElementAtOrDefault(index),
                 _ => null,
-            });
+            };
+        }
+
+        return node;
     }
 
     /// <summary>Returns a keyword's values from all parts that have it.</summary>
-    private IEnumerable<JsonNode> All(string keyword) => _parts.Select(part => part[keyword]).OfType<JsonNode>();
+    private IEnumerable<JsonNode> ValuesOf(string keyword) => _parts.Select(part => part[keyword]).OfType<JsonNode>();
 
     /// <summary>
     /// Adds a schema object and those that it includes. Anything that cannot be followed makes the shape partial.
@@ -91,9 +113,7 @@ internal sealed class JsonShape
 
         // A choice between null and one other schema is that schema.
         var alternatives = Items(part["oneOf"] ?? part["anyOf"]);
-        var choices = alternatives
-            .Where(choice => choice is not JsonObject members || $"{members["type"]}" != "null")
-            .ToList();
+        var choices = alternatives.Where(choice => !IsNullType(choice)).ToList();
         if (choices is [var only])
             Add(only);
         IsPartial |= choices.Count > 1 || part.ContainsKey("patternProperties");

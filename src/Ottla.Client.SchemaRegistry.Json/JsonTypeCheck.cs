@@ -30,7 +30,7 @@ internal sealed class JsonTypeCheck
 
     /// <summary>The pairs that were already queued, so that the walk ends on a recursive schema.</summary>
     private readonly HashSet<(JsonNode, JsonNode)> _seen = [];
-    private readonly Queue<(JsonNode Own, JsonNode Registered, string Path)> _pending = new();
+    private readonly Queue<(JsonNode Derived, JsonNode Registered, string Path)> _pending = new();
     private readonly bool _isWriting;
     private bool _needsValueCheck;
 
@@ -49,6 +49,14 @@ internal sealed class JsonTypeCheck
         throw new FormatException($"{type.Type.Name} does not match the JSON schema {problem}.");
     }
 
+    /// <summary>Whether two lists of allowed values exclude each other. An empty list allows everything.</summary>
+    private static bool AreDisjoint(List<string> left, List<string> right) =>
+        left.Count > 0 && right.Count > 0 && !left.Intersect(right).Any();
+
+    private static bool IsSkippedOnRead(JsonTypeInfo type, string name) =>
+        type.Properties.Any(property => property.Name == name && JsonMembers.IsSkipped(property, type));
+
+    /// <summary>Whether the serializer leaves the property out for some values, such as null.</summary>
     private static bool MayOmit(JsonTypeInfo type, string name) =>
         type.Options.DefaultIgnoreCondition != JsonIgnoreCondition.Never
         || type.Properties.Any(property => property.Name == name && property.ShouldSerialize is not null);
@@ -63,10 +71,10 @@ internal sealed class JsonTypeCheck
         var allowed = registered.Types.Contains("number") ? [.. registered.Types, "integer"] : registered.Types;
         if (derived.Types.Contains("number") && registered.ForbidsFractions)
             _needsValueCheck = true;
-        else if (derived.Types.Count > 0 && allowed.Count > 0 && !derived.Types.Intersect(allowed).Any())
+        else if (AreDisjoint(derived.Types, allowed))
             return $"the type writes {derived.Types[0]}, but the schema requires {allowed[0]}. Change the type or add a [JsonConverter]";
         // Names are the string values of an enum.
-        if (derived.Names.Count > 0 && registered.Names.Count > 0 && !derived.Names.Intersect(registered.Names).Any())
+        if (AreDisjoint(derived.Names, registered.Names))
             return $"the schema does not allow the value \"{derived.Names[0]}\". Use [JsonStringEnumMemberName]";
         // A forbidden property is acceptable if the serializer may omit it. Each value is then checked when it is
         // written.
@@ -91,7 +99,7 @@ internal sealed class JsonTypeCheck
             );
             while (_pending.TryDequeue(out var next))
             {
-                if (Compare(new JsonShape(next.Own), new JsonShape(next.Registered), next.Path) is { } problem)
+                if (Compare(new JsonShape(next.Derived), new JsonShape(next.Registered), next.Path) is { } problem)
                     return $"at {next.Path}: {problem}";
             }
         }
@@ -129,7 +137,10 @@ internal sealed class JsonTypeCheck
         Enqueue(derived.Keyword("additionalProperties"), registered.Keyword("additionalProperties"), $"{path}.*");
         var type = derived.Keyword(TypeKeyword) is { } index ? _types[(int)index] : null;
         var problem = type is null ? null : CompareProperties(type, derived, registered, path);
-        return problem ?? (_isWriting ? FindWriteProblem(type, derived, registered) : null);
+        if (problem is not null)
+            return problem;
+
+        return _isWriting ? FindWriteProblem(type, derived, registered) : null;
     }
 
     /// <summary>
@@ -149,12 +160,7 @@ internal sealed class JsonTypeCheck
             if (inBoth.TryGetValue(name, out var derivedName))
             {
                 Enqueue(derived.Properties[derivedName], schema, $"{path}.{name}");
-                if (
-                    !_isWriting
-                    && type.Properties.Any(property =>
-                        property.Name == derivedName && JsonMembers.IsSkipped(property, type)
-                    )
-                )
+                if (!_isWriting && IsSkippedOnRead(type, derivedName))
                     return $"the property \"{name}\" would not be read. Give it a public setter";
                 continue;
             }
@@ -173,6 +179,7 @@ internal sealed class JsonTypeCheck
             return $"the type lacks the required property \"{missing}\"";
         var areUnrelated =
             inBoth.Count == 0 && onlyInType.Count > 0 && registered.Properties.Count > 0 && !registered.IsPartial;
-        return areUnrelated && path == "$" ? $"they have no property in common. {NamingAdvice}" : null;
+        var isRoot = path == "$";
+        return areUnrelated && isRoot ? $"they have no property in common. {NamingAdvice}" : null;
     }
 }

@@ -31,6 +31,8 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
         SubjectVersion? latest
     )
     {
+        // Each record starts with the position of its message type in the .proto file. When writing with the subject's
+        // latest version, that position must come from the registered file, whose order may differ.
         var registered = latest is null
             ? null
             : await Registry.GetSchema(new(latest.Id), asDescriptor: true).ConfigureAwait(false);
@@ -46,6 +48,7 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
     private protected override Task<Func<ReadOnlyMemory<byte>, T>> CreateReader(RegistrySchema writerSchema) =>
         Task.FromResult((ReadOnlyMemory<byte> payload) => Parser.ParseFrom(MessageIndexes.Skip(payload.Span)));
 
+    /// <summary>Returns the file's descriptor in Base64, which a registry accepts in place of .proto text.</summary>
     private static string TextOf(FileDescriptor file) =>
         MessageIndexes.WithMapEntriesLast(file).ToByteString().ToBase64();
 
@@ -65,6 +68,7 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
             var schema = await Resolve(import, known).ConfigureAwait(false);
             if (Options.AutoRegisterSchemas)
                 await Registry.RegisterAsync(import.Name, schema, Options.NormalizeSchemas).ConfigureAwait(false);
+            // A reference needs the version number, which registering does not return.
             var found = await Registry.LookupAsync(import.Name, schema, Options.NormalizeSchemas).ConfigureAwait(false);
             known[import.Name] = new SchemaReference(import.Name, import.Name, found.Version);
         }

@@ -42,25 +42,13 @@ internal sealed class LookupCache<TKey, TValue>(
     {
         lock (_lock)
         {
-            if (!_entries.TryGetValue(key, out var entry))
-            {
-                if (_entries.Count == EntriesMax)
-                    _entries.Remove(_oldestFirst.Dequeue());
-                _entries.Add(key, entry = new Entry());
-                _oldestFirst.Enqueue(key);
-            }
-
+            var entry = GetOrAddEntry(key);
             var isFresh = entry.Value is { } value && time.GetElapsedTime(entry.LoadedAt) < lifetimeOf(value);
-            if (entry.Lookup is null || (entry.Lookup.IsCompleted && !isFresh))
-            {
-                entry.Lookup = Load(key, entry);
-                entry.LookupOrExpired =
-                    IsOutage is not null && entry.Value is { } expiredValue
-                        ? WaitOrUseExpired(entry.Lookup, expiredValue)
-                        : entry.Lookup;
-            }
+            var lookup = entry.Lookup;
+            if (lookup is null || (lookup.IsCompleted && !isFresh))
+                lookup = StartLookup(key, entry);
 
-            return entry.Lookup.IsCompleted ? entry.Lookup : entry.LookupOrExpired!;
+            return lookup.IsCompleted ? lookup : entry.LookupOrExpired!;
         }
     }
 
@@ -73,6 +61,34 @@ internal sealed class LookupCache<TKey, TValue>(
         lock (_lock)
             loaded = _entries.GetValueOrDefault(key)?.Value;
         return loaded ?? Get(key).GetAwaiter().GetResult();
+    }
+
+    /// <summary>Evicts the oldest entry if a new one does not fit. The caller must hold the lock.</summary>
+    private Entry GetOrAddEntry(TKey key)
+    {
+        if (_entries.TryGetValue(key, out var entry))
+            return entry;
+
+        if (_entries.Count == EntriesMax)
+            _entries.Remove(_oldestFirst.Dequeue());
+
+        entry = new Entry();
+        _entries.Add(key, entry);
+        _oldestFirst.Enqueue(key);
+        return entry;
+    }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private Task<TValue> StartLookup(TKey key, Entry entry)
+    {
+        var lookup = Load(key, entry);
+        entry.Lookup = lookup;
+        if (IsOutage is not null && entry.Value is { } expiredValue)
+            entry.LookupOrExpired = WaitOrUseExpired(lookup, expiredValue);
+        else
+            entry.LookupOrExpired = lookup;
+
+        return lookup;
     }
 
     private async Task<TValue> WaitOrUseExpired(Task<TValue> lookup, TValue expiredValue)
