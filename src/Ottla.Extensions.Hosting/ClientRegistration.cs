@@ -15,10 +15,13 @@ namespace Ottla.Extensions.Hosting;
 /// client at another cluster.
 /// </summary>
 /// <remarks>
-/// A later call that only replaces the bootstrap servers counts as a deliberate override, as in a test, and causes just
-/// a warning. If that call has a different connection name, or both calls add producers or consumers, the application
-/// probably meant two separate clients. If the two address lists then have nothing in common, the client works only
-/// after both have reported the same cluster ID.
+/// Suppose that <c>AddKafka("a:9092")</c> is followed by <c>AddKafka("b:9092")</c>. The later address wins, and there
+/// are two cases:
+/// - The second call only replaces the address, as a test does. This counts as a deliberate override, and causes just a
+/// warning.
+/// - Both calls add producers or consumers, or they name different connection strings. The application then probably
+/// meant two clients, and records for a could go to b. The client therefore works only after both addresses have
+/// reported the same cluster ID.
 /// </remarks>
 internal sealed class ClientRegistration
 {

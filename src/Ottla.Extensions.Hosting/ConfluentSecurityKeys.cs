@@ -36,20 +36,14 @@ internal sealed class ConfluentSecurityKeys(IConfiguration configuration)
     /// </exception>
     public void ApplyTo(KafkaSecurityOptions security)
     {
-        // In the root of a configuration, a key with this name may belong to another library, so it counts only if its
-        // value is a protocol.
-        var protocolKeys = _keysByName["SecurityProtocol"]
-            .Where(key => configuration is IConfigurationSection || TryParse<KafkaSecurityProtocol>(key) is not null)
-            .ToList();
+        var protocolKeys = _keysByName["SecurityProtocol"].Where(IsKafkaProtocolKey).ToList();
         if (protocolKeys.Count == 0)
             return;
         var ownProtocolKey = configuration.GetSection("Security:Protocol");
         var effectiveProtocolKey = string.IsNullOrEmpty(ownProtocolKey.Value) ? protocolKeys[0] : ownProtocolKey;
         var protocol = Parse<KafkaSecurityProtocol>(effectiveProtocolKey);
-        if (!UsesTls(protocol) && protocolKeys.Find(key => UsesTls(Parse<KafkaSecurityProtocol>(key))) is { } stricter)
-            throw new SettingException(
-                $"The configuration key {stricter.Path} requires TLS, but {effectiveProtocolKey.Path} does not. Remove one."
-            );
+        if (!UsesTls(protocol))
+            ThrowIfAnyRequiresTls(protocolKeys, effectiveProtocolKey);
         // If the client's own key sets the protocol, none of Confluent.Kafka's keys is applied.
         if (effectiveProtocolKey == ownProtocolKey)
             return;
@@ -88,6 +82,28 @@ internal sealed class ConfluentSecurityKeys(IConfiguration configuration)
         ?? throw new SettingException(
             $"The configuration key {key.Path} must be one of {string.Join(", ", Enum.GetNames<T>())}."
         );
+
+    private static void ThrowIfAnyRequiresTls(
+        List<IConfigurationSection> protocolKeys,
+        IConfigurationSection effectiveProtocolKey
+    )
+    {
+        var stricter = protocolKeys.Find(key => UsesTls(Parse<KafkaSecurityProtocol>(key)));
+        if (stricter is not null)
+            throw new SettingException(
+                $"The configuration key {stricter.Path} requires TLS, but {effectiveProtocolKey.Path} does not. Remove one."
+            );
+    }
+
+    /// <summary>
+    /// In the root of a configuration, a key named <c>SecurityProtocol</c> may belong to another library. There it
+    /// counts only if its value is one of Kafka's protocols.
+    /// </summary>
+    private bool IsKafkaProtocolKey(IConfigurationSection key)
+    {
+        var isKafkaSection = configuration is IConfigurationSection;
+        return isKafkaSection || TryParse<KafkaSecurityProtocol>(key) is not null;
+    }
 
     private void ApplySasl(KafkaSecurityOptions security)
     {

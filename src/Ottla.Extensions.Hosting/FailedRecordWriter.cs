@@ -9,8 +9,13 @@ using RawProducer = Ottla.Client.IKafkaProducer<System.ReadOnlyMemory<byte>?, Sy
 namespace Ottla.Extensions.Hosting;
 
 /// <summary>
-/// Copies failed records to another topic, and waits for all in-sync replicas whatever the client's defaults are.
+/// Copies a record that the application's handler has failed to process to a retry or dead-letter topic. Added headers
+/// name the record's origin and the exception. It always uses <c>acks=all</c>, whatever the client's defaults are.
 /// </summary>
+/// <remarks>
+/// If the copy is too large for the topic, it tries in this order: with compression, without the value, and with
+/// nothing but the origin headers.
+/// </remarks>
 internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, ILogger log) : IAsyncDisposable
 {
     private const int MessageCharsMax = 1_000;
@@ -31,7 +36,7 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
     /// The fallback for a record that is too large, which may have fit into its own topic only because its producer
     /// compressed it.
     /// </summary>
-    private readonly Lazy<RawProducer> _compressing = new(() => CreateProducer(client, compresses: true));
+    private readonly Lazy<RawProducer> _compressingProducer = new(() => CreateProducer(client, compresses: true));
 
     /// <summary>
     /// Writes a copy of the record. Returns false if it is too large for the topic and <paramref name="mayOmit"/> is
@@ -53,9 +58,9 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
     {
         var headers = HeadersOf(record, isRetry, error);
         var copy = new RawMessage(topic, record.RawKey, record.RawValue) { Headers = headers };
-        if (await TrySend(_producer, copy, cancellationToken).ConfigureAwait(false))
+        if (await SendUnlessTooLarge(_producer, copy, cancellationToken).ConfigureAwait(false))
             return true;
-        if (await TrySend(_compressing.Value, copy, cancellationToken).ConfigureAwait(false))
+        if (await SendUnlessTooLarge(_compressingProducer.Value, copy, cancellationToken).ConfigureAwait(false))
             return true;
         if (!mayOmit)
             return false;
@@ -63,7 +68,7 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         // The value is empty, because null would be a tombstone.
         headers[DeadLetterHeaders.Omitted] = "value";
         var withoutValue = new RawMessage(topic, record.RawKey, Array.Empty<byte>()) { Headers = headers };
-        if (!await TrySend(_producer, withoutValue, cancellationToken).ConfigureAwait(false))
+        if (!await SendUnlessTooLarge(_producer, withoutValue, cancellationToken).ConfigureAwait(false))
         {
             // The key or the headers are still too large, so keep only the headers that identify the original.
             var origin = new KafkaHeaders { [DeadLetterHeaders.Omitted] = "record" };
@@ -90,8 +95,8 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
     public async ValueTask DisposeAsync()
     {
         await _producer.DisposeAsync().ConfigureAwait(false);
-        if (_compressing.IsValueCreated)
-            await _compressing.Value.DisposeAsync().ConfigureAwait(false);
+        if (_compressingProducer.IsValueCreated)
+            await _compressingProducer.Value.DisposeAsync().ConfigureAwait(false);
     }
 
     private static RawProducer CreateProducer(IKafkaClient client, bool compresses) =>
@@ -99,6 +104,8 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         {
             options.Acks = KafkaAcks.All;
             options.TransactionalId = null;
+
+            // The client's raw Kafka properties would otherwise override the options that are set here.
             options.IgnoredProperties = ["acks", "transactional.id", "max.request.size"];
             options.MaxRequestSize = compresses ? int.MaxValue : HostedDeadLetters.UncompressedBytesMax;
             if (!compresses)
@@ -107,7 +114,7 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
             options.IgnoredProperties = [.. options.IgnoredProperties, "compression.type"];
         });
 
-    private static async Task<bool> TrySend(
+    private static async Task<bool> SendUnlessTooLarge(
         RawProducer producer,
         RawMessage message,
         CancellationToken cancellationToken

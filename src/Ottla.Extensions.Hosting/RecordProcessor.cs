@@ -16,8 +16,10 @@ namespace Ottla.Extensions.Hosting;
 /// rebalance has revoked. When the method throws, the records must not be committed.
 /// </remarks>
 /// <param name="failedRecordWriter">Null if there is no topic for failed records.</param>
-/// <param name="stopping">Lets the current attempt finish, and starts no other.</param>
-/// <param name="aborted">Cancelled when the host stops waiting.</param>
+/// <param name="stopping">
+/// Cancelled when the application begins to shut down. The current attempt may finish, but no other starts.
+/// </param>
+/// <param name="aborted">The handler's token. It is cancelled when the shutdown timeout has expired.</param>
 /// <param name="waits">
 /// Waits between attempts while the consumer stays in its group, and reports which records it still owns afterwards.
 /// </param>
@@ -52,9 +54,10 @@ internal sealed class RecordProcessor<TKey, TValue>(
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // Leave the record uncommitted without throwing, because an exception would also keep the other partitions
-            // from draining.
-            if (!waits.Abandon(record))
+            // An exception would stop the handlers of all partitions before they have finished their pending records.
+            // So mark only this record as not to be committed, if the consumer supports that.
+            var isLeftUncommitted = waits.Abandon(record);
+            if (!isLeftUncommitted)
                 throw;
         }
     }
@@ -63,19 +66,18 @@ internal sealed class RecordProcessor<TKey, TValue>(
     {
         // A record has an Error if it could not be deserialized. Such records never reach the handler.
         var records = batch.Where(record => record.Error is null).ToList();
-        foreach (var invalid in batch.Where(record => record.Error is not null))
+        var hasInvalidRecords = records.Count < batch.Count;
+        if (hasInvalidRecords)
         {
-            if (await waits.MayContinue(invalid).ConfigureAwait(false))
-                await Process(invalid).ConfigureAwait(false);
-        }
+            await FailInvalidRecords(batch).ConfigureAwait(false);
 
-        // A rebalance may have revoked partitions while the invalid records were processed. Delay returns only the
-        // records that the consumer still owns, so call it with zero just to filter the list.
-        var hadInvalidRecords = records.Count < batch.Count;
-        if (records.Count > 0 && hadInvalidRecords)
-            records = await waits.Delay(TimeSpan.Zero, records).ConfigureAwait(false);
+            // A rebalance may have revoked partitions meanwhile.
+            if (records.Count > 0)
+                records = await KeepOwnedRecords(records).ConfigureAwait(false);
+        }
         if (records.Count == 0)
             return;
+
         var failure = await HandleWithRetries(records, _options.MaxAttempts).ConfigureAwait(false);
         if (failure is null)
             return;
@@ -85,7 +87,8 @@ internal sealed class RecordProcessor<TKey, TValue>(
         // One bad record must not fail its whole batch, so each record gets one attempt of its own.
         foreach (var record in batch)
         {
-            if (record.Error is null && await waits.MayContinue(record).ConfigureAwait(false))
+            var isValidAndOwned = record.Error is null && await waits.MayContinue(record).ConfigureAwait(false);
+            if (isValidAndOwned)
             {
                 // A batch of one record has already had its own attempts.
                 var recordFailure =
@@ -96,6 +99,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     await WriteToRetryOrDeadLetterTopic(record, recordFailure).ConfigureAwait(false);
             }
 
+            // Let the record be committed now, so that it is not repeated if the rest of the batch is interrupted.
             waits.Finish(record);
         }
     }
@@ -135,6 +139,24 @@ internal sealed class RecordProcessor<TKey, TValue>(
                 + $"Fix the cause, or set DeadLetterTopic to skip such records. {error.Message}",
             error
         );
+
+    /// <summary>
+    /// Writes the records that could not be deserialized to the dead-letter topic, or throws if there is none.
+    /// </summary>
+    private async Task FailInvalidRecords(IReadOnlyList<KafkaRecord<TKey, TValue>> batch)
+    {
+        foreach (var invalid in batch.Where(record => record.Error is not null))
+        {
+            if (await waits.MayContinue(invalid).ConfigureAwait(false))
+                await Process(invalid).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Filters out the records of revoked partitions. Every delay does that, so this uses a delay of zero.
+    /// </summary>
+    private Task<List<KafkaRecord<TKey, TValue>>> KeepOwnedRecords(List<KafkaRecord<TKey, TValue>> records) =>
+        waits.Delay(TimeSpan.Zero, records);
 
     private async Task WriteToRetryOrDeadLetterTopic(KafkaRecord<TKey, TValue> record, Failure failure)
     {

@@ -19,13 +19,24 @@ internal sealed class RetryWaits<TKey, TValue>(CurrentRecords? current, TimeProv
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var timer = Task.Delay(delay, time, waiting.Token);
-        await (current?.WaitInHandler(timer, () => records.Exists(Owns), stopping) ?? timer).ConfigureAwait(false);
+        if (current is null)
+            await timer.ConfigureAwait(false);
+        else
+            await current.WaitInHandler(timer, isNeeded: () => records.Exists(Owns), stopping).ConfigureAwait(false);
+
+        // The wait ends early if all records were revoked, so the timer may still be running.
         await waiting.CancelAsync().ConfigureAwait(false);
         stopping.ThrowIfCancellationRequested();
-        var byOwnership = records.ToLookup(Owns);
-        foreach (var lost in byOwnership[false])
-            Abandon(lost);
-        return [.. byOwnership[true]];
+        var owned = new List<KafkaRecord<TKey, TValue>>();
+        foreach (var record in records)
+        {
+            if (Owns(record))
+                owned.Add(record);
+            else
+                Abandon(record);
+        }
+
+        return owned;
     }
 
     /// <summary>Returns whether the consumer still owns a record after a delay.</summary>
@@ -41,11 +52,13 @@ internal sealed class RetryWaits<TKey, TValue>(CurrentRecords? current, TimeProv
         var grace = ((Task)write).WaitAsync(TimeSpan.FromMilliseconds(ConsumerLifetime.PollMs), CancellationToken.None);
         await grace.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!write.IsCompleted && current is not null)
-            await current.WaitInHandler(write, () => true, stopping).ConfigureAwait(false);
+            await current.WaitInHandler(write, isNeeded: () => true, stopping).ConfigureAwait(false);
         return await write.ConfigureAwait(false);
     }
 
-    /// <inheritdoc cref="CurrentRecords.Finish"/>
+    /// <summary>
+    /// Marks the oldest record of a batch as processed, so that it can be committed before the rest of the batch.
+    /// </summary>
     public void Finish(KafkaRecord<TKey, TValue> record) => current?.Finish(record.Source);
 
     /// <summary>
@@ -58,5 +71,5 @@ internal sealed class RetryWaits<TKey, TValue>(CurrentRecords? current, TimeProv
         return current is not null;
     }
 
-    private bool Owns(KafkaRecord<TKey, TValue> record) => current?.Owns(record.Source) != false;
+    private bool Owns(KafkaRecord<TKey, TValue> record) => current is null || current.Owns(record.Source);
 }
