@@ -81,7 +81,9 @@ internal sealed partial class StateLimit
     public bool IsNearLimit => UsedBytes >= WarningBytes;
 
     /// <summary>
-    /// Whether the usage is near the limit, and one more item or the last refused request does not fit.
+    /// Whether to report the limit as reached: there is no room for one more item, or for the request that was last
+    /// refused. The usage must also be near the limit, so that one oversized request does not make an empty node look
+    /// full.
     /// </summary>
     public bool IsReached => IsNearLimit && !HasRoom(Math.Max(Kind.ItemBytes, Volatile.Read(ref _lastRefusedBytes)));
 
@@ -96,12 +98,15 @@ internal sealed partial class StateLimit
 
     public bool HasRoom(long bytes) => UsedBytes - ExemptBytes + bytes <= MaxBytes;
 
-    /// <summary>Whether an existing group or partition may grow. It can use a reserve above the limit.</summary>
+    /// <summary>
+    /// Whether an existing group or partition may grow by <paramref name="bytes"/>, if necessary into the reserve.
+    /// </summary>
     /// <remarks>
-    /// Above the limit, a group or partition may grow only while its size (<paramref name="heldBytes"/> plus
-    /// <paramref name="bytes"/>) is at most a quarter of the unused reserve. A large group that has filled the limit
-    /// therefore cannot also use up the reserve.
+    /// Above the limit, its new size must be at most a quarter of the unused reserve. For example, with a limit of 100
+    /// MB and 105 MB in use, 20 MB of the reserve are left, so a group may grow to 5 MB. A large group that has filled
+    /// the limit therefore cannot also use up the reserve.
     /// </remarks>
+    /// <param name="heldBytes">The current size of the group or partition.</param>
     public bool HasRoomToGrow(long bytes, long heldBytes)
     {
         var reserveLeft = MaxBytes + ReserveBytes + ExemptBytes - UsedBytes;

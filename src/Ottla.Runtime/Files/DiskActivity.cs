@@ -144,9 +144,10 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         // At least 1, because 0 marks a free slot.
         var now = Math.Max(1, time.GetTimestamp());
         // Claim the first free slot, starting at this thread's preferred slot.
-        for (int slot = Environment.CurrentManagedThreadId * SlotStride, left = SlotCount; left > 0; slot++, left--)
+        var preferredSlot = Environment.CurrentManagedThreadId * SlotStride;
+        for (var probe = 0; probe < SlotCount; probe++)
         {
-            var index = slot & (SlotCount - 1);
+            var index = (preferredSlot + probe) & (SlotCount - 1);
             if (Interlocked.CompareExchange(ref _startedAtBySlot[index], now, 0) != 0)
                 continue;
             if (_threadIdBySlot is not null)
@@ -202,17 +203,27 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private void End(int slot, long started, bool isEmpty)
     {
         if (slot > NoSlot)
-        {
-            _threadIdBySlot?[slot] = 0;
-            Volatile.Write(ref _startedAtBySlot[slot], 0);
-            // A thread of the pool must not keep an embedded node alive after it has stopped.
-            if (
-                _threadIdBySlot?.Contains(Environment.CurrentManagedThreadId) == false
-                && _currentThreadActivity == this
-            )
-                _currentThreadActivity = null;
-        }
+            FreeSlot(slot);
 
+        RecordDuration(started, isEmpty);
+    }
+
+    private void FreeSlot(int slot)
+    {
+        _threadIdBySlot?[slot] = 0;
+        Volatile.Write(ref _startedAtBySlot[slot], 0);
+        if (_threadIdBySlot is null)
+            return;
+
+        // Clear the thread-static reference after the thread's last operation. Otherwise a pool thread would keep a
+        // broker that runs inside an application in memory after it has stopped.
+        var threadHasOtherOperations = _threadIdBySlot.Contains(Environment.CurrentManagedThreadId);
+        if (!threadHasOtherOperations && _currentThreadActivity == this)
+            _currentThreadActivity = null;
+    }
+
+    private void RecordDuration(long started, bool isEmpty)
+    {
         var now = time.GetTimestamp();
         var elapsedTicks = now - started;
         var wouldFakeRecovery =
@@ -245,12 +256,15 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         return count;
     }
 
-    /// <summary>The default value stands for an operation that is not measured.</summary>
+    /// <summary>
+    /// A disk operation in progress, which ends when it is disposed. The default value measures nothing.
+    /// </summary>
     public readonly struct Operation(DiskActivity? activity, int slot, long started) : IDisposable
     {
         /// <summary>A timestamp above zero.</summary>
         public long Started => started;
 
+        /// <summary>Whether the operation transfers no bytes.</summary>
         internal bool IsEmpty { get; init; }
 
         public void Dispose() => activity?.End(slot, started, IsEmpty);

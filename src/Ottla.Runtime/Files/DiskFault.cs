@@ -9,6 +9,7 @@ namespace Ottla.Runtime.Platform;
 /// </summary>
 public static class DiskFault
 {
+    // On Unix, the HResult of an IOException is the errno.
     private const int NoSpace = 28;
     private const int TooManyFilesInSystem = 23;
     private const int TooManyFiles = 24;
@@ -16,6 +17,8 @@ public static class DiskFault
     private const int LinuxQuota = 122;
     private const int MacQuota = 69;
     private const int InputOutput = 5;
+
+    // On Windows, it is 0x80070000 plus the Win32 error code.
     private const int WindowsDiskFull = unchecked((int)0x80070070);
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
     private const int WindowsQuota = unchecked((int)0x8007050F);

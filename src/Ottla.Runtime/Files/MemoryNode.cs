@@ -168,29 +168,38 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
                 return;
             var lengths = _undoLog.Select(undo => undo.PreviousLength).Append(_length).ToArray();
             var length = lengths[random?.Next(lengths.Length) ?? 0];
-            var keptWritesByPage = new Dictionary<long, int>();
-            // Undo from the newest write to the oldest. Each page keeps its own random number of the oldest writes.
-            for (var i = _undoLog.Count - 1; i >= 0; i--)
-            {
-                for (var page = _undoLog[i].Position / pageBytes; page * pageBytes < _undoLog[i].End; page++)
-                {
-                    if (!keptWritesByPage.TryGetValue(page, out var kept))
-                    {
-                        kept = random?.Next(_undoLog.Count + 1) ?? 0;
-                        keptWritesByPage[page] = kept;
-                    }
+            RevertPages(random);
 
-                    if (i >= kept)
-                        RestorePage(_undoLog[i], page);
-                }
-            }
-
-            owner.AddUsedBytes("", length - _length);
+            owner.AddUsedBytes(path: "", length - _length);
             EnsureCapacity(length);
             if (length < _length)
                 _bytes.AsSpan((int)length, (int)(_length - length)).Clear();
             _length = length;
             _undoLog.Clear();
+        }
+    }
+
+    /// <summary>
+    /// Undoes unflushed writes page by page. Each page draws its own number of writes to keep: after three writes, a
+    /// page that draws 1 keeps its part of the first write and loses its parts of the other two.
+    /// </summary>
+    private void RevertPages(Random? random)
+    {
+        var keptWritesByPage = new Dictionary<long, int>();
+        for (var writeIndex = _undoLog.Count - 1; writeIndex >= 0; writeIndex--)
+        {
+            var undo = _undoLog[writeIndex];
+            for (var page = undo.Position / pageBytes; page * pageBytes < undo.End; page++)
+            {
+                if (!keptWritesByPage.TryGetValue(page, out var keptWrites))
+                {
+                    keptWrites = random?.Next(_undoLog.Count + 1) ?? 0;
+                    keptWritesByPage[page] = keptWrites;
+                }
+
+                if (writeIndex >= keptWrites)
+                    RestorePage(undo, page);
+            }
         }
     }
 

@@ -14,6 +14,8 @@ namespace Ottla.Runtime.Loops;
 public sealed class EventLoop(string name, Action<Exception> fault, ILoopScheduler scheduler) : IThreadPoolWorkItem
 {
     private readonly ConcurrentQueue<Action> _steps = new();
+
+    /// <summary>1 while the loop is running or waiting for its scheduler, and 0 while it is idle.</summary>
     private int _scheduled;
 
     public string Name => name;
@@ -24,19 +26,19 @@ public sealed class EventLoop(string name, Action<Exception> fault, ILoopSchedul
     public void Post(Action step)
     {
         _steps.Enqueue(step);
-        if (Interlocked.Exchange(ref _scheduled, 1) == 0)
+        if (TryMarkScheduled())
             scheduler.Schedule(this);
     }
 
     /// <summary>
-    /// Posts a step that is cheaper than waking a thread. If the loop is idle, the calling thread runs this one step.
-    /// The caller must not hold a lock.
+    /// Posts a step that is cheaper than waking a thread. If the loop is idle and the scheduler allows it
+    /// (<c>LendsThreads</c>), the calling thread runs this one step. The caller must not hold a lock.
     /// </summary>
     public void PostShort(Action step)
     {
         // Use IsEmpty and not TryPeek. After a TryPeek, ConcurrentQueue keeps references to dequeued steps, which would
         // keep their requests in memory.
-        var runsInline = scheduler.LendsThreads && _steps.IsEmpty && Interlocked.Exchange(ref _scheduled, 1) == 0;
+        var runsInline = scheduler.LendsThreads && _steps.IsEmpty && TryMarkScheduled();
         if (!runsInline)
         {
             Post(step);
@@ -64,6 +66,9 @@ public sealed class EventLoop(string name, Action<Exception> fault, ILoopSchedul
     /// <returns>Whether more steps are queued. After false, the next post schedules the loop again.</returns>
     public bool RunOne() => RunStep(_steps.TryDequeue(out var step) ? step : null);
 
+    /// <summary>
+    /// Runs a step, and returns whether the caller must keep the loop going because more steps are queued.
+    /// </summary>
     private bool RunStep(Action? step)
     {
         try
@@ -84,8 +89,13 @@ public sealed class EventLoop(string name, Action<Exception> fault, ILoopSchedul
         // loop as scheduled.
         Volatile.Write(ref _scheduled, 0);
         Interlocked.MemoryBarrier();
-        return !_steps.IsEmpty && Interlocked.Exchange(ref _scheduled, 1) == 0;
+        return !_steps.IsEmpty && TryMarkScheduled();
     }
+
+    /// <summary>
+    /// Returns true if the loop was idle. The caller must then run the loop or pass it to the scheduler.
+    /// </summary>
+    private bool TryMarkScheduled() => Interlocked.Exchange(ref _scheduled, 1) == 0;
 
     void IThreadPoolWorkItem.Execute()
     {

@@ -8,10 +8,13 @@ namespace Ottla.Runtime.Loops;
 /// Connections can defer work to the end of the turn, so that the work of several connections is done in one batch.
 /// </summary>
 /// <remarks>
-/// A turn is shared if it serves several sockets, which is when batching can help. A transport exposes the turn through
-/// its connections (<see cref="Network.IByteStream.Turn"/>), so the simulator has turns too. Only the turn's own thread
-/// adds work items. If that thread blocks, another thread runs the remaining items (<see cref="RunNext"/>), so items
-/// may run concurrently.
+/// A turn is called shared if it serves several sockets, which is when batching can help. For example, if three
+/// connections deliver Produce requests for one partition, their records can be written together at the end.
+/// At the end, the batched work (<see cref="AtEnd"/>) runs first, and then the continuations (<see cref="Resume"/>).
+/// Only the turn's own thread adds to these queues. If that thread blocks, another thread runs the remaining items with
+/// <see cref="RunNext"/>, so items may run concurrently.
+/// Code gets the turn from its connection (<see cref="Network.IByteStream.Turn"/>), so that a simulated network can
+/// provide turns too.
 /// </remarks>
 public sealed class Turn
 {
@@ -31,6 +34,7 @@ public sealed class Turn
     /// <summary>This turn if the calling thread runs it and it serves several sockets; otherwise null.</summary>
     public Turn? IfShared => Environment.CurrentManagedThreadId == _ownerThreadId && _isShared ? this : null;
 
+    /// <summary>Await this to continue after the turn's batched work.</summary>
     public TurnEnd Ended => new(this);
 
     internal bool HasWork => _pendingCount > 0;
@@ -80,6 +84,10 @@ public sealed class Turn
 
     public void End() => End(beforeEach: null);
 
+    /// <summary>Runs all deferred items, including the continuations that they add, and leaves the turn.</summary>
+    /// <param name="beforeEach">
+    /// Called before each item. The poller counts these calls to detect a blocked thread.
+    /// </param>
     internal void End(Action? beforeEach)
     {
         _isShared = false;
@@ -98,7 +106,8 @@ public sealed class Turn
         Action? next;
         lock (_gate)
         {
-            if (!_work.TryDequeue(out next) && !_continuations.TryDequeue(out next))
+            var queue = _work.Count > 0 ? _work : _continuations;
+            if (!queue.TryDequeue(out next))
                 return;
             _pendingCount = _work.Count + _continuations.Count;
         }

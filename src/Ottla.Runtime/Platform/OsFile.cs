@@ -23,6 +23,10 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
     private readonly Lock _writebackLock = new();
 
     private IOException? _writebackFault;
+
+    /// <summary>
+    /// Whether the file system accepts sync_file_range but does nothing, as tmpfs does. Null until first needed.
+    /// </summary>
     private bool? _ignoresWriteback;
 
     internal SafeFileHandle Handle => handle;
@@ -70,15 +74,20 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
     }
 
     /// <summary>
-    /// Throws if an earlier write has failed. The call without waiting tests that sync_file_range is supported, so that
-    /// an error from the waiting call must come from the disk.
+    /// Throws if the kernel has failed to write earlier data to the disk. Returns false if that cannot be checked.
     /// </summary>
-    public bool TryCheckWriteback() =>
-        TryWriteBack(BeyondTheEnd, 1, waits: false) && TryWriteBack(BeyondTheEnd, 1, waits: true);
+    public bool TryCheckWriteback()
+    {
+        // Only a waiting call reports earlier write errors, but they can look like an unsupported system call. So test
+        // the support first, with a call that does not wait.
+        var isSupported = TryWriteBack(BeyondTheEnd, length: 1, waits: false);
+        return isSupported && TryWriteBack(BeyondTheEnd, length: 1, waits: true);
+    }
 
     public void Evict(long position, long length)
     {
-        // A page whose write has failed counts as clean, so it must not be dropped before the outcome is known.
+        // Linux marks a page as clean even if its write has failed, and evicting it would then lose the data unnoticed.
+        // So first wait for the writeback, which throws after a failure.
         if (TryWriteBack(position, length, waits: true))
             PageCacheCalls.Drop(handle, position, length);
     }

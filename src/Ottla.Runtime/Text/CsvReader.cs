@@ -46,7 +46,9 @@ public static class CsvReader
         var rows = new List<CsvRow>();
         var cells = new List<string>();
         var cell = new StringBuilder();
-        var (line, rowLine, isQuoted) = (1, 1, false);
+        var line = 1;
+        var rowStartLine = 1;
+        var isQuoted = false;
         for (var at = 0; at <= text.Length; at++)
         {
             // Treat the end of the text as a newline, which completes the last row.
@@ -59,25 +61,42 @@ public static class CsvReader
             var opensOrClosesQuote = character == '"' && (isQuoted || string.IsNullOrWhiteSpace(cell.ToString()));
             var endsCell = !isQuoted && (character == separator || character == '\n');
             if (isEscapedQuote)
-                cell.Append(text[++at]);
+            {
+                cell.Append('"');
+                at++;
+            }
             else if (opensOrClosesQuote)
+            {
                 isQuoted = !isQuoted;
-            else if (!endsCell)
-                cell.Append(character);
+            }
+            else if (endsCell)
+            {
+                EndCell();
+                if (character == '\n')
+                    EndRow();
+            }
             else
             {
-                cells.Add(cell.ToString().Trim());
-                cell.Clear();
-                if (character != '\n')
-                    continue;
-                var count = cells.FindLastIndex(content => content.Length > 0) + 1;
-                if (count > 0)
-                    rows.Add(new CsvRow(rowLine, cells[..count]));
-                cells.Clear();
-                rowLine = line;
+                cell.Append(character);
             }
         }
 
-        return (rows, isQuoted ? rowLine : null);
+        return (rows, isQuoted ? rowStartLine : null);
+
+        void EndCell()
+        {
+            cells.Add(cell.ToString().Trim());
+            cell.Clear();
+        }
+
+        void EndRow()
+        {
+            var countWithoutEmptyTail = cells.FindLastIndex(content => content.Length > 0) + 1;
+            if (countWithoutEmptyTail > 0)
+                rows.Add(new CsvRow(rowStartLine, cells[..countWithoutEmptyTail]));
+
+            cells.Clear();
+            rowStartLine = line;
+        }
     }
 }

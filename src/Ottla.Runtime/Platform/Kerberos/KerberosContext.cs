@@ -33,7 +33,9 @@ public sealed unsafe class KerberosContext : IDisposable
     /// <summary>On a server, the client's principal once it is authenticated.</summary>
     public string? PeerName { get; private set; }
 
-    /// <summary>The keytab is read for each context, so new keys are used without a restart.</summary>
+    /// <summary>
+    /// Creates the server's side. The keytab is read for each context, so new keys are used without a restart.
+    /// </summary>
     public static KerberosContext ForAcceptor(KerberosIdentity identity) =>
         new(
             AcquireCredential(
@@ -43,7 +45,9 @@ public sealed unsafe class KerberosContext : IDisposable
             )
         );
 
-    /// <summary>With a keytab, the library keeps the tickets in memory and renews them when they age.</summary>
+    /// <summary>
+    /// Creates the client's side. With a keytab, the library keeps the tickets in memory and renews them when they age.
+    /// </summary>
     public static KerberosContext ForInitiator(KerberosIdentity identity, string service, string host)
     {
         string[] credentialStore = identity switch
@@ -75,21 +79,25 @@ public sealed unsafe class KerberosContext : IDisposable
             var input = new GssCalls.Buffer(token.Length, value);
             nint peer = 0;
             var isAcceptor = _targetName == 0;
-            var majorStatus = isAcceptor
-                ? GssCalls.AcceptContext(
-                    out var minorStatus,
+            uint majorStatus;
+            uint minorStatus;
+            GssCalls.Buffer output;
+            if (isAcceptor)
+                majorStatus = GssCalls.AcceptContext(
+                    out minorStatus,
                     ref _context,
                     _credential,
                     input,
                     bindings: 0,
                     out peer,
                     mechanism: 0,
-                    out var output,
+                    out output,
                     flags: 0,
                     lifetime: 0,
                     delegated: 0
-                )
-                : GssCalls.InitContext(
+                );
+            else
+                majorStatus = GssCalls.InitContext(
                     out minorStatus,
                     _credential,
                     ref _context,
@@ -107,7 +115,9 @@ public sealed unsafe class KerberosContext : IDisposable
             // Free the library's buffers before checking the status, which may throw.
             var reply = GssCalls.Take(ref output);
             var name = peer == 0 ? null : ReadAndReleaseName(peer);
-            IsEstablished = (GssCalls.Check(majorStatus, minorStatus) & GssCalls.ContinueNeeded) == 0;
+            GssCalls.Check(majorStatus, minorStatus);
+
+            IsEstablished = (majorStatus & GssCalls.ContinueNeeded) == 0;
             if (IsEstablished)
                 PeerName = name;
             return reply;

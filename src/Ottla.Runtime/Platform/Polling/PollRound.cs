@@ -31,9 +31,13 @@ internal sealed class PollRound
     private volatile int _turns;
     private volatile int _steps;
 
-    /// <summary>Must be created on its thread.</summary>
-    public PollRound(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets) =>
-        (_epoll, _sockets, _countStep) = (epoll, sockets, () => _steps++);
+    /// <summary>Call it on the polling thread, because a turn belongs to the thread that creates it.</summary>
+    public PollRound(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets)
+    {
+        _epoll = epoll;
+        _sockets = sockets;
+        _countStep = () => _steps++;
+    }
 
     /// <summary>Incremented when a turn begins and when it ends, so it is odd while a turn is running.</summary>
     public int Turns => _turns;
@@ -43,13 +47,16 @@ internal sealed class PollRound
     /// </summary>
     public int Steps => _steps;
 
-    /// <summary>Whether anything waits behind the current step.</summary>
+    /// <summary>Whether events or deferred items are waiting for the running handler to return.</summary>
     public bool HasWork => _nextEvent < _eventCount || _turn.HasWork;
 
     /// <summary>The counters at the last check of <see cref="PollerWatchdog"/>.</summary>
     public (int Turns, int Steps) LastObserved { get; set; }
 
-    /// <summary>Returns the number of events.</summary>
+    /// <summary>
+    /// Calls epoll_wait, and returns the number of events. That is 0 after a timeout, a signal or the poller's
+    /// disposal.
+    /// </summary>
     public int Wait(int timeoutMs)
     {
         try
@@ -78,13 +85,18 @@ internal sealed class PollRound
     /// <summary>Serves what is left of a round whose thread is blocked.</summary>
     public void Finish(PollRound blocked, PollerWatchdog watchdog) => RunTurn(blocked, isShared: false, watchdog);
 
+    /// <summary>Delivers events on this thread, and then runs the deferred work.</summary>
+    /// <param name="source">The round that has received the events: this one, or that of a blocked thread.</param>
+    /// <param name="isShared">
+    /// Whether several sockets are ready, so that their handlers may defer work to batch it.
+    /// </param>
     private void RunTurn(PollRound source, bool isShared, PollerWatchdog watchdog)
     {
         _steps++;
         _turns++;
         watchdog.OnTurnStarted();
         _turn.Begin(isShared);
-        while (source.TryTake(out var events, out var id))
+        while (source.TryTakeEvent(out var events, out var id))
         {
             _steps++;
             if (_sockets.TryGetValue(id, out var socket))
@@ -98,11 +110,11 @@ internal sealed class PollRound
             source._turn.RunNext();
         }
 
-        _turn.End(_countStep);
+        _turn.End(beforeEach: _countStep);
         _turns++;
     }
 
-    private bool TryTake(out uint events, out long id)
+    private bool TryTakeEvent(out uint events, out long id)
     {
         (events, id) = (0, 0);
         if (_nextEvent >= _eventCount)

@@ -7,7 +7,10 @@ using Ottla.Runtime.Network;
 
 namespace Ottla.Runtime.Platform.Polling;
 
-/// <summary>A listening socket on a poller, which also serves the accepted connections.</summary>
+/// <summary>
+/// A non-blocking listening socket on Linux. Ottla's epoll loop, the <see cref="Poller"/>, watches it and the
+/// connections that it accepts.
+/// </summary>
 /// <remarks>
 /// Only one caller may accept at a time. Connections inherit options such as TCP_NODELAY from the listening socket.
 /// </remarks>
@@ -19,8 +22,12 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
 
     private readonly Socket _socket;
     private readonly Poller _poller;
+
+    /// <summary>
+    /// Wakes <see cref="Accept"/> when epoll reports a new connection, or when the socket is disposed.
+    /// </summary>
     private readonly Readiness _readiness = new();
-    private readonly long _id;
+    private readonly long _registrationId;
     private volatile bool _closed;
 
     public PolledServerSocket(Socket socket, Poller poller)
@@ -28,7 +35,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
         (_socket, _poller) = (socket, poller);
         Port = ((IPEndPoint)socket.LocalEndPoint!).Port;
         socket.Blocking = false;
-        _id = _poller.Add(this, socket.SafeHandle);
+        _registrationId = _poller.Add(this, socket.SafeHandle);
     }
 
     public int Port { get; }
@@ -37,12 +44,14 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
     {
         while (!_closed)
         {
+            // Reset before accepting, so that the signal of a connection that arrives during the call is not lost.
             _readiness.Reset();
-            if (TryAccept(out var mustPause) is { } accepted)
+            if (TryAccept(out var isOutOfResources) is { } accepted)
                 return accepted;
-            if (mustPause)
+            if (isOutOfResources)
                 await Task.Delay(OsServerSocket.DescriptorShortageBackoff).ConfigureAwait(false);
-            // Resetting the readiness may have discarded the signal of a concurrent Dispose.
+            // Check _closed again before waiting, because the reset may have discarded the signal of a concurrent
+            // Dispose.
             else if (!_closed)
                 await _readiness.Wait().ConfigureAwait(false);
         }
@@ -55,7 +64,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
     public void Dispose()
     {
         _closed = true;
-        _poller.Remove(_id);
+        _poller.Remove(_registrationId);
         PollCalls.Shutdown(_socket.SafeHandle);
         _socket.Dispose();
         _readiness.Signal();
@@ -64,9 +73,9 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
     /// <summary>
     /// Returns the next pending connection, or null if there is none or file descriptors have run out.
     /// </summary>
-    private PolledStream? TryAccept(out bool mustPause)
+    private PolledStream? TryAccept(out bool isOutOfResources)
     {
-        mustPause = false;
+        isOutOfResources = false;
         Span<byte> address = stackalloc byte[AddressBytesMax];
         while (!_closed)
         {
@@ -94,14 +103,14 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             }
 
             var error = Marshal.GetLastPInvokeError();
-            mustPause =
+            isOutOfResources =
                 error
                     is PollCalls.TooManyFiles
                         or PollCalls.TooManyFilesInSystem
                         or PollCalls.NoBuffers
                         or PollCalls.NoMemory;
             // After any other error, the peer has aborted before the accept, so try the next connection.
-            if (mustPause || error == PollCalls.WouldBlock)
+            if (isOutOfResources || error == PollCalls.WouldBlock)
                 return null;
         }
 
@@ -129,7 +138,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
         IPAddress? host = MemoryMarshal.Read<ushort>(address) switch
         {
             FamilyIPv4 => new(address.Slice(4, 4)),
-            FamilyIPv6 => new(address.Slice(8, 16), MemoryMarshal.Read<uint>(address[24..])),
+            FamilyIPv6 => new(address.Slice(8, 16), scopeid: MemoryMarshal.Read<uint>(address[24..])),
             _ => null,
         };
         return (OsByteStream.FormatAddress(host ?? IPAddress.None), port);

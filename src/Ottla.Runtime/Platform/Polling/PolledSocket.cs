@@ -16,9 +16,14 @@ internal interface IPolled : IDisposable
 /// </summary>
 internal sealed class PolledSocket(IPolled target, WorkerThreads workers)
 {
+    /// <summary>The cached delegate of <see cref="DeliverPending"/>.</summary>
     private Action? _deliverPending;
     private Turn? _turn;
-    private uint _pending;
+
+    /// <summary>
+    /// The epoll event bits that wait for a worker thread. While any is set, a delivery is already scheduled.
+    /// </summary>
+    private uint _pendingEvents;
     private SlowSocketDetector _slowness;
 
     public IPolled Target => target;
@@ -32,21 +37,23 @@ internal sealed class PolledSocket(IPolled target, WorkerThreads workers)
         }
 
         _turn = turn;
-        var isAlreadyScheduled = Interlocked.Or(ref _pending, events) != 0;
+        var isAlreadyScheduled = Interlocked.Or(ref _pendingEvents, events) != 0;
         if (isAlreadyScheduled)
             return;
 
         // If no worker is available, deliver inline.
-        var deliver = _deliverPending ??= DeliverPending;
-        if (!workers.TryPost(deliver))
+        _deliverPending ??= DeliverPending;
+        if (!workers.TryPost(_deliverPending))
             DeliverPending();
     }
 
-    private void DeliverPending() => DeliverNow(Interlocked.Exchange(ref _pending, 0), _turn!);
+    private void DeliverPending() => DeliverNow(Interlocked.Exchange(ref _pendingEvents, 0), _turn!);
 
     private void DeliverNow(uint events, Turn turn)
     {
-        // Telling a slow handler from a preempted thread takes system calls, so it is done only after a delay.
+        // A call also looks slow if the operating system preempts the thread. The thread's usage counters show how much
+        // of the time was the handler's own. Reading them costs system calls, so it is done only for a suspect socket:
+        // one whose handler has recently taken long.
         ThreadUsage? usageBefore = _slowness.IsSuspect ? ThreadUsage.Read() : null;
         var startedAt = Stopwatch.GetTimestamp();
         target.OnEvents(events, turn);

@@ -4,15 +4,15 @@ namespace Ottla.Runtime.Platform.Polling;
 
 /// <summary>Tracks whether one direction of a socket is ready, for at most one waiter.</summary>
 /// <remarks>
-/// Events are edge-triggered, so none may be lost: <see cref="Reset"/> clears the state before a system call, and
-/// <see cref="Wait"/> sees any event since then. It is thread-safe, and the waiter continues inside
-/// <see cref="Signal"/>, on the poller's thread.
+/// Edge-triggered epoll reports each change only once, so no event may be lost. A reader calls <see cref="Reset"/>,
+/// then recv, and after EAGAIN <see cref="Wait"/>. If data has arrived between the last two calls, the wait completes
+/// at once. It is thread-safe, and the waiter continues inside <see cref="Signal"/>, on the poller's thread.
 /// </remarks>
 internal sealed class Readiness : IValueTaskSource
 {
-    private const int Unknown = 0;
+    private const int NoEventYet = 0;
     private const int Ready = 1;
-    private const int Awaited = 2;
+    private const int WaiterRegistered = 2;
 
     private readonly Action _complete;
     private ManualResetValueTaskSourceCore<bool> _signal;
@@ -22,7 +22,7 @@ internal sealed class Readiness : IValueTaskSource
     public Readiness() => _complete = () => _signal.SetResult(true);
 
     /// <summary>Clears the state before a system call, so that only later events count.</summary>
-    public void Reset() => Interlocked.Exchange(ref _state, Unknown);
+    public void Reset() => Interlocked.Exchange(ref _state, NoEventYet);
 
     /// <summary>Lets the next call proceed without an event, because the socket may still be ready.</summary>
     public void MarkReady() => Interlocked.Exchange(ref _state, Ready);
@@ -33,7 +33,8 @@ internal sealed class Readiness : IValueTaskSource
     public bool IsReadyOrRegister(Action waiter)
     {
         _waiter = waiter;
-        return Interlocked.CompareExchange(ref _state, Awaited, Unknown) != Unknown;
+        var previousState = Interlocked.CompareExchange(ref _state, WaiterRegistered, NoEventYet);
+        return previousState != NoEventYet;
     }
 
     /// <summary>Completes at the next event, or at once if one came since <see cref="Reset"/>.</summary>
@@ -43,9 +44,10 @@ internal sealed class Readiness : IValueTaskSource
         return IsReadyOrRegister(_complete) ? default : new(this, _signal.Version);
     }
 
+    /// <summary>Reports an epoll event, and runs the waiter if there is one.</summary>
     public void Signal()
     {
-        if (Interlocked.Exchange(ref _state, Ready) == Awaited)
+        if (Interlocked.Exchange(ref _state, Ready) == WaiterRegistered)
             _waiter!();
     }
 
