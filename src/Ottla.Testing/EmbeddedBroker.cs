@@ -11,7 +11,7 @@ public sealed class EmbeddedBroker
     private readonly EmbeddedCluster _cluster;
     private readonly HelperClients _clients;
     private readonly ClusterNode _member;
-    private readonly SemaphoreSlim _changing = new(1, 1);
+    private readonly SemaphoreSlim _lifecycleLock = new(1, 1);
 
     internal EmbeddedBroker(EmbeddedCluster cluster, HelperClients clients, ClusterNode member) =>
         (_cluster, _clients, _member) = (cluster, clients, member);
@@ -34,6 +34,10 @@ public sealed class EmbeddedBroker
     /// </summary>
     public bool IsRunning => Node.Server is not null;
 
+    /// <summary>
+    /// The broker's server in this process. Its <c>Gate</c> simulates an operating system process, which can be frozen
+    /// and killed.
+    /// </summary>
     internal EmbeddedNode Node => _member.Node;
 
     /// <summary>
@@ -83,6 +87,9 @@ public sealed class EmbeddedBroker
         if (!IsRunning)
             throw new InvalidOperationException($"Broker {Id} is not running, so it cannot be frozen.");
         Node.Gate!.Freeze();
+
+        // Disconnect the clients of helper methods such as ProduceAsync, so that they do not wait for the frozen
+        // broker.
         _clients.DropUnreachable();
     }
 
@@ -137,6 +144,8 @@ public sealed class EmbeddedBroker
         if (IsRunning)
             return;
         await Node.Start(_member.Settings, formatIfNeeded: false, attempt.Token).ConfigureAwait(false);
+
+        // The wait ends when the description is null, which means that this broker is active.
         await _cluster
             .WaitForMetadata(attempt, image => EmbeddedCluster.DescribeInactiveBroker(image, [Id]))
             .ConfigureAwait(false);
@@ -152,16 +161,17 @@ public sealed class EmbeddedBroker
             $"{verb} broker {Id}",
             async attempt =>
             {
+                // If the change times out, the error message shows the state of the brokers before it.
                 var before = _cluster.DescribeNodes();
                 attempt.DescribeLastState = () => before;
-                await _changing.WaitAsync(attempt.Token).ConfigureAwait(false);
+                await _lifecycleLock.WaitAsync(attempt.Token).ConfigureAwait(false);
                 try
                 {
                     await change(attempt).ConfigureAwait(false);
                 }
                 finally
                 {
-                    _changing.Release();
+                    _lifecycleLock.Release();
                 }
             },
             cancellationToken

@@ -43,9 +43,10 @@ internal sealed class EmbeddedNode(
     /// <summary>Called before each file operation. It can throw to simulate a disk error.</summary>
     public Action<FileCall>? BeforeFileCall { get; set; }
 
-    /// <summary>Applies to every write. A stop or a kill ends it.</summary>
+    /// <summary>Simulates a slow disk by delaying every write. A stop or a kill removes the delay.</summary>
     public DiskDelay Delay { get; } = new();
 
+    /// <summary>Whether the node collects metrics.</summary>
     public bool IsMeasured { get; init; }
 
     /// <exception cref="BrokerStartException">
@@ -84,6 +85,7 @@ internal sealed class EmbeddedNode(
         {
             if (server is null || gate is null)
                 return;
+            // A frozen node, or one whose disk hangs, could not shut down.
             gate.Resume();
             Delay.PerWrite = TimeSpan.Zero;
             var stopping = Task.Run(() => server.DisposeAsync().AsTask(), CancellationToken.None);
@@ -104,6 +106,10 @@ internal sealed class EmbeddedNode(
         return killed;
     }
 
+    /// <summary>
+    /// Builds the broker's environment: its files, sockets, timers, logs and event loops. Each is wrapped so that it
+    /// follows the gate when the test freezes or kills the node.
+    /// </summary>
     private BrokerHost NewHost(NodeGate gate)
     {
         var files = new FaultyFileSystem(disk, CheckFileCall)
@@ -112,18 +118,19 @@ internal sealed class EmbeddedNode(
             Closed = gate.Unregister,
         };
         var transport = new GatedTransport(id, gate, network, DecorateConnection);
-        var time = new GatedTime(clock, gate, Report);
+        var time = new GatedTime(clock, gate, ReportUnlessKilled);
         return new BrokerHost(
             files,
             transport,
             time,
             Machine.NewRandom(),
             new GatedLogs(logs, $"Ottla.Node{id}.", gate),
-            Report
+            ReportUnlessKilled
         )
         {
             Loops = new GatedLoops(gate),
-            MembershipTime = new GatedTime(TimeProvider.System, gate, Report),
+            // Broker sessions use real time, so that advancing the test's clock does not fence brokers.
+            MembershipTime = new GatedTime(TimeProvider.System, gate, ReportUnlessKilled),
             IsMeasured = IsMeasured,
         };
 
@@ -131,12 +138,13 @@ internal sealed class EmbeddedNode(
         {
             if (call.Operation is FileOperation.Write or FileOperation.Replace)
                 Delay.Block();
+            // Code of a killed node may still be running, and must not touch the disk any more.
             if (gate.IsKilled)
                 throw DiskFault.Broken(call.Path);
             BeforeFileCall?.Invoke(call);
         }
 
-        void Report(Exception failure)
+        void ReportUnlessKilled(Exception failure)
         {
             if (!gate.IsKilled)
                 fault(failure);

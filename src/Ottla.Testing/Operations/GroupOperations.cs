@@ -7,7 +7,8 @@ namespace Ottla.Testing;
 
 /// <summary>Measures the lag of consumer groups and share groups, and makes consumer groups rebalance.</summary>
 /// <remarks>
-/// A wait's condition returns null when it is met, and otherwise a description of the state for the timeout message.
+/// An <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> repeats a condition, which
+/// returns null when it is met, and otherwise a description of the state for the timeout message.
 /// </remarks>
 internal sealed class GroupOperations(
     EmbeddedCluster cluster,
@@ -65,17 +66,24 @@ internal sealed class GroupOperations(
             return;
         }
 
-        // Inject a fault that fails each member's next heartbeat once. The last argument, with which a test could wait
-        // for the fault, is unused, because this method waits for all of them below.
+        await RejectNextHeartbeats(attempt, groupId, group).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Injects a fault that fails each member's next heartbeat, and waits until every member has received that error or
+    /// has left.
+    /// </summary>
+    private async Task RejectNextHeartbeats(Attempt attempt, string groupId, GroupDescription group)
+    {
         var rejectHeartbeat = new FaultAction(IsAfterProcessing: false, Error: ErrorCode.RebalanceInProgress);
         var faults = group.Members.ToDictionary(
             member => member.Id,
             member => new RequestFault(
                 ApiKey.Heartbeat,
-                1,
-                request => request.MemberId == member.Id,
+                count: 1,
+                matches: request => request.MemberId == member.Id,
                 rejectHeartbeat,
-                static (_, _) => Task.CompletedTask
+                wait: static (_, _) => Task.CompletedTask
             )
         );
         try
@@ -121,27 +129,28 @@ internal sealed class GroupOperations(
     private async Task<GroupProgress> ReadProgress(Attempt attempt, string groupId)
     {
         var group = await Describe(attempt, groupId).ConfigureAwait(false);
-        var shares = clients.Admin.ShareGroups;
-        if (
-            group is null
-            && await NullIfGroupNotFound(shares.Describe(groupId, attempt.Token)).ConfigureAwait(false) is { } share
-        )
-        {
-            var starts = await shares.Offsets(groupId, attempt.Token).ConfigureAwait(false);
-            return new GroupProgress(
-                $"the share group is {share.State} with {share.Members.Count} member(s)",
-                starts.ToDictionary(entry => entry.Key, entry => new Offset(entry.Value.StartOffset)),
-                share.Members.SelectMany(member => member.Partitions)
-            );
-        }
-
         if (group is null)
-            return new GroupProgress("the group does not exist", [], []);
+            return await ReadShareGroupProgress(attempt, groupId).ConfigureAwait(false);
         var offsets = await clients.Admin.Groups.Offsets(groupId, attempt.Token).ConfigureAwait(false);
         return new GroupProgress(
             $"the group is {group.State} with {group.Members.Count} member(s)",
             offsets.ToDictionary(entry => entry.Key, entry => entry.Value.Offset),
             group.Members.SelectMany(member => member.Assignment)
+        );
+    }
+
+    private async Task<GroupProgress> ReadShareGroupProgress(Attempt attempt, string groupId)
+    {
+        var shares = clients.Admin.ShareGroups;
+        var share = await NullIfGroupNotFound(shares.Describe(groupId, attempt.Token)).ConfigureAwait(false);
+        if (share is null)
+            return new GroupProgress("the group does not exist", [], []);
+
+        var starts = await shares.Offsets(groupId, attempt.Token).ConfigureAwait(false);
+        return new GroupProgress(
+            $"the share group is {share.State} with {share.Members.Count} member(s)",
+            starts.ToDictionary(entry => entry.Key, entry => new Offset(entry.Value.StartOffset)),
+            share.Members.SelectMany(member => member.Partitions)
         );
     }
 

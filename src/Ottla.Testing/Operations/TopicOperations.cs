@@ -9,7 +9,10 @@ namespace Ottla.Testing;
 /// Creates topics and moves their leaders. Each operation ends when all reachable brokers serve its result.
 /// </summary>
 /// <remarks>
-/// A wait's condition returns null when it is met, and otherwise a description of the state for the timeout message.
+/// A broker is reachable unless the test has stopped it, frozen it or cut it off from the controller.
+/// An <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> and the cluster's
+/// <c>WaitForMetadata</c> repeat a condition, which returns null when it is met, and otherwise a description of the
+/// state for the timeout message.
 /// </remarks>
 internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients clients)
 {
@@ -43,7 +46,9 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     public async Task Create(Attempt attempt, NewTopic topic, bool mayExist)
     {
         attempt.DescribeLastState = cluster.DescribeNodes;
-        var result = (await clients.Admin.CreateTopics([topic], false, attempt.Token).ConfigureAwait(false))[0];
+        var result = (
+            await clients.Admin.CreateTopics([topic], validateOnly: false, attempt.Token).ConfigureAwait(false)
+        )[0];
         if (!mayExist || result.Error != ErrorCode.TopicAlreadyExists)
             result.ThrowIfFailed();
         await cluster
@@ -75,9 +80,8 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
                     broker => broker.Server.Image.Topics.Find(partition)?.Leader ?? -1
                 );
                 leader = leaderSeenByBroker.Values.FirstOrDefault(-1);
-                // The keys are the reachable brokers, so ContainsKey checks that the leader itself is reachable.
-                var isAgreed =
-                    leaderSeenByBroker.ContainsKey(leader) && leaderSeenByBroker.Values.All(other => other == leader);
+                var isLeaderReachable = leaderSeenByBroker.ContainsKey(leader);
+                var isAgreed = isLeaderReachable && leaderSeenByBroker.Values.All(other => other == leader);
                 return isAgreed ? null : $"the leader is {leader}, and {cluster.DescribeNodes()}";
             })
             .ConfigureAwait(false);

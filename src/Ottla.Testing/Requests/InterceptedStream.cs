@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Ottla.Broker;
 using Ottla.Broker.Net;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -94,8 +95,8 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     }
 
     /// <summary>
-    /// Starts the next request frame, and claims a fault if one matches the request. The fault is applied now, unless
-    /// it must follow the request's processing. Returns false at the end of the stream.
+    /// Starts the next request frame, and reads only as much of it as is needed to decide whether a fault applies.
+    /// Returns false at the end of the stream.
     /// </summary>
     private async ValueTask<bool> BeginFrame()
     {
@@ -115,14 +116,28 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
             return true;
         if (!await Fill(sizeof(int) + length).ConfigureAwait(false))
             return false;
-        if (ParsedRequest.Parse(server, _buffer.AsMemory(_bufferStart + sizeof(int), length)) is not { } request)
-            return true;
-        if (faults.Claim(api, request.Describe(node.Id)) is not { } fault)
-            return true;
+        await InterceptRequest(server, api, length).ConfigureAwait(false);
+        return true;
+    }
 
-        _pendingFault = (fault, fault.Action.Error is { } error ? request.ErrorResponse(error) : null);
+    /// <summary>
+    /// Looks for a fault that matches the buffered request, and applies it now or keeps it for the response.
+    /// </summary>
+    private async ValueTask InterceptRequest(BrokerServer server, ApiKey api, int length)
+    {
+        var request = ParsedRequest.Parse(server, _buffer.AsMemory(_bufferStart + sizeof(int), length));
+        if (request is null)
+            return;
+
+        // A fault applies to a limited number of requests, and a claim uses up one of them.
+        if (faults.Claim(api, request.Describe(node.Id)) is not { } fault)
+            return;
+
+        var errorResponse = fault.Action.Error is { } error ? request.ErrorResponse(error) : null;
+        _pendingFault = (fault, errorResponse);
         if (fault.Action.IsAfterProcessing)
-            return true;
+            return;
+
         await ApplyPendingFault().ConfigureAwait(false);
         if (fault.Action.Delay is null)
         {
@@ -130,8 +145,6 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
             _bufferStart += sizeof(int) + length;
             _frameBytesLeft = 0;
         }
-
-        return true;
     }
 
     /// <summary>
@@ -147,24 +160,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
         fault.CountHit();
         if (fault.Action.Delay is { } delay)
         {
-            using var delayCancellation = new CancellationTokenSource();
-            try
-            {
-                await WaitWhileOpen(
-                        Task.WhenAny(fault.Removed, _gate.Killed, Task.Delay(delay, delayCancellation.Token))
-                    )
-                    .ConfigureAwait(false);
-            }
-            finally
-            {
-                await delayCancellation.CancelAsync().ConfigureAwait(false);
-            }
-
-            // The test may have frozen the node during the delay. Wait until it resumes.
-            while (_gate.PendingResume is { } frozen)
-                await WaitWhileOpen(frozen).ConfigureAwait(false);
-            if (_gate.IsKilled)
-                throw new ConnectionLostException("The node was killed");
+            await WaitForDelay(fault, delay).ConfigureAwait(false);
         }
         else if (response is not null)
         {
@@ -175,6 +171,28 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
             Close();
             throw new ConnectionLostException("The connection was dropped by an injected fault");
         }
+    }
+
+    /// <summary>Waits for a fault's delay, which ends early if the test removes the fault or kills the node.</summary>
+    private async ValueTask WaitForDelay(RequestFault fault, TimeSpan delay)
+    {
+        using var delayCancellation = new CancellationTokenSource();
+        try
+        {
+            var delayEnded = Task.WhenAny(fault.Removed, _gate.Killed, Task.Delay(delay, delayCancellation.Token));
+            await WaitWhileOpen(delayEnded).ConfigureAwait(false);
+        }
+        finally
+        {
+            await delayCancellation.CancelAsync().ConfigureAwait(false);
+        }
+
+        // The test may have frozen the node during the delay. Wait until it resumes.
+        while (_gate.PendingResume is { } frozen)
+            await WaitWhileOpen(frozen).ConfigureAwait(false);
+
+        if (_gate.IsKilled)
+            throw new ConnectionLostException("The node was killed");
     }
 
     /// <summary>

@@ -8,10 +8,13 @@ using Ottla.Security.Settings;
 
 namespace Ottla.Testing;
 
-/// <summary>Turns the security options into the matching settings of brokers and clients. Immutable.</summary>
+/// <summary>
+/// Turns the security options of an embedded test cluster into matching settings for its brokers and clients.
+/// Immutable.
+/// </summary>
 /// <remarks>
-/// Only the clients' listener and the registry are secured. Nodes and helpers use the internal and controller listeners
-/// as <c>User:ANONYMOUS</c>, which is therefore a super user.
+/// Only the client listener and the schema registry are secured. The nodes themselves, and test helper methods such as
+/// <c>ProduceAsync</c>, use plaintext internal listeners as <c>User:ANONYMOUS</c>, which is therefore a super user.
 /// </remarks>
 internal sealed class ClusterSecurity
 {
@@ -76,6 +79,15 @@ internal sealed class ClusterSecurity
 
         if (!isBroker)
             return config;
+        AddTlsConfig(config, hosts);
+        if (UsesSasl)
+            AddSaslConfig(config);
+
+        return config;
+    }
+
+    private void AddTlsConfig(Dictionary<string, string> config, string[] hosts)
+    {
         if (_authority is not null)
         {
             config[ListenerPrefix + "ssl.keystore.type"] = "PEM";
@@ -97,25 +109,23 @@ internal sealed class ClusterSecurity
         }
 
         // The schema registry gets the same TLS settings as the clients' listener.
-        foreach (
-            var (name, value) in config
-                .Where(entry => entry.Key.StartsWith(ListenerPrefix + "ssl.", StringComparison.Ordinal))
-                .ToList()
-        )
+        var listenerTlsConfigs = config
+            .Where(entry => entry.Key.StartsWith(ListenerPrefix + "ssl.", StringComparison.Ordinal))
+            .ToList();
+        foreach (var (name, value) in listenerTlsConfigs)
             config[RegistrySettings.SslPrefix + name[ListenerPrefix.Length..]] = value;
-        if (UsesSasl)
-        {
-            config[ListenerPrefix + "sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
-            config[ListenerPrefix + "plain.sasl.jaas.config"] = JaasModule.Format(
-                JaasModule.Plain,
-                Users.Select(user => ($"user_{user.Key}", user.Value))
-            );
-            config[ListenerPrefix + "scram-sha-256.sasl.jaas.config"] = config[
-                ListenerPrefix + "scram-sha-512.sasl.jaas.config"
-            ] = JaasModule.Format(JaasModule.Scram);
-        }
+    }
 
-        return config;
+    private void AddSaslConfig(Dictionary<string, string> config)
+    {
+        config[ListenerPrefix + "sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
+        config[ListenerPrefix + "plain.sasl.jaas.config"] = JaasModule.Format(
+            JaasModule.Plain,
+            Users.Select(user => ($"user_{user.Key}", user.Value))
+        );
+        var scramModule = JaasModule.Format(JaasModule.Scram);
+        config[ListenerPrefix + "scram-sha-512.sasl.jaas.config"] = scramModule;
+        config[ListenerPrefix + "scram-sha-256.sasl.jaas.config"] = scramModule;
     }
 
     public KafkaSecurityOptions ClientOptions(string user)

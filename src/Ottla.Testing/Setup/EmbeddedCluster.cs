@@ -73,10 +73,7 @@ internal sealed class EmbeddedCluster
     public IEnumerable<(int Id, BrokerServer Server)> ReachableBrokers =>
         from broker in Brokers
         let server = broker.Node.Server
-        where
-            server is not null
-            && broker.Node.Gate!.PendingResume is null
-            && Network.SplitBetween(broker.Id, Controller.Id) is null
+        where server is not null && !IsFrozen(broker) && CanReachController(broker)
         select (broker.Id, server);
 
     public async Task Start(EmbeddedKafkaOptions options, CancellationToken cancellationToken)
@@ -100,20 +97,14 @@ internal sealed class EmbeddedCluster
         var address = options.ResolveListenAddress();
         for (var id = 1; id <= options.Brokers; id++)
         {
-            // The brokers use consecutive ports. Port 0 picks a free one.
-            int Reserve(int firstPort) => Network.Reserve(id, address, firstPort == 0 ? 0 : firstPort + id - 1);
+            var clientPort = Network.Reserve(id, address, RequestedPortOf(id, options.Port));
+            var internalPort = Network.Reserve(id);
+            var registryPort = Network.Reserve(id, address, RequestedPortOf(id, options.SchemaRegistryPort));
             AddNode(
                 options,
-                new NodeLayout(
-                    id,
-                    DirectoryOf(id),
-                    Reserve(options.Port),
-                    Network.Reserve(id),
-                    controllerId,
-                    controllerPort
-                )
+                new NodeLayout(id, DirectoryOf(id), clientPort, internalPort, controllerId, controllerPort)
                 {
-                    RegistryPort = Reserve(options.SchemaRegistryPort),
+                    RegistryPort = registryPort,
                     ListenHost = address.ToString(),
                     AdvertisedHost = options.Host,
                 }
@@ -165,12 +156,20 @@ internal sealed class EmbeddedCluster
     /// Any other result describes the state for the timeout message.
     /// </summary>
     public Task WaitForMetadata(ClusterHealth.Attempt attempt, Func<MetadataImage, string?> check) =>
-        attempt.Until(() =>
-            ReachableBrokers
-                .Select(broker => check(broker.Server.Image) is { } seen ? $"on broker {broker.Id}, {seen}" : null)
-                .DefaultIfEmpty(DescribeNodes())
-                .FirstOrDefault(seen => seen is not null)
-        );
+        attempt.Until(() => CheckReachableBrokers(check));
+
+    private string? CheckReachableBrokers(Func<MetadataImage, string?> check)
+    {
+        var hasReachableBroker = false;
+        foreach (var (id, server) in ReachableBrokers)
+        {
+            hasReachableBroker = true;
+            if (check(server.Image) is { } seen)
+                return $"on broker {id}, {seen}";
+        }
+
+        return hasReachableBroker ? null : DescribeNodes();
+    }
 
     public string DescribeNodes() =>
         string.Join(", ", Brokers.Select(broker => $"broker {broker.Id} {StateOf(broker)}"));
@@ -199,13 +198,20 @@ internal sealed class EmbeddedCluster
             Directory.Delete(DataDirectory!, recursive: true);
     }
 
+    /// <summary>The brokers use consecutive ports. If the first port is 0, each picks a free one.</summary>
+    private static int RequestedPortOf(int brokerId, int firstPort) => firstPort == 0 ? 0 : firstPort + brokerId - 1;
+
+    private static bool IsFrozen(ClusterNode broker) => broker.Node.Gate!.PendingResume is not null;
+
+    private bool CanReachController(ClusterNode broker) => Network.SplitBetween(broker.Id, Controller.Id) is null;
+
     private string StateOf(ClusterNode broker) =>
         broker.Node switch
         {
             { Server: null, Gate.IsKilled: false } => "is starting or stopping",
             { Server: null } => "is not running",
             { Gate.PendingResume: not null } => "is frozen",
-            _ => Network.SplitBetween(broker.Id, Controller.Id) is null ? "is running" : "is split from the controller",
+            _ => CanReachController(broker) ? "is running" : "is split from the controller",
         };
 
     /// <summary>
@@ -273,7 +279,7 @@ internal sealed class EmbeddedCluster
                 var applying =
                     from broker in Brokers
                     let server = broker.Node.Server
-                    where server is not null && broker.Node.Gate!.PendingResume is null
+                    where server is not null && !IsFrozen(broker)
                     select Task.WhenAny(server.ApplyRetention(), broker.Node.Gate!.Killed);
                 return Task.WhenAll(applying).WaitAsync(attempt.Token);
             },

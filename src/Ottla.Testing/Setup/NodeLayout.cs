@@ -118,6 +118,14 @@ internal sealed record NodeLayout(
         };
     }
 
+    private string ProcessRoles()
+    {
+        if (!IsBroker)
+            return "controller";
+
+        return IsController ? "broker,controller" : "broker";
+    }
+
     private string BrokerListeners(string clientHost) =>
         $"{ClientListener}://{clientHost}:{ClientPort},INTERNAL://{LoopbackHost}:{InternalPort}";
 
@@ -131,10 +139,7 @@ internal sealed record NodeLayout(
         return new()
         {
             ["node.id"] = $"{Id}",
-            ["process.roles"] =
-                !IsBroker ? "controller"
-                : IsController ? "broker,controller"
-                : "broker",
+            ["process.roles"] = ProcessRoles(),
             ["listeners"] = string.Join(',', listeners),
             ["listener.security.protocol.map"] =
                 $"{ClientListener}:{clientProtocol},INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
