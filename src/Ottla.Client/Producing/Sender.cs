@@ -97,12 +97,7 @@ internal sealed class Sender(
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _fatalError = new BrokerException(
-                ErrorCode.UnknownServerError,
-                $"Internal producer error: {fault.Message}",
-                fault
-            );
-            FailQueuedBatches(_fatalError);
+            Stop(new BrokerException(ErrorCode.UnknownServerError, $"Internal producer error: {fault.Message}", fault));
             throw;
         }
     }
