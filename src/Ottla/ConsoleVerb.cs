@@ -52,41 +52,7 @@ internal sealed class ConsoleVerb : IVerb
             );
         try
         {
-            var addresses = BootstrapServers.Parse(arguments.Servers);
-            var properties = new Dictionary<string, string>(
-                arguments.CommandConfigFile is null ? [] : PropertyList.ReadFile(arguments.CommandConfigFile, context)
-            );
-            properties["bootstrap.servers"] = arguments.Servers;
-            var connection = arguments.CommandConfigFile is null
-                ? null
-                : ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = context.Security });
-            var registry = arguments.RegistryUrl is null
-                ? null
-                : RegistryEndpoint.From(arguments.RegistryUrl, properties.GetValueOrDefault, context.Security);
-            using var logs = new LogSink(
-                context.Time,
-                Microsoft.Extensions.Logging.LogLevel.Information,
-                new StandardOutput()
-            );
-            var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
-            if (connection?.Security is { } security)
-                await VerifyCredentials(addresses[0], platform with { Security = security }, context)
-                    .ConfigureAwait(false);
-            await using var web = WebServer.Listen(context.Transport, "127.0.0.1", arguments.Port, context.Time, logs);
-            var options = new ConsoleOptions(() => addresses, platform)
-            {
-                IsReadOnly = arguments.IsReadOnly,
-                Connection = connection,
-                Metrics = arguments.MetricsAddresses,
-                MetricsToken = context.MetricsToken,
-                Registry = new(() => registry),
-            };
-            web.Begin(() => new Routes().AddConsole(options, logs));
-            context.Out.WriteLine(
-                $"Web console for {arguments.Servers}: http://127.0.0.1:{web.Port}   (press Ctrl-C to stop)"
-            );
-            context.Flush();
-            await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, context.Cancelled).ConfigureAwait(false);
+            await Serve(arguments, context).ConfigureAwait(false);
             return 0;
         }
         catch (Exception refused)
@@ -95,6 +61,45 @@ internal sealed class ConsoleVerb : IVerb
             context.Error.WriteLine(refused.Message);
             return FailureExitCode;
         }
+    }
+
+    /// <summary>Serves the console on the loopback address until the tool is cancelled.</summary>
+    private static async Task Serve(ConsoleArguments arguments, CliContext context)
+    {
+        var addresses = BootstrapServers.Parse(arguments.Servers);
+        var properties = new Dictionary<string, string>(
+            arguments.CommandConfigFile is null ? [] : PropertyList.ReadFile(arguments.CommandConfigFile, context)
+        );
+        properties["bootstrap.servers"] = arguments.Servers;
+        var connection = arguments.CommandConfigFile is null
+            ? null
+            : ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = context.Security });
+        var registry = arguments.RegistryUrl is null
+            ? null
+            : RegistryEndpoint.From(arguments.RegistryUrl, properties.GetValueOrDefault, context.Security);
+        using var logs = new LogSink(
+            context.Time,
+            Microsoft.Extensions.Logging.LogLevel.Information,
+            new StandardOutput()
+        );
+        var platform = new NetworkPlatform(context.Transport, context.Time, context.Random);
+        if (connection?.Security is { } security)
+            await VerifyCredentials(addresses[0], platform with { Security = security }, context).ConfigureAwait(false);
+        await using var web = WebServer.Listen(context.Transport, "127.0.0.1", arguments.Port, context.Time, logs);
+        var options = new ConsoleOptions(() => addresses, platform)
+        {
+            IsReadOnly = arguments.IsReadOnly,
+            Connection = connection,
+            Metrics = arguments.MetricsAddresses,
+            MetricsToken = context.MetricsToken,
+            Registry = new(() => registry),
+        };
+        web.Begin(() => new Routes().AddConsole(options, logs));
+        context.Out.WriteLine(
+            $"Web console for {arguments.Servers}: http://127.0.0.1:{web.Port}   (press Ctrl-C to stop)"
+        );
+        context.Flush();
+        await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, context.Cancelled).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -96,22 +96,7 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
     {
         const string name = ConsoleSettings.RegistryUrlName;
         if (settings.Config.Static[name]?.Trim() is not { Length: > 0 } url)
-        {
-            var authorization = RegistryEndpoint.AuthorizationOf(_clientProperties.GetValueOrDefault, Environment);
-
-            // Present no client certificate, because the node's certificate would authenticate the console as the node.
-            TlsContext RegistryTls()
-            {
-                var listenerTls = host.Status.TlsOf(RegistrySettings.ListenerName).GetAwaiter().GetResult();
-                return listenerTls.TrustingOwnChain().WithoutIdentity();
-            }
-
-            Func<TlsContext>? tls = _node.Registry.UsesTls ? RegistryTls : null;
-            return new ConsoleRegistry(BuiltInEndpoint, IsOwn: true);
-
-            RegistryEndpoint? BuiltInEndpoint() =>
-                getRunningBroker()?.RegistryUrl is { } builtInUrl ? new(new Uri(builtInUrl), authorization, tls) : null;
-        }
+            return BuiltInRegistry();
 
         try
         {
@@ -122,6 +107,27 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
         {
             throw new BrokerStartException($"{name}: {invalid.Message}", invalid);
         }
+    }
+
+    private ConsoleRegistry BuiltInRegistry()
+    {
+        var authorization = RegistryEndpoint.AuthorizationOf(_clientProperties.GetValueOrDefault, Environment);
+        Func<TlsContext>? tls = _node.Registry.UsesTls ? BuiltInRegistryTls : null;
+        return new ConsoleRegistry(Endpoint, IsOwn: true);
+
+        // The URL is known only once the node is up.
+        RegistryEndpoint? Endpoint() =>
+            getRunningBroker()?.RegistryUrl is { } url ? new(new Uri(url), authorization, tls) : null;
+    }
+
+    /// <summary>
+    /// Trusts the registry's own certificate chain. It presents no client certificate, because the node's certificate
+    /// would authenticate the console as the node.
+    /// </summary>
+    private TlsContext BuiltInRegistryTls()
+    {
+        var listenerTls = host.Status.TlsOf(RegistrySettings.ListenerName).GetAwaiter().GetResult();
+        return listenerTls.TrustingOwnChain().WithoutIdentity();
     }
 
     private KafkaLogin? FindPasswordLogin() =>

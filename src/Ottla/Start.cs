@@ -5,6 +5,7 @@ using Ottla.Broker;
 using Ottla.Cli;
 using Ottla.Cli.Tools;
 using Ottla.Configuration.Settings;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
@@ -56,31 +57,83 @@ internal static partial class Start
         if (arguments.IsHealthCheck)
             return await HealthCheck.Run(settings);
 
+        return await RunNode(arguments, settings, files);
+    }
+
+    /// <summary>Sets up the process (logging, fatal errors, I/O and signals), and runs the node in it.</summary>
+    private static async Task<int> RunNode(StartArguments arguments, BrokerSettings settings, OsFileSystem files)
+    {
         // The AWS SDK hashes segments and makes blocking reads on whichever thread completes its previous read, so that
         // must not be a socket polling thread.
         if (settings.Tiering?.Store.S3 is not null)
             OsTransport.UseThreadPoolCompletions();
 
-        // Open it now, so that running out of file descriptors can still be reported.
+        // Open standard error now, so that running out of file descriptors can still be reported.
         using var standardError = System.Console.OpenStandardError();
         var logOutputs = CreateLogOutputs(settings, files, out var logFileError);
         using var logs = new LogSink(TimeProvider.System, LogLevel.Information, logOutputs);
-        var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var stop = new CancellationTokenSource();
         AppDomain.CurrentDomain.UnhandledException += (_, fault) =>
             ExitOnFatalError((Exception)fault.ExceptionObject, logs, standardError);
+
+        using var stop = new CancellationTokenSource();
         PoolScheduler.AllowBlocking();
         using var transport = new OsTransport();
         var otlp = new OtlpSettings(Variables.OfProcess());
-        var pushesMetrics = otlp.IsEnabled;
-        // In `ottla lab`, the file system can simulate a slow or hung disk.
+
+        // In `ottla lab`, the local practice cluster, the file system can simulate a slow or hung disk.
         using var labDisk = LabDisk.Of(settings);
         var disk = labDisk?.Files ?? files;
+        var host = CreateHost(arguments, settings, disk, transport, logs, standardError, otlp.IsEnabled);
+
+        var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
+
+        try
+        {
+            var log = logs.CreateLogger(nameof(Start));
+            ConfigurationLog.Report(log, arguments.Loaded);
+            if (logFileError is not null)
+                LogWithoutFile(log, settings.Node.OwnLogDir!, logFileError);
+
+            if (!TryPrepareContainer(arguments, settings, files, transport, log))
+                return StartFailedExitCode;
+
+            return await ServeUntilStopped(arguments, settings, host, otlp, log, exitStatus.Task, stop.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            // The node was stopped while it was still waiting for its quorum.
+            return await exitStatus.Task;
+        }
+        catch (BrokerStartException failure)
+        {
+            PrintStartFailure(failure, arguments, settings);
+            return StartFailedExitCode;
+        }
+
+        void OnStopSignal(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            exitStatus.TrySetResult(0);
+            stop.Cancel();
+        }
+    }
+
+    /// <summary>Bundles what the broker needs from the process: disk, network, clock, logging and limits.</summary>
+    private static BrokerHost CreateHost(
+        StartArguments arguments,
+        BrokerSettings settings,
+        IFileSystem disk,
+        OsTransport transport,
+        LogSink logs,
+        Stream standardError,
+        bool pushesMetrics
+    )
+    {
         var status = new NodeStatus();
         var revokedCertificates = status.RevokedOf(settings);
-        void OnFatalError(Exception fault) => ExitOnFatalError(fault, logs, standardError);
-
-        var host = new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, OnFatalError)
+        return new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, OnFatalError)
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             DiskReserveBytes = DiskReserveBytes,
@@ -94,69 +147,86 @@ internal static partial class Start
             Initial = arguments.Container?.Initial,
             IsMeasured = pushesMetrics || settings.Node.HttpListener is not null,
         };
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
-        try
-        {
-            var log = logs.CreateLogger(nameof(Start));
-            ConfigurationLog.Report(log, arguments.Loaded);
-            if (logFileError is not null)
-                LogWithoutFile(log, settings.Node.OwnLogDir!, logFileError);
-            if (
-                arguments.Container is { } container
-                && ContainerStart.Prepare(container, settings.Node, files, transport, log) is { } containerProblem
-            )
-            {
-                System.Console.Error.WriteLine(containerProblem);
-                return StartFailedExitCode;
-            }
 
-            // The web server starts before the broker, and sees null here until the broker is up.
-            BrokerServer? runningBroker = null;
-            using var idleMemory = new IdleMemory();
-            using var startupMemory = new StartupMemoryRelease();
-            await using var web = NodeWeb.Open(
-                settings,
-                host,
-                () => runningBroker,
-                startupMemory.Schedule,
-                out var console
-            );
-            await using var broker = await BrokerServer.Start(
-                settings,
-                host,
-                formatIfNeeded: arguments is { IsEmbedded: true, Container: null },
-                stop.Token
-            );
-            runningBroker = broker;
-            Banner.Print(log, settings, broker, web, console is not null);
-            if (arguments.Container is not null)
-                ContainerStart.TellRunning(log, settings.NodeId.Value);
-            startupMemory.Schedule();
-            using var metricsPush = pushesMetrics
-                ? MetricsPush.Begin(broker, settings, otlp, revokedCertificates, log)
-                : null;
-            return await exitStatus.Task;
-        }
-        catch (OperationCanceledException)
-        {
-            // The node was stopped while it was still waiting for its quorum.
-            return await exitStatus.Task;
-        }
-        catch (BrokerStartException refused)
-        {
-            System.Console.Error.WriteLine(refused.Message);
-            if (refused.NeedsFormat && arguments.File is { } file)
-                System.Console.Error.WriteLine(FormatCommand.For(file, settings.Node, refused.ClusterId, ServiceUser));
-            return StartFailedExitCode;
-        }
+        void OnFatalError(Exception fault) => ExitOnFatalError(fault, logs, standardError);
+    }
 
-        void OnStopSignal(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            exitStatus.TrySetResult(0);
-            stop.Cancel();
-        }
+    /// <summary>
+    /// In a container, formats an empty volume. Prints the reason and returns false if the node cannot start.
+    /// </summary>
+    private static bool TryPrepareContainer(
+        StartArguments arguments,
+        BrokerSettings settings,
+        OsFileSystem files,
+        OsTransport transport,
+        ILogger log
+    )
+    {
+        if (arguments.Container is not { } container)
+            return true;
+
+        var problem = ContainerStart.Prepare(container, settings.Node, files, transport, log);
+        if (problem is not null)
+            System.Console.Error.WriteLine(problem);
+
+        return problem is null;
+    }
+
+    /// <summary>
+    /// Starts the web server, the broker and the metrics push. When a signal completes <paramref name="exitStatus"/>,
+    /// stops them in reverse order.
+    /// </summary>
+    private static async Task<int> ServeUntilStopped(
+        StartArguments arguments,
+        BrokerSettings settings,
+        BrokerHost host,
+        OtlpSettings otlp,
+        ILogger log,
+        Task<int> exitStatus,
+        CancellationToken stop
+    )
+    {
+        // These return unused memory to the operating system: when the node is idle, and after the broker or the web
+        // console has been loaded.
+        using var idleMemory = new IdleMemory();
+        using var startupMemory = new StartupMemoryRelease();
+
+        // The web server starts before the broker, and sees null here until the broker is up.
+        BrokerServer? runningBroker = null;
+        await using var web = NodeWeb.Open(
+            settings,
+            host,
+            () => runningBroker,
+            startupMemory.Schedule,
+            out var console
+        );
+
+        // A node without a properties file (IsEmbedded) formats its own storage. A container's volume is already
+        // formatted.
+        var formatIfNeeded = arguments.IsEmbedded && arguments.Container is null;
+        await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded, stop);
+        runningBroker = broker;
+
+        Banner.Print(log, settings, broker, web, hasConsole: console is not null);
+        if (arguments.Container is not null)
+            ContainerStart.TellRunning(log, settings.NodeId.Value);
+
+        startupMemory.Schedule();
+        using var metricsPush = otlp.IsEnabled
+            ? MetricsPush.Begin(broker, settings, otlp, host.Status.RevokedOf(settings), log)
+            : null;
+        return await exitStatus;
+    }
+
+    private static void PrintStartFailure(
+        BrokerStartException failure,
+        StartArguments arguments,
+        BrokerSettings settings
+    )
+    {
+        System.Console.Error.WriteLine(failure.Message);
+        if (failure.NeedsFormat && arguments.File is { } file)
+            System.Console.Error.WriteLine(FormatCommand.For(file, settings.Node, failure.ClusterId, ServiceUser));
     }
 
     /// <param name="settings">The node's settings.</param>
