@@ -10,6 +10,8 @@ namespace Ottla.Cli.Dumping;
 /// <summary>
 /// Prints the files beside a segment: offset index, time index, transaction index, producer snapshot.
 /// </summary>
+/// <param name="sanityCheck">Whether to check only that an index's size is a whole number of entries.</param>
+/// <param name="verifyOnly">Whether to verify an index's entries without printing them.</param>
 internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verifyOnly)
 {
     private const int OffsetEntryBytes = 8;
@@ -100,14 +102,15 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
         Span<byte> entry = stackalloc byte[TransactionEntryBytes];
         for (long at = 0; file.ReadFully(at, entry) == TransactionEntryBytes; at += TransactionEntryBytes)
         {
-            _out.Write(
-                $"version: {BinaryPrimitives.ReadInt16BigEndian(entry)} producerId: {BinaryPrimitives.ReadInt64BigEndian(entry[2..])} "
-            );
-            _out.Write(
-                $"firstOffset: {BinaryPrimitives.ReadInt64BigEndian(entry[10..])} lastOffset: "
-                    + $"{BinaryPrimitives.ReadInt64BigEndian(entry[18..])} "
-            );
-            _out.WriteLine($"lastStableOffset: {BinaryPrimitives.ReadInt64BigEndian(entry[26..])}");
+            var version = BinaryPrimitives.ReadInt16BigEndian(entry);
+            var producerId = BinaryPrimitives.ReadInt64BigEndian(entry[2..]);
+            var firstOffset = BinaryPrimitives.ReadInt64BigEndian(entry[10..]);
+            var lastOffset = BinaryPrimitives.ReadInt64BigEndian(entry[18..]);
+            var lastStableOffset = BinaryPrimitives.ReadInt64BigEndian(entry[26..]);
+
+            _out.Write($"version: {version} producerId: {producerId} ");
+            _out.Write($"firstOffset: {firstOffset} lastOffset: {lastOffset} ");
+            _out.WriteLine($"lastStableOffset: {lastStableOffset}");
         }
     }
 

@@ -93,13 +93,14 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
     private static string ToJsonName(string heading)
     {
         var name = new StringBuilder();
-        var keepsCase = true;
+        var canStartWord = true;
         foreach (var letter in heading.Split('(')[0].Trim())
         {
+            var isFirstLetter = name.Length == 0;
             if (char.IsAsciiLetterOrDigit(letter))
-                name.Append(keepsCase && name.Length > 0 ? letter : char.ToLowerInvariant(letter));
+                name.Append(canStartWord && !isFirstLetter ? letter : char.ToLowerInvariant(letter));
             // A capital starts a new word unless it follows another capital or a digit.
-            keepsCase = !char.IsAsciiLetterUpper(letter) && !char.IsAsciiDigit(letter);
+            canStartWord = !char.IsAsciiLetterUpper(letter) && !char.IsAsciiDigit(letter);
         }
 
         return name.ToString();
@@ -112,7 +113,8 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
         {
             var name = ToJsonName(columns[i].Name);
             var isText = _stringColumns.Contains(columns[i].Name);
-            // In a text column, "null" and "None" may be real names. The rack column is the exception.
+            // Kafka's tools print some missing values as "null" or "None". In a text column, these words may be real
+            // names and stay strings. In the rack column, they mean that the broker has no rack.
             var isNullWord = row[i] is ("null" or "None") && (!isText || name == "rack");
             var isNull = row[i] == MissingValue || isNullWord;
             if (isNull)

@@ -37,36 +37,26 @@ internal sealed class CommandParser(string program, string description, params C
         var wordIndex = 0;
         // A tool without subcommands has one unnamed command. In other tools, the global options and the subcommand's
         // name come first.
-        if (commands is not [{ Name: "" } command])
+        Command command;
+        if (commands is [{ Name: "" }])
+        {
+            command = commands[0];
+        }
+        else
         {
             if (!ParseOptions(command: null, Globals, words, ref wordIndex, valuesByOption, output, error))
                 return null;
             if (wordIndex >= words.Count)
                 throw UsageError(null, "too few arguments", error);
-            var name = words[wordIndex++];
-            command = Array.Find(commands, c => c.Name == name)
-                ?? throw UsageError(
-                    null,
-                    $"invalid choice: '{name}' (choose from {string.Join(", ", commands.Select(c => $"'{c.Name}'"))})",
-                    error
-                );
+            command = FindSubcommand(words[wordIndex], error);
+            wordIndex++;
         }
 
         if (!ParseOptions(command, command.Options, words, ref wordIndex, valuesByOption, output, error))
             return null;
         if (wordIndex < words.Count && command.PositionalName is null)
             throw UsageError(command, $"unrecognized arguments: '{words[wordIndex]}'", error);
-        foreach (var option in Globals.Concat(command.Options))
-        {
-            if (option.Required && !valuesByOption.ContainsKey(option))
-                throw UsageError(command, $"argument {option} is required", error);
-            if (option.NeedsOneOfGroup && !valuesByOption.Keys.Any(other => other.Group == option.Group))
-            {
-                var alternatives = Globals.Concat(command.Options).Where(o => o.Group == option.Group);
-                throw UsageError(command, $"one of the arguments {string.Join(' ', alternatives)} is required", error);
-            }
-        }
-
+        CheckRequiredOptions(command, valuesByOption, error);
         return new ParsedCommand(command, valuesByOption, [.. words.Skip(wordIndex)]);
     }
 
@@ -81,7 +71,38 @@ internal sealed class CommandParser(string program, string description, params C
         return new OptionException($"{program}: error: {message}");
     }
 
-    /// <summary>Parses options up to the first positional argument.</summary>
+    private Command FindSubcommand(string name, TextWriter error)
+    {
+        if (Array.Find(commands, c => c.Name == name) is { } command)
+            return command;
+
+        var choices = string.Join(", ", commands.Select(c => $"'{c.Name}'"));
+        throw UsageError(null, $"invalid choice: '{name}' (choose from {choices})", error);
+    }
+
+    private void CheckRequiredOptions(
+        Command command,
+        Dictionary<CommandOption, List<string>> valuesByOption,
+        TextWriter error
+    )
+    {
+        foreach (var option in Globals.Concat(command.Options))
+        {
+            if (option.Required && !valuesByOption.ContainsKey(option))
+                throw UsageError(command, $"argument {option} is required", error);
+
+            if (option.NeedsOneOfGroup && !valuesByOption.Keys.Any(other => other.Group == option.Group))
+            {
+                var alternatives = Globals.Concat(command.Options).Where(o => o.Group == option.Group);
+                throw UsageError(command, $"one of the arguments {string.Join(' ', alternatives)} is required", error);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Parses options into <paramref name="valuesByOption"/>, and advances <paramref name="wordIndex"/> to the first
+    /// positional argument. <paramref name="command"/> is null while the global options are parsed.
+    /// </summary>
     /// <returns>False if help was requested and printed.</returns>
     private bool ParseOptions(
         Command? command,

@@ -5,10 +5,11 @@ namespace Ottla.Cli.Tools;
 
 /// <summary>Looks up JMX MBean values in Prometheus samples.</summary>
 /// <remarks>
-/// `kafka.server:type=ReplicaManager,name=PartitionCount` is `kafka_server_replicamanager_partitioncount`; a meter's
-/// Count loses its `PerSec` and ends in `_total`, a timer's in `_count`; other properties of the name, and the
-/// percentiles of a timer, are labels.
+/// The domain, type and name of an MBean form the metric name: `kafka.server:type=ReplicaManager,name=PartitionCount`
+/// is `kafka_server_replicamanager_partitioncount`. Its other properties, such as `topic=orders`, are labels.
 /// </remarks>
+/// <param name="beans">The requested MBean names.</param>
+/// <param name="attributes">The requested attributes, or null for all.</param>
 internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<string>? attributes)
 {
     private const string ValueAttribute = "Value";
@@ -22,40 +23,13 @@ internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<strin
     {
         if (beans.Count == 0)
             return samples;
-        var parsedSamples = samples.Select(sample => (Metric: Sample.Parse(sample.Name), sample.Value));
-        var samplesByMetric = parsedSamples.ToLookup(
-            sample => sample.Metric.Name,
-            sample => (sample.Metric.Labels, sample.Value)
-        );
+        var samplesByMetric = samples
+            .Select(sample => Sample.Parse(sample.Name, sample.Value))
+            .ToLookup(sample => sample.Name);
         var found = new List<(string, string)>();
         foreach (var bean in beans)
         {
-            var (name, labels) = ToMetricAndLabels(bean);
-            AddMatchingSamples(name, ValueAttribute);
-            AddMatchingSamples($"{name}_count", CountAttribute);
-            if (name.EndsWith("persec", StringComparison.Ordinal))
-                AddMatchingSamples($"{name[..^"persec".Length]}_total", CountAttribute);
-
-            void AddMatchingSamples(string metric, string attribute)
-            {
-                foreach (var (sampleLabels, value) in samplesByMetric[metric])
-                {
-                    var hasBeanLabels = labels.All(label =>
-                        sampleLabels.TryGetValue(label.Key, out var actual) && actual == label.Value
-                    );
-                    if (!hasBeanLabels)
-                        continue;
-
-                    var extraLabels = sampleLabels.Keys.Except(labels.Keys).ToList();
-                    // A sample with other extra labels belongs to a different MBean, such as a per-topic one.
-                    if (extraLabels is [])
-                        AddAttribute(attribute, value);
-                    else if (extraLabels is ["quantile"])
-                        AddAttribute(Percentile(sampleLabels["quantile"]), value);
-                }
-            }
-
-            void AddAttribute(string attribute, string value)
+            foreach (var (attribute, value) in ReadAttributes(bean, samplesByMetric))
             {
                 if (attributes is null || attributes.Contains(attribute))
                     found.Add(($"{bean}:{attribute}", value));
@@ -68,6 +42,47 @@ internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<strin
     /// <summary>The requested MBeans that have no value.</summary>
     public IReadOnlyList<string> Missing(IReadOnlyList<(string Name, string Value)> found) =>
         [.. beans.Where(bean => !found.Any(f => f.Name.StartsWith($"{bean}:", StringComparison.Ordinal)))];
+
+    private static IEnumerable<(string Attribute, string Value)> ReadAttributes(
+        string bean,
+        ILookup<string, Sample> samplesByMetric
+    )
+    {
+        var (baseName, beanLabels) = ToMetricAndLabels(bean);
+        foreach (var (metric, attribute) in CandidateMetrics(baseName))
+        {
+            foreach (var sample in samplesByMetric[metric])
+            {
+                if (!sample.HasLabels(beanLabels))
+                    continue;
+
+                // A quantile label marks a percentile of a timer. A sample with any other extra label belongs to a
+                // different MBean, such as a per-topic one.
+                var extraLabels = sample.Labels.Keys.Except(beanLabels.Keys).ToList();
+                if (extraLabels.Count == 0)
+                    yield return (attribute, sample.Value);
+                else if (extraLabels is ["quantile"])
+                    yield return (Percentile(sample.Labels["quantile"]), sample.Value);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Lists the metrics that may hold an MBean's attributes. An MBean's name does not say whether it is a gauge, a
+    /// timer or a meter.
+    /// </summary>
+    private static IEnumerable<(string Metric, string Attribute)> CandidateMetrics(string baseName)
+    {
+        // A gauge's value, or a timer's percentiles.
+        yield return (baseName, ValueAttribute);
+
+        // A timer's count.
+        yield return ($"{baseName}_count", CountAttribute);
+
+        // A meter's count: BytesInPerSec becomes bytesin_total.
+        if (baseName.EndsWith("persec", StringComparison.Ordinal))
+            yield return ($"{baseName[..^"persec".Length]}_total", CountAttribute);
+    }
 
     private static (string Name, Dictionary<string, string> Labels) ToMetricAndLabels(string bean)
     {
@@ -98,25 +113,24 @@ internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<strin
         );
     }
 
-    private sealed record Sample(string Name, Dictionary<string, string> Labels)
+    private sealed record Sample(string Name, Dictionary<string, string> Labels, string Value)
     {
         /// <summary>Parses `name{label="value",...}`.</summary>
-        public static Sample Parse(string text)
+        public static Sample Parse(string text, string value)
         {
             var brace = text.IndexOf('{', StringComparison.Ordinal);
             if (brace < 0)
-                return new Sample(text, []);
+                return new Sample(text, [], value);
             var labels = new Dictionary<string, string>();
             var rest = text.AsSpan(brace + 1);
-            while (rest.IndexOf("=\"") is var equalsAt and > 0)
+            while (true)
             {
+                var equalsAt = rest.IndexOf("=\"");
+                if (equalsAt <= 0)
+                    break;
                 var name = rest[..equalsAt].TrimStart(", ").ToString();
                 rest = rest[(equalsAt + 2)..];
-                // Find the closing quote, skipping escaped characters.
-                var end = 0;
-                while (end < rest.Length && rest[end] != '"')
-                    end += rest[end] == '\\' ? 2 : 1;
-                end = Math.Min(end, rest.Length);
+                var end = FindClosingQuote(rest);
                 labels[name] = rest[..end]
                     .ToString()
                     .Replace("\\\"", "\"", StringComparison.Ordinal)
@@ -124,7 +138,20 @@ internal sealed class BeanNames(IReadOnlyList<string> beans, IReadOnlyList<strin
                 rest = rest[Math.Min(end + 1, rest.Length)..];
             }
 
-            return new Sample(text[..brace], labels);
+            return new Sample(text[..brace], labels, value);
+        }
+
+        public bool HasLabels(Dictionary<string, string> required) =>
+            required.All(label => Labels.TryGetValue(label.Key, out var actual) && actual == label.Value);
+
+        /// <summary>Returns the index of the first unescaped quote, or the text's length if there is none.</summary>
+        private static int FindClosingQuote(ReadOnlySpan<char> text)
+        {
+            var index = 0;
+            while (index < text.Length && text[index] != '"')
+                index += text[index] == '\\' ? 2 : 1;
+
+            return Math.Min(index, text.Length);
         }
     }
 }

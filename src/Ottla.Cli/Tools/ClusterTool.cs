@@ -204,7 +204,10 @@ internal sealed class ClusterTool : CommandTool
             return 0;
         }
 
-        (string, int)[] stateColumn = command.Has(_controllers) ? [] : [("STATE", 10)];
+        // Only brokers can be fenced, so controllers have no STATE column.
+        var listsControllers = command.Has(_controllers);
+        var endpointType = listsControllers ? "controller" : "broker";
+        (string, int)[] stateColumn = listsControllers ? [] : [("STATE", 10)];
         var table = new Table([
             ("ID", 10),
             ("HOST", 9),
@@ -215,15 +218,11 @@ internal sealed class ClusterTool : CommandTool
         ]);
         foreach (var node in cluster.Nodes)
         {
-            string[] nodeState = command.Has(_controllers) ? [] : [node.IsFenced ? "fenced" : "unfenced"];
-            table.Add([
-                $"{node.Id}",
-                node.Host,
-                $"{node.Port}",
-                node.Rack ?? "null",
-                .. nodeState,
-                command.Has(_controllers) ? "controller" : "broker",
-            ]);
+            List<string> cells = [$"{node.Id}", node.Host, $"{node.Port}", node.Rack ?? "null"];
+            if (!listsControllers)
+                cells.Add(node.IsFenced ? "fenced" : "unfenced");
+
+            table.Add([.. cells, endpointType]);
         }
 
         table.Write(context);

@@ -47,18 +47,7 @@ internal sealed class ConsoleConsumer : OptionTool
         try
         {
             await using var consumer = Clients.CreateConsumer(settings, context);
-            if (start is { } at)
-            {
-                var partition = new TopicPartition(
-                    options.Text(_options.Topic)!,
-                    options.Int(_options.Partition)!.Value
-                );
-                consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = at });
-            }
-            else if (options.Text(_options.Include) is { } include)
-                consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts);
-            else
-                consumer.Subscribe([options.Text(_options.Topic)!]);
+            AssignOrSubscribe(consumer, start, options);
             await ConsumeAndPrint(consumer, printer, timeoutMs, context);
         }
         catch (BrokerException failed)
@@ -72,6 +61,20 @@ internal sealed class ConsoleConsumer : OptionTool
         if (options.Has(_options.SystestEvents))
             context.Out.WriteLine("shutdown_complete");
         return 0;
+    }
+
+    /// <summary>Assigns the partition of --partition, or subscribes if <paramref name="start"/> is null.</summary>
+    private void AssignOrSubscribe(Consumer consumer, StartAt? start, ParsedOptions options)
+    {
+        if (start is { } position)
+        {
+            var partition = new TopicPartition(options.Text(_options.Topic)!, options.Int(_options.Partition)!.Value);
+            consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = position });
+        }
+        else if (options.Text(_options.Include) is { } include)
+            consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts);
+        else
+            consumer.Subscribe([options.Text(_options.Topic)!]);
     }
 
     private static async Task ConsumeAndPrint(

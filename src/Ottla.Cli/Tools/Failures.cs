@@ -24,18 +24,19 @@ internal static class Failures
 
     /// <summary>The broker's message, or the default message of the error code.</summary>
     public static string Message(ErrorCode code, string? message) =>
-        !string.IsNullOrEmpty(message)
-            ? message
-            : code switch
-            {
-                ErrorCode.GroupIdNotFound => "The group id does not exist.",
-                ErrorCode.NonEmptyGroup => "The group is not empty.",
-                ErrorCode.GroupSubscribedToTopic =>
-                    "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.",
-                ErrorCode.OffsetOutOfRange =>
-                    "The requested offset is not within the range of offsets maintained by the server.",
-                _ => code.UsualMessage() ?? code.ProtocolName(),
-            };
+        string.IsNullOrEmpty(message) ? DefaultMessage(code) : message;
+
+    private static string DefaultMessage(ErrorCode code) =>
+        code switch
+        {
+            ErrorCode.GroupIdNotFound => "The group id does not exist.",
+            ErrorCode.NonEmptyGroup => "The group is not empty.",
+            ErrorCode.GroupSubscribedToTopic =>
+                "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.",
+            ErrorCode.OffsetOutOfRange =>
+                "The requested offset is not within the range of offsets maintained by the server.",
+            _ => code.UsualMessage() ?? code.ProtocolName(),
+        };
 
     /// <summary>The Java exception class for an error code. Most follow from the error's name.</summary>
     private static string JavaExceptionName(ErrorCode code) =>
@@ -50,6 +51,7 @@ internal static class Failures
             ErrorCode.MessageTooLarge => "RecordTooLargeException",
             ErrorCode.KafkaStorageError => "KafkaStorageException",
             ErrorCode.InvalidTopicException or ErrorCode.NetworkException => code.ToString(),
+            // A denial is an authorization error: TopicAuthorizationFailed becomes TopicAuthorizationException.
             _ when code.IsDenial() || code == ErrorCode.SaslAuthenticationFailed => code.ToString()
                 .Replace("Failed", "Exception", StringComparison.Ordinal),
             _ => $"{code}Exception",

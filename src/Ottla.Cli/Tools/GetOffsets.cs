@@ -2,6 +2,7 @@ using System.Globalization;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools;
@@ -91,6 +92,16 @@ internal sealed class GetOffsets : OptionTool
         var partitions = topicPartitions.Where(partition => ranges.Any(range => range.Matches(partition))).ToList();
         if (partitions.Count == 0)
             throw new ToolException("Could not match any topic-partitions with the specified filters");
+        await PrintOffsets(admin, partitions, time, context);
+    }
+
+    private static async Task PrintOffsets(
+        AdminClient admin,
+        List<TopicPartition> partitions,
+        long time,
+        CliContext context
+    )
+    {
         var found = await admin.ListOffsets(
             partitions.ToDictionary(p => p, _ => time),
             cancellation: context.Cancelled

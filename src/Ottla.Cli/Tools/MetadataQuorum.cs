@@ -130,18 +130,26 @@ internal sealed class MetadataQuorum : CommandTool
         return 0;
     }
 
+    /// <summary>The lag of the slowest voter. The time is -1 if a last caught-up timestamp is unknown.</summary>
+    private static (long Offsets, long TimeMs) MaxFollowerLag(QuorumDescription quorum)
+    {
+        var leader = quorum.Voters.FirstOrDefault(replica => replica.Id == quorum.LeaderId);
+        var slowest = quorum.Voters.MinBy(replica => replica.EndOffset.Value);
+        if (leader is null || slowest is null)
+            return (0, 0);
+
+        var lag = leader.EndOffset.Value - slowest.EndOffset.Value;
+        if (lag == 0)
+            return (0, 0);
+
+        var isTimeUnknown = slowest.LastCaughtUpMs < 0 || leader.LastCaughtUpMs < 0;
+        return (lag, isTimeUnknown ? -1 : leader.LastCaughtUpMs - slowest.LastCaughtUpMs);
+    }
+
     private static void PrintStatus(string clusterId, QuorumDescription quorum, CliContext context)
     {
         var output = context.Out;
-        var leader = quorum.Voters.FirstOrDefault(replica => replica.Id == quorum.LeaderId);
-        var slowest = quorum.Voters.MinBy(replica => replica.EndOffset.Value);
-        var lag = leader is null || slowest is null ? 0 : leader.EndOffset.Value - slowest.EndOffset.Value;
-        long lagTimeMs = 0;
-        if (leader is not null && slowest is not null && lag != 0)
-        {
-            var isUnknown = slowest.LastCaughtUpMs < 0 || leader.LastCaughtUpMs < 0;
-            lagTimeMs = isUnknown ? -1 : leader.LastCaughtUpMs - slowest.LastCaughtUpMs;
-        }
+        var (lag, lagTimeMs) = MaxFollowerLag(quorum);
 
         if (context.Format != OutputFormat.Kafka)
         {

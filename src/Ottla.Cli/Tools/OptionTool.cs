@@ -58,20 +58,12 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
             if (_output is not null && options.Text(_output) is { } format)
                 context.Format = OutputNames.Parse(format);
-            if (!options.Empty && !options.Has(_help))
-            {
-                var toolStatus = await Run(options, context);
-                var isStrict = _strict is not null && options.Has(_strict);
-                return isStrict && context.HasFailure ? 1 : toolStatus;
-            }
+            if (options.Empty || options.Has(_help))
+                return PrintHelp(options, context);
 
-            // Print the help, either on request or because there are no arguments.
-            var (writer, status) = IsOttlaOnly && options.Has(_help) ? (context.Out, 0) : (context.Error, 1);
-            foreach (var line in TextWrapper.Wrap(Purpose, TextWrapper.ColumnsMax, ""))
-                writer.WriteLine(line);
-            OptionTable.Write(writer, Parser.Options);
-            Examples.Write(this, writer);
-            return status;
+            var toolStatus = await Run(options, context);
+            var isStrict = _strict is not null && options.Has(_strict);
+            return isStrict && context.HasFailure ? 1 : toolStatus;
         }
         catch (UsageException usageError)
         {
@@ -109,4 +101,17 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
     /// <summary>Does the tool's work after the command line has been parsed, and returns the exit status.</summary>
     protected abstract Task<int> Run(ParsedOptions options, CliContext context);
+
+    /// <summary>Prints the help and returns the exit status.</summary>
+    private int PrintHelp(ParsedOptions options, CliContext context)
+    {
+        var isSuccess = IsOttlaOnly && options.Has(_help);
+        var writer = isSuccess ? context.Out : context.Error;
+        foreach (var line in TextWrapper.Wrap(Purpose, TextWrapper.ColumnsMax, ""))
+            writer.WriteLine(line);
+
+        OptionTable.Write(writer, Parser.Options);
+        Examples.Write(this, writer);
+        return isSuccess ? 0 : 1;
+    }
 }

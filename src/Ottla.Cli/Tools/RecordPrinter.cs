@@ -69,8 +69,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
     public async ValueTask Print(IReadOnlyList<ConsumedRecord> records, PrintOutcome[] outcomes)
     {
         using var buffer = new MemoryStream();
-        // The buffered records: the index in the poll, the end position in the buffer, and the outcome once written.
-        var pending = new List<(int Index, long End, PrintOutcome Outcome)>();
+        var pending = new List<BufferedRecord>();
         for (var i = 0; i < records.Count; i++)
         {
             if (IsDone || HasReachedMax(Count + pending.Count) || context.Cancelled.IsCancellationRequested)
@@ -86,7 +85,8 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
 
             if (formatError is not null)
                 context.Error.WriteLine($"Error processing message, skipping this message: {formatError}");
-            pending.Add((i, buffer.Length, formatError is null ? PrintOutcome.Written : PrintOutcome.Skipped));
+            var outcome = formatError is null ? PrintOutcome.Written : PrintOutcome.Skipped;
+            pending.Add(new BufferedRecord(i, buffer.Length, outcome));
             var endsRampStep =
                 CommitsRecords && _recordsPerRampStep < RampRecordsMax && pending.Count == _recordsPerRampStep;
             if (endsRampStep || buffer.Length >= FlushThresholdBytes)
@@ -119,11 +119,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
     }
 
     /// <summary>Writes the buffer, and sets the outcome of each pending record whose bytes were all accepted.</summary>
-    private void FlushBuffer(
-        MemoryStream buffer,
-        List<(int Index, long End, PrintOutcome Outcome)> pending,
-        PrintOutcome[] outcomes
-    )
+    private void FlushBuffer(MemoryStream buffer, List<BufferedRecord> pending, PrintOutcome[] outcomes)
     {
         context.Flush();
         var before = context.CountedOutput?.BytesWritten ?? 0;
@@ -132,7 +128,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
 
         // A closed pipe accepts only a part. Output that is not counted is assumed to accept everything.
         var written = context.CountedOutput is { } counted ? counted.BytesWritten - before : buffer.Length;
-        foreach (var (index, _, outcome) in pending.TakeWhile(record => record.End <= written))
+        foreach (var (index, _, outcome) in pending.TakeWhile(record => record.EndInBuffer <= written))
         {
             outcomes[index] = outcome;
             Count++;
@@ -141,4 +137,6 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
         pending.Clear();
         buffer.SetLength(0);
     }
+
+    private readonly record struct BufferedRecord(int IndexInPoll, long EndInBuffer, PrintOutcome OutcomeOnceWritten);
 }

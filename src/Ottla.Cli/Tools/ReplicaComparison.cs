@@ -39,34 +39,50 @@ internal sealed class ReplicaComparison(
     {
         foreach (var (partition, brokers) in replicas)
         {
-            var responses = brokers.Select(b => (Broker: b, Read: reads[b].GetValueOrDefault(partition))).ToList();
-            var readError = responses
-                .Where(response => response.Read is not { Error: ErrorCode.None })
-                .Select(response =>
-                    $"replica {response.Broker} cannot be read ({response.Read?.Error.ProtocolName() ?? "missing from the response"})"
-                )
-                .FirstOrDefault();
-            if (readError is not null)
+            if (FindReadError(partition, brokers, reads) is { } readError)
             {
                 yield return $"partition {partition}: {readError}";
                 continue;
             }
 
-            var commonEnd = responses.Min(response =>
-                response.Read!.Batches.Count == 0 ? _nextOffsets[partition] : response.Read.Batches[^1].Last + 1
-            );
+            // Replicas return different amounts of data, so only the offsets that all have returned are compared.
+            var responses = brokers.Select(broker => (Broker: broker, Read: reads[broker][partition])).ToList();
+            var commonEnd = responses.Min(response => EndOffsetOf(partition, response.Read));
             var first = responses[0];
-            foreach (var batch in first.Read!.Batches.Where(b => b.Last < commonEnd))
+            foreach (var batch in first.Read.Batches.Where(b => b.Last < commonEnd))
             {
-                foreach (var other in responses.Skip(1).Where(response => !response.Read!.Batches.Contains(batch)))
-                    yield return $"partition {partition} has unmatched batches at offset {batch.First}: replica {first.Broker} and replica {other.Broker} differ";
+                foreach (var other in responses.Skip(1))
+                {
+                    if (!other.Read.Batches.Contains(batch))
+                        yield return $"partition {partition} has unmatched batches at offset {batch.First}: replica {first.Broker} and replica {other.Broker} differ";
+                }
             }
 
+            var highWatermark = responses.Max(response => response.Read.HighWatermark.Value);
             _nextOffsets[partition] = commonEnd;
-            _lag[partition] = Math.Max(
-                0,
-                responses.Max(response => response.Read!.HighWatermark.Value) - commonEnd.Value
-            );
+            _lag[partition] = Math.Max(0, highWatermark - commonEnd.Value);
         }
     }
+
+    /// <summary>Describes the first replica that could not be read, or returns null if all were read.</summary>
+    private static string? FindReadError(
+        TopicPartition partition,
+        IReadOnlyList<int> brokers,
+        IReadOnlyDictionary<int, IReadOnlyDictionary<TopicPartition, ReplicaRead>> reads
+    )
+    {
+        foreach (var broker in brokers)
+        {
+            if (!reads[broker].TryGetValue(partition, out var read))
+                return $"replica {broker} cannot be read (missing from the response)";
+
+            if (read.Error != ErrorCode.None)
+                return $"replica {broker} cannot be read ({read.Error.ProtocolName()})";
+        }
+
+        return null;
+    }
+
+    private Offset EndOffsetOf(TopicPartition partition, ReplicaRead read) =>
+        read.Batches.Count == 0 ? _nextOffsets[partition] : read.Batches[^1].Last + 1;
 }

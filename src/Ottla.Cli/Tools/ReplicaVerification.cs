@@ -95,20 +95,8 @@ internal sealed class ReplicaVerification : OptionTool
         var lastReportTime = context.Time.GetTimestamp();
         while (!context.Cancelled.IsCancellationRequested)
         {
-            var reads = await Task.WhenAll(
-                comparison.Brokers.Select(async broker =>
-                {
-                    var read = await admin.Replicas.Read(
-                        broker,
-                        comparison.FetchOffsetsFor(broker),
-                        options.Int(_fetchSize)!.Value,
-                        options.Int(_maxWait)!.Value,
-                        context.Cancelled
-                    );
-                    return (Broker: broker, Read: read);
-                })
-            );
-            foreach (var difference in comparison.Compare(reads.ToDictionary(r => r.Broker, r => r.Read)))
+            var readsByBroker = await ReadAllBrokers(admin, comparison, options, context);
+            foreach (var difference in comparison.Compare(readsByBroker))
                 Print(difference, context);
             if (context.Time.GetElapsedTime(lastReportTime).TotalMilliseconds < options.Long(_interval))
                 continue;
@@ -119,6 +107,28 @@ internal sealed class ReplicaVerification : OptionTool
             );
             lastReportTime = context.Time.GetTimestamp();
         }
+    }
+
+    private async Task<Dictionary<int, IReadOnlyDictionary<TopicPartition, ReplicaRead>>> ReadAllBrokers(
+        AdminClient admin,
+        ReplicaComparison comparison,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        var fetches = comparison.Brokers.Select(async broker =>
+        {
+            var read = await admin.Replicas.Read(
+                broker,
+                comparison.FetchOffsetsFor(broker),
+                options.Int(_fetchSize)!.Value,
+                options.Int(_maxWait)!.Value,
+                context.Cancelled
+            );
+            return (Broker: broker, Read: read);
+        });
+        var reads = await Task.WhenAll(fetches);
+        return reads.ToDictionary(r => r.Broker, r => r.Read);
     }
 
     private static void Print(string text, CliContext context)

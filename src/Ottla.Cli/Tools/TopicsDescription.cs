@@ -33,21 +33,19 @@ internal sealed class TopicsDescription(
             );
         if (topics.Count == 0)
             return;
-        var described = await admin.DescribeConfigs(
-            [.. topics.Select(t => new ConfigResource(ConfigResourceType.Topic, t.Name))],
-            context.Cancelled
-        );
+        await PrintTopics(topics, hasHealthFilter);
+    }
+
+    private async Task PrintTopics(IReadOnlyList<TopicDescription> topics, bool hasHealthFilter)
+    {
+        var resources = topics.Select(t => new ConfigResource(ConfigResourceType.Topic, t.Name));
+        var described = await admin.DescribeConfigs([.. resources], context.Cancelled);
         var configs = described.ToDictionary(c => c.Resource.Name, c => c.Entries);
         var reassignments = await admin.ListReassignments(context.Cancelled);
         var liveBrokers = (await admin.DescribeCluster(context.Cancelled)).Brokers;
         var topicsWithoutConfigs = configs.Where(topic => topic.Value.Count == 0).Select(topic => topic.Key).ToList();
         WarnOfUnknownConfigs(topicsWithoutConfigs);
-        var deniedGroups = new List<string>();
-        var groupsByTopic = parsed.Has(definitions.Groups)
-            ? await TopicReaders.Find(admin, topics, deniedGroups, context.Cancelled)
-            : null;
-        if (deniedGroups.Count > 0)
-            context.Warn($"groups that this user may not describe were left out: {NameList.Of(deniedGroups)}");
+        var groupsByTopic = parsed.Has(definitions.Groups) ? await FindGroups(topics) : null;
         // With --output, the topics are collected for that format. Otherwise this is null, and Apache Kafka's lines are
         // printed directly.
         var formattedRows = context.Format == OutputFormat.Kafka ? null : new TopicRows(context);
@@ -68,10 +66,9 @@ internal sealed class TopicsDescription(
 
             if (!hasHealthFilter)
                 PrintTopic(topic, overrides, reassignments);
-            foreach (var group in groups)
-                PrintGroup(topic.Name, group);
-            if (groupsByTopic is not null && groups.Count == 0)
-                context.Out.WriteLine($"\tTopic: {topic.Name}\tGroup: none reads it");
+
+            if (groupsByTopic is not null)
+                PrintGroups(topic.Name, groups);
             // With this filter, only the topics are listed, without their partitions.
             if (parsed.Has(definitions.WithOverrides))
                 continue;
@@ -103,10 +100,28 @@ internal sealed class TopicsDescription(
         || parsed.Has(definitions.UnderMinIsr)
         || parsed.Has(definitions.AtMinIsr);
 
-    private void PrintGroup(string topic, TopicReader group) =>
-        context.Out.WriteLine(
-            $"\tTopic: {topic}\tGroup: {group.Group}\tState: {group.State}\tPartitions: {group.Partitions}\tLag: {group.Lag}"
-        );
+    private async Task<IReadOnlyDictionary<string, IReadOnlyList<TopicReader>>> FindGroups(
+        IReadOnlyList<TopicDescription> topics
+    )
+    {
+        var deniedGroups = new List<string>();
+        var groupsByTopic = await TopicReaders.Find(admin, topics, deniedGroups, context.Cancelled);
+        if (deniedGroups.Count > 0)
+            context.Warn($"groups that this user may not describe were left out: {NameList.Of(deniedGroups)}");
+
+        return groupsByTopic;
+    }
+
+    private void PrintGroups(string topic, IReadOnlyList<TopicReader> groups)
+    {
+        if (groups.Count == 0)
+            context.Out.WriteLine($"\tTopic: {topic}\tGroup: none reads it");
+
+        foreach (var group in groups)
+            context.Out.WriteLine(
+                $"\tTopic: {topic}\tGroup: {group.Group}\tState: {group.State}\tPartitions: {group.Partitions}\tLag: {group.Lag}"
+            );
+    }
 
     private async Task<IReadOnlyList<TopicDescription>> FindTopics()
     {

@@ -315,18 +315,7 @@ internal sealed class Transactions : CommandTool
         if (command.Has(_partition) && !command.Has(_topic))
             throw new ToolException("The --partition argument requires --topic to be provided");
         var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var maxTimeoutMinutes = command.Has(_maxTimeout) ? command.Int(_maxTimeout) : MaxTimeoutMinutes;
-        var oldOpenTransactions = new List<(TopicPartition Partition, ProducerDescription Producer)>();
-        foreach (var partition in await PartitionsToSearch(admin, command, context))
-        {
-            foreach (var producer in await admin.Transactions.Producers(partition, cancellation: context.Cancelled))
-            {
-                var hasOpenTransaction = producer.TransactionStart >= 0;
-                var idleMs = now - producer.LastTimestampMs;
-                if (hasOpenTransaction && idleMs > maxTimeoutMinutes * 60_000L)
-                    oldOpenTransactions.Add((partition, producer));
-            }
-        }
+        var oldOpenTransactions = await FindOldOpenTransactions(admin, command, now, context);
 
         var knownToCoordinators =
             oldOpenTransactions.Count == 0
@@ -343,30 +332,8 @@ internal sealed class Transactions : CommandTool
                 ongoing.Add((listed.ProducerId, partition));
         }
 
-        var table = TableOf(
-            "Topic",
-            "Partition",
-            "ProducerId",
-            "ProducerEpoch",
-            "CoordinatorEpoch",
-            "StartOffset",
-            "LastTimestamp",
-            "Duration(min)"
-        );
-        foreach (
-            var (partition, producer) in oldOpenTransactions.Where(o => !ongoing.Contains((o.Producer.Id, o.Partition)))
-        )
-            table.Add(
-                partition.Topic,
-                $"{partition.Partition}",
-                $"{producer.Id}",
-                $"{producer.Epoch}",
-                $"{producer.CoordinatorEpoch}",
-                $"{producer.TransactionStart}",
-                $"{producer.LastTimestampMs}",
-                $"{(now - producer.LastTimestampMs) / 60_000}"
-            );
-        table.Write(context);
+        var hanging = oldOpenTransactions.FindAll(open => !ongoing.Contains((open.Producer.Id, open.Partition)));
+        PrintHanging(hanging, now, context);
         if (!command.Has(_topic))
             await new Caveats(admin, context).WarnOfHiddenTopics(_ => true);
         var hasUnknownProducer = oldOpenTransactions
@@ -377,6 +344,63 @@ internal sealed class Transactions : CommandTool
             context.Warn(
                 "a running transaction also appears to hang if this user may not describe its transactional id"
             );
+    }
+
+    /// <summary>
+    /// Finds the open transactions whose producer has been idle for longer than the maximum transaction timeout.
+    /// </summary>
+    private static async Task<List<(TopicPartition Partition, ProducerDescription Producer)>> FindOldOpenTransactions(
+        AdminClient admin,
+        ParsedCommand command,
+        long nowMs,
+        CliContext context
+    )
+    {
+        var maxTimeoutMinutes = command.Has(_maxTimeout) ? command.Int(_maxTimeout) : MaxTimeoutMinutes;
+        var found = new List<(TopicPartition Partition, ProducerDescription Producer)>();
+        foreach (var partition in await PartitionsToSearch(admin, command, context))
+        {
+            foreach (var producer in await admin.Transactions.Producers(partition, cancellation: context.Cancelled))
+            {
+                var hasOpenTransaction = producer.TransactionStart >= 0;
+                var idleMs = nowMs - producer.LastTimestampMs;
+                if (hasOpenTransaction && idleMs > maxTimeoutMinutes * 60_000L)
+                    found.Add((partition, producer));
+            }
+        }
+
+        return found;
+    }
+
+    private static void PrintHanging(
+        List<(TopicPartition Partition, ProducerDescription Producer)> hanging,
+        long nowMs,
+        CliContext context
+    )
+    {
+        var table = TableOf(
+            "Topic",
+            "Partition",
+            "ProducerId",
+            "ProducerEpoch",
+            "CoordinatorEpoch",
+            "StartOffset",
+            "LastTimestamp",
+            "Duration(min)"
+        );
+        foreach (var (partition, producer) in hanging)
+            table.Add(
+                partition.Topic,
+                $"{partition.Partition}",
+                $"{producer.Id}",
+                $"{producer.Epoch}",
+                $"{producer.CoordinatorEpoch}",
+                $"{producer.TransactionStart}",
+                $"{producer.LastTimestampMs}",
+                $"{(nowMs - producer.LastTimestampMs) / 60_000}"
+            );
+
+        table.Write(context);
     }
 
     private static async Task<IReadOnlyList<TopicPartition>> PartitionsToSearch(

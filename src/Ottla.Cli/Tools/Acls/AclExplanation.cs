@@ -68,24 +68,38 @@ internal static class AclExplanation
             }
         }
 
-        // Warn about missing input that could change a decision: the user's groups, the host and the broker's settings.
         string[] matchingPrincipals = [requester.Principal, "User:*", .. requester.Groups];
+        WarnOfMissingInput(principal, matchingPrincipals, host, rules, settings, context);
+    }
+
+    /// <summary>
+    /// Warns about missing input that could change a decision: the user's groups, the host and the broker's settings.
+    /// </summary>
+    private static void WarnOfMissingInput(
+        Principal principal,
+        string[] matchingPrincipals,
+        string? host,
+        HashSet<AclRule> rules,
+        Dictionary<string, string?>? settings,
+        CliContext context
+    )
+    {
         var superUsers = settings
             ?.GetValueOrDefault(AuthorizerCheck.SuperUsers)
             ?.Split(';', StringSplitOptions.TrimEntries)
             ?? [];
         var referencedPrincipals = rules.Select(rule => rule.Principal).Concat(superUsers);
-        if (
-            principal.Groups.Count == 0
-            && referencedPrincipals.Any(name => name.StartsWith(Principal.GroupPrefix, StringComparison.Ordinal))
-        )
+        var hasGroupRights = referencedPrincipals.Any(name =>
+            name.StartsWith(Principal.GroupPrefix, StringComparison.Ordinal)
+        );
+        if (principal.Groups.Count == 0 && hasGroupRights)
             context.Warn(
                 "some rights apply to groups and were not considered. Give the user's groups with --member-of"
             );
-        if (
-            host is null
-            && rules.Any(rule => rule.Host != AclRule.Wildcard && matchingPrincipals.Contains(rule.Principal))
-        )
+        var hasHostRules = rules.Any(rule =>
+            rule.Host != AclRule.Wildcard && matchingPrincipals.Contains(rule.Principal)
+        );
+        if (host is null && hasHostRules)
             context.Warn(
                 "some ACLs apply only to certain hosts and were not considered. Give the client's address with --host"
             );

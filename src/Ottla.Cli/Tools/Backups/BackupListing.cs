@@ -79,27 +79,7 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
     /// <param name="selection">If it has a pattern, only the series with exactly these patterns count.</param>
     public async Task<bool> WriteAndCheckAges(long secondsMax, (string? Topics, string? Excluded) selection)
     {
-        // Backups are read newest first. The value is null until a complete backup that covers the series is found.
-        Dictionary<Series, (string Id, long Seconds)?> newestCompleteBySeries = [];
-        await foreach (
-            var backup in store.ReadAll(
-                (_, error) => context.Warn(BackupReport.Printable(error.Message)),
-                context.Cancelled
-            )
-        )
-        {
-            var hasSelection = selection != default;
-            if (hasSelection && selection != (backup.TopicPattern, backup.ExcludedPattern))
-                continue;
-            newestCompleteBySeries.TryAdd(backup.Series, null);
-            var allTopicsSeries = new Series(backup.ClusterId, TopicPattern: null, ExcludedPattern: null);
-            newestCompleteBySeries[backup.Series] ??= newestCompleteBySeries.GetValueOrDefault(allTopicsSeries);
-            if (!backup.IsPartial)
-                newestCompleteBySeries[backup.Series] ??= (
-                    backup.Id,
-                    (long)(context.Time.GetUtcNow() - backup.Started).TotalSeconds
-                );
-        }
+        var newestCompleteBySeries = await FindNewestCompleteBackups(selection);
 
         var table = new Table(("CLUSTER", 0), ("SELECTION", 0), ("BACKUP", 0), ("AGE-SECONDS", 0));
         foreach (var (series, last) in newestCompleteBySeries)
@@ -117,6 +97,38 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
             && newestCompleteBySeries.Values.All(last => last is { } found && Math.Abs(found.Seconds) <= secondsMax);
     }
 
+    /// <summary>Returns the newest complete backup that covers each series, or null for a series without one.</summary>
+    private async Task<Dictionary<Series, BackupAge?>> FindNewestCompleteBackups(
+        (string? Topics, string? Excluded) selection
+    )
+    {
+        var hasSelection = selection != default;
+        Dictionary<Series, BackupAge?> newest = [];
+
+        // Backups are read newest first, so the first one that is found for a series is kept.
+        var backups = store.ReadAll(
+            (_, error) => context.Warn(BackupReport.Printable(error.Message)),
+            context.Cancelled
+        );
+        await foreach (var backup in backups)
+        {
+            if (hasSelection && selection != (backup.TopicPattern, backup.ExcludedPattern))
+                continue;
+
+            var allTopicsSeries = new Series(backup.ClusterId, TopicPattern: null, ExcludedPattern: null);
+            var covering = newest.GetValueOrDefault(backup.Series) ?? newest.GetValueOrDefault(allTopicsSeries);
+            if (covering is null && !backup.IsPartial)
+            {
+                var age = context.Time.GetUtcNow() - backup.Started;
+                covering = new BackupAge(backup.Id, (long)age.TotalSeconds);
+            }
+
+            newest[backup.Series] = covering;
+        }
+
+        return newest;
+    }
+
     private void WriteTopics(Manifest backup)
     {
         var table = new Table(("TOPIC", 0), ("TOPIC-ID", 0), ("PARTITIONS", 0), ("OFFSETS", 0), ("BYTES", 0));
@@ -131,4 +143,6 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
         if (context.Format != OutputFormat.Json)
             new BackupReport(context).WriteNotes(backup.Notes);
     }
+
+    private readonly record struct BackupAge(string Id, long Seconds);
 }

@@ -60,19 +60,7 @@ internal sealed class BackupTool : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        Option[] actions = [_to, _list, _verify, _prune, _maxAge];
-        if (actions.Count(options.Has) != 1)
-            throw new OptionException("Give exactly one of --to, --list, --verify, --prune and --max-age.");
-        // Exclude rejects the first option in combination with any of the others.
-        options.Exclude(_to, _from, _backupId);
-        options.Exclude(_from, _transferOptions.Server, _transferOptions.Config, _transferOptions.Registry);
-        if (!options.Has(_maxAge))
-            options.Exclude(_from, [.. _transferOptions.Topics.Both, _transferOptions.Excluded]);
-        options.Exclude(_list, _transferOptions.Throttle);
-        options.Exclude(_maxAge, _backupId, _transferOptions.Throttle);
-        foreach (var action in (Option[])[_to, _list, _verify, _maxAge])
-            options.Exclude(action, _pruneOptions.All);
-        options.Exclude(_prune, _backupId, _transferOptions.Throttle);
+        ValidateOptions(options);
         var report = new BackupReport(context);
         if (options.Has(_to))
         {
@@ -105,6 +93,31 @@ internal sealed class BackupTool : OptionTool
         {
             throw new ToolException(BackupReport.Printable(failure.Message));
         }
+    }
+
+    /// <summary>Requires exactly one action, and rejects the options that would have no effect on it.</summary>
+    private void ValidateOptions(ParsedOptions options)
+    {
+        Option[] actions = [_to, _list, _verify, _prune, _maxAge];
+        if (actions.Count(options.Has) != 1)
+            throw new OptionException("Give exactly one of --to, --list, --verify, --prune and --max-age.");
+
+        // Exclude rejects the first option in combination with any of the others.
+        options.Exclude(_to, _from, _backupId);
+
+        // The actions with --from use only the store, not a cluster. Of these, only --max-age selects topics.
+        options.Exclude(_from, _transferOptions.Server, _transferOptions.Config, _transferOptions.Registry);
+        if (!options.Has(_maxAge))
+            options.Exclude(_from, [.. _transferOptions.Topics.Both, _transferOptions.Excluded]);
+
+        options.Exclude(_list, _transferOptions.Throttle);
+        options.Exclude(_maxAge, _backupId, _transferOptions.Throttle);
+
+        Option[] actionsExceptPrune = [_to, _list, _verify, _maxAge];
+        foreach (var action in actionsExceptPrune)
+            options.Exclude(action, _pruneOptions.All);
+
+        options.Exclude(_prune, _backupId, _transferOptions.Throttle);
     }
 
     private async Task<BackupResult> CreateBackup(ParsedOptions options, CliContext context)

@@ -106,6 +106,7 @@ internal sealed class BenchTool : OptionTool
         if (runCount > HtmlReport.RunsMax)
             throw new UsageException($"At most {HtmlReport.RunsMax} runs can be compared");
         List<BenchResult> results = [.. options.All(_compare).Select(path => BenchResult.Read(path, context))];
+        // Check the output paths first, so that a long measurement is not lost to a mistyped directory.
         foreach (var path in options.All(_json).Concat(options.All(_html)))
         {
             if (
@@ -132,22 +133,13 @@ internal sealed class BenchTool : OptionTool
         var workload = BuildWorkload(options);
         var warmup = IntInRange(options, _warmup, 0, SecondsMax)!.Value;
         var duration = IntInRange(options, _duration, 1, SecondsMax)!.Value;
-        var clientProperties = options.Text(_config) is { } file ? PropertyList.ReadFile(file, context) : [];
-        PropertyList.Add(clientProperties, options.All(_property));
-        clientProperties["bootstrap.servers"] = servers;
-        foreach (
-            var (name, value) in new[] { ("client.id", "ottla-bench"), ("linger.ms", "0"), ("batch.size", "131072") }
-        )
-            clientProperties.TryAdd(name, value);
+        var clientProperties = BuildClientProperties(servers, options, context);
         Dictionary<string, string> configs = workload.FlushesEachRecord ? new() { ["flush.messages"] = "1" } : [];
         PropertyList.Add(configs, options.All(_topicConfig));
 
         using var admin = Clients.CreateAdmin(servers, clientProperties, context);
-        if (IntInRange(options, _replicas, 1, short.MaxValue) is not { } replicas)
-        {
-            var cluster = await admin.Nodes.Describe(cancellation: context.Cancelled);
-            replicas = Math.Min(DefaultReplicationFactorMax, cluster.Nodes.Count);
-        }
+        var replicas = IntInRange(options, _replicas, 1, short.MaxValue)
+            ?? await DefaultReplicationFactor(admin, context);
 
         var topic = new NewTopic($"ottla-bench-{context.Random.Next():x8}")
         {
@@ -179,6 +171,23 @@ internal sealed class BenchTool : OptionTool
         {
             await CleanUp(admin, topic.Name, [.. producers, .. consumers], context);
         }
+    }
+
+    private Dictionary<string, string> BuildClientProperties(string servers, ParsedOptions options, CliContext context)
+    {
+        var properties = options.Text(_config) is { } file ? PropertyList.ReadFile(file, context) : [];
+        PropertyList.Add(properties, options.All(_property));
+        properties["bootstrap.servers"] = servers;
+        properties.TryAdd("client.id", "ottla-bench");
+        properties.TryAdd("linger.ms", "0");
+        properties.TryAdd("batch.size", "131072");
+        return properties;
+    }
+
+    private static async Task<int> DefaultReplicationFactor(AdminClient admin, CliContext context)
+    {
+        var cluster = await admin.Nodes.Describe(cancellation: context.Cancelled);
+        return Math.Min(DefaultReplicationFactorMax, cluster.Nodes.Count);
     }
 
     private static async Task CleanUp(AdminClient admin, string topic, IAsyncDisposable[] clients, CliContext context)

@@ -71,6 +71,18 @@ internal static class HtmlReport
         List<LatencyResult> latencies = [.. runs.Select(latencyOf)];
         if (latencies.TrueForAll(static latency => latency.Records == 0))
             return;
+        AddTable(html, title, runs, latencies);
+        AddPercentilePlot(html, title, latencies);
+        AddTimePlot(html, title, latencies);
+    }
+
+    private static void AddTable(
+        StringBuilder html,
+        string title,
+        IReadOnlyList<BenchResult> runs,
+        List<LatencyResult> latencies
+    )
+    {
         html.Append(CultureInfo.InvariantCulture, $"<h2>{title}</h2>\n<table><tr><th>ms<th>mean");
         foreach (var percent in LatencyResult.MainPercents)
             html.Append("<th>").Append(LatencyResult.NameOf(percent));
@@ -85,32 +97,38 @@ internal static class HtmlReport
         }
 
         html.Append("\n</table>\n");
+    }
+
+    private static void AddPercentilePlot(StringBuilder html, string title, List<LatencyResult> latencies)
+    {
         // The horizontal axis counts nines: 90 is at 1, 99 at 2. The 100th percentile would be at infinity and is left
         // out.
         double[] tickPercents = [0, 90, 99, 99.9, 99.99, 99.999];
         var percentileTicks = tickPercents.Select(percent => (Nines(percent), FormatNumber(percent))).ToList();
         var percentileLines = latencies.ConvertAll(PercentilePoints);
         AddPlot(html, $"{title} by percentile", "percentile", percentileTicks, percentileLines);
+    }
 
-        var secondsPerTick = Math.Max(
-            1,
-            (int)Math.Ceiling(latencies.Max(static latency => latency.P99BySecond.Count) / 5.0)
-        );
+    private static void AddTimePlot(StringBuilder html, string title, List<LatencyResult> latencies)
+    {
+        const int Intervals = 5;
+        var longestRunSeconds = latencies.Max(static latency => latency.P99BySecond.Count);
+        var secondsPerTick = Math.Max(1, (int)Math.Ceiling((double)longestRunSeconds / Intervals));
         var timeTicks = Enumerable
-            .Range(0, 6)
+            .Range(0, Intervals + 1)
             .Select(tick => ((double)tick * secondsPerTick, FormatNumber(tick * secondsPerTick)))
             .ToList();
         var timeLines = latencies.ConvertAll(P99Points);
         AddPlot(html, $"{title}: p99 of each second", "seconds", timeTicks, timeLines);
-
-        static double Nines(double percent) => -Math.Log10(1 - percent / 100);
-
-        static List<(double X, double Ms)> PercentilePoints(LatencyResult latency) =>
-            LatencyResult.Percents.SkipLast(1).Select(percent => (Nines(percent), latency.At(percent))).ToList();
-
-        static List<(double X, double Ms)> P99Points(LatencyResult latency) =>
-            latency.P99BySecond.Select(static (ms, second) => (second + 1.0, ms)).ToList();
     }
+
+    private static double Nines(double percent) => -Math.Log10(1 - percent / 100);
+
+    private static List<(double X, double Ms)> PercentilePoints(LatencyResult latency) =>
+        LatencyResult.Percents.SkipLast(1).Select(percent => (Nines(percent), latency.At(percent))).ToList();
+
+    private static List<(double X, double Ms)> P99Points(LatencyResult latency) =>
+        latency.P99BySecond.Select(static (ms, second) => (second + 1.0, ms)).ToList();
 
     /// <summary>The vertical axis is logarithmic. Points without a value are left out.</summary>
     private static void AddPlot(
@@ -133,12 +151,10 @@ internal static class HtmlReport
             CultureInfo.InvariantCulture,
             $"<h3>{title}</h3>\n<svg viewBox=\"0 0 {Width} {Height}\" role=\"img\" aria-label=\"{title}\">\n"
         );
-        foreach (
-            var ms in Enumerable
-                .Range(lowestPower, highestPower - lowestPower + 1)
-                .Select(static power => Math.Pow(10, power))
-        )
+        // One horizontal grid line for each power of ten.
+        for (var power = lowestPower; power <= highestPower; power++)
         {
+            var ms = Math.Pow(10, power);
             html.Append(
                     CultureInfo.InvariantCulture,
                     $"<path class=\"grid\" d=\"M{MarginLeft} {ToPixelY(ms):F1}H{Width - MarginRight}\"/>"

@@ -27,16 +27,19 @@ internal sealed class LatencyHistogram
     {
         var value = Math.Clamp(microseconds, 0, ValueMax);
         _counts[IndexOf(value)]++;
-        (Count, _sum, Max) = (Count + 1, _sum + value, Math.Max(Max, value));
+        Count++;
+        _sum += value;
+        Max = Math.Max(Max, value);
     }
 
     /// <summary>The value that this percentage of all values does not exceed; 0 if there are none.</summary>
     public long Percentile(double percent)
     {
-        var left = Math.Max(1, (long)Math.Ceiling((decimal)percent * Count / 100));
+        var remainingRank = Math.Max(1, (long)Math.Ceiling((decimal)percent * Count / 100));
         for (var index = 0; index < _counts.Length; index++)
         {
-            if ((left -= _counts[index]) <= 0)
+            remainingRank -= _counts[index];
+            if (remainingRank <= 0)
                 return Math.Min(Max, HighestOf(index));
         }
 

@@ -51,6 +51,15 @@ internal sealed class ReplicaPair(
         if (laterLeaderOffsets.LastStable < followerOffsets.LastStable)
             return OpenTransaction(leader, laterLeaderOffsets);
 
+        return await CompareLatestValues(leaderOffsets, followerOffsets);
+    }
+
+    /// <summary>
+    /// Reads both replicas and compares hashes of their values. Each pass holds at most keysMax keys in memory, so a
+    /// partition with more keys is read several times.
+    /// </summary>
+    private async Task<string?> CompareLatestValues(ReplicaOffsets leaderOffsets, ReplicaOffsets followerOffsets)
+    {
         var commonStart = hasRetention ? Offset.Max(leaderOffsets.Start, followerOffsets.Start) : Offset.Zero;
         var hash = new KeyHash((ulong)context.Random.NextInt64(), (ulong)context.Random.NextInt64());
         var values = new LatestValues(hash, leaderOffsets.LastStable, keysMax);
@@ -69,10 +78,11 @@ internal sealed class ReplicaPair(
         } while (!values.EndPass());
 
         var found = values.Differences;
-        return found.ExampleOffset is not { } example
-            ? null
-            : $"Keys only on broker {leader.Broker}: {found.OnlyOnLeader}, only on broker {follower.Broker}: {found.OnlyOnFollower}, "
-                + $"with different values: {found.DifferentValues}. One of them is at offset {example}.";
+        if (found.ExampleOffset is not { } example)
+            return null;
+
+        return $"Keys only on broker {leader.Broker}: {found.OnlyOnLeader}, only on broker {follower.Broker}: {found.OnlyOnFollower}, "
+            + $"with different values: {found.DifferentValues}. One of them is at offset {example}.";
     }
 
     private async Task<ReplicaOffsets> WaitForHighWatermark(CommittedReplica replica, Offset highWatermark)

@@ -123,6 +123,17 @@ internal sealed class ConfigDescriptions(AdminClient admin, bool includesAllConf
 
     private async Task PrintQuotasAndCredentials(IReadOnlyList<Entity> entities)
     {
+        await PrintQuotas(entities);
+
+        // Only users have SCRAM credentials, and the default user has none.
+        var first = entities[0];
+        var isDefaultEntity = first.IsGiven && first.Name is null;
+        if (entities.Count == 1 && first.Type == EntityTypes.Users && !isDefaultEntity)
+            await PrintCredentials(first);
+    }
+
+    private async Task PrintQuotas(IReadOnlyList<Entity> entities)
+    {
         var filters = entities
             .Select(e => new QuotaFilter(new QuotaEntity(EntityTypes.Quotas[e.Type], e.Name), Any: !e.IsGiven))
             .ToList();
@@ -146,10 +157,10 @@ internal sealed class ConfigDescriptions(AdminClient admin, bool includesAllConf
                 .Select(l => $"{l.Key}={JavaNumber.Text(l.Value)}");
             context.Out.WriteLine($"Quota configs for {string.Join(", ", parts)} are {string.Join(", ", limits)}");
         }
+    }
 
-        // Only users have SCRAM credentials, and the default user has none.
-        if (entities is not [{ Type: EntityTypes.Users } user] || user is { IsGiven: true, Name: null })
-            return;
+    private async Task PrintCredentials(Entity user)
+    {
         var credentials = await admin.Scram.Describe(user.Name, context.Cancelled);
         foreach (var credential in credentials)
             _table.Add(

@@ -1,5 +1,6 @@
 using Ottla.Cli.Options;
 using Ottla.Client;
+using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Configs;
 
@@ -23,16 +24,7 @@ internal sealed class ConfigsTool : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         var entities = _options.ValidateAndGetEntities(options);
-        foreach (var entity in entities)
-        {
-            if (
-                entity is { Type: EntityTypes.Ips, Name: { } name }
-                && (await context.Transport.AddressesOf(name)).Count == 0
-            )
-                throw new ToolException(
-                    $"The entity name for ips must be a valid IP or resolvable host, but it is: {name}"
-                );
-        }
+        await ValidateIpNames(entities, context);
 
         // Null means --describe. The edits are parsed first, so that a syntax error is reported before connecting.
         var changes = options.Has(_options.Alter)
@@ -50,19 +42,7 @@ internal sealed class ConfigsTool : OptionTool
             if (changes is null)
                 await new ConfigDescriptions(admin, options.Has(_options.All), context).Print(entities);
             else
-            {
-                if (options.Text(_options.AddConfigFile) is { } file)
-                    changes = changes.With(PropertyList.ReadFile(file, context));
-                await new ConfigAlterations(admin, context).Apply(entities, changes);
-                if (entities is [{ Type: EntityTypes.Brokers } broker])
-                {
-                    var checksOverrides = broker.Name is null && !toControllers;
-                    await new Caveats(admin, context).WarnOfBrokerConfigsWithoutEffect(
-                        [.. changes.Added.Keys],
-                        checksOverrides
-                    );
-                }
-            }
+                await Alter(admin, entities, changes, options, context);
 
             return 0;
         }
@@ -79,5 +59,45 @@ internal sealed class ConfigsTool : OptionTool
         }
 
         return 1;
+    }
+
+    private static async Task ValidateIpNames(IReadOnlyList<Entity> entities, CliContext context)
+    {
+        foreach (var entity in entities)
+        {
+            if (entity.Type != EntityTypes.Ips || entity.Name is not { } name)
+                continue;
+
+            var addresses = await context.Transport.AddressesOf(name);
+            if (addresses.Count == 0)
+                throw new ToolException(
+                    $"The entity name for ips must be a valid IP or resolvable host, but it is: {name}"
+                );
+        }
+    }
+
+    private async Task Alter(
+        AdminClient admin,
+        IReadOnlyList<Entity> entities,
+        ConfigEdits changes,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        if (options.Text(_options.AddConfigFile) is { } file)
+            changes = changes.With(PropertyList.ReadFile(file, context));
+
+        await new ConfigAlterations(admin, context).Apply(entities, changes);
+        if (entities is [{ Type: EntityTypes.Brokers } broker])
+        {
+            // A cluster-wide default has no effect on a broker that overrides it. Looking for overrides needs a
+            // connection to the brokers.
+            var isClusterDefault = broker.Name is null;
+            var checksOverrides = isClusterDefault && !options.Has(_options.BootstrapController);
+            await new Caveats(admin, context).WarnOfBrokerConfigsWithoutEffect(
+                [.. changes.Added.Keys],
+                checksOverrides
+            );
+        }
     }
 }

@@ -205,6 +205,9 @@ internal sealed class ConsumerGroups : OptionTool
         var group = options.Text(_groupOptions.Group)!;
         var partitions = new List<TopicPartition>();
         var rows = new List<(string Topic, string Partition, ErrorCode Error)>();
+
+        // A scope is a whole topic, or some of its partitions (`topic:0,1`). A whole topic that cannot be described
+        // gets a single error row.
         foreach (var scope in TopicScope.Parse(options.All(_groupOptions.Topic)))
         {
             var described = await admin.DescribeTopics([scope.Topic], cancellation: context.Cancelled);
@@ -218,14 +221,11 @@ internal sealed class ConsumerGroups : OptionTool
         }
 
         var (groupError, partitionErrors) = await admin.Groups.DeleteOffsets(group, partitions, context.Cancelled);
-        foreach (var p in partitions)
-            rows.Add(
-                (
-                    p.Topic,
-                    $"{p.Partition}",
-                    groupError != ErrorCode.None ? groupError : partitionErrors.GetValueOrDefault(p)
-                )
-            );
+        foreach (var partition in partitions)
+        {
+            var error = groupError != ErrorCode.None ? groupError : partitionErrors.GetValueOrDefault(partition);
+            rows.Add((partition.Topic, $"{partition.Partition}", error));
+        }
         if (groupError != ErrorCode.None)
             context.ReportFailure(Failures.Message(groupError, null));
         else if (partitionErrors.Values.All(e => e == ErrorCode.None))
@@ -233,6 +233,14 @@ internal sealed class ConsumerGroups : OptionTool
         else
             context.ReportFailure("Encountered some partition-level error, see the follow-up details.");
         context.HasFailure |= rows.Exists(row => row.Error != ErrorCode.None);
+        PrintOffsetDeletions(rows, context);
+    }
+
+    private static void PrintOffsetDeletions(
+        List<(string Topic, string Partition, ErrorCode Error)> rows,
+        CliContext context
+    )
+    {
         var table = new Table(("TOPIC", 15), ("PARTITION", 10), ("STATUS", 15));
         foreach (var row in rows.OrderBy(r => r.Topic, StringComparer.Ordinal))
             table.Add(

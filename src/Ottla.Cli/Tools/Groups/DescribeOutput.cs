@@ -59,8 +59,11 @@ internal static partial class DescribeOutput
             var isHeader = IsHeaderLine(line);
             if (isHeader)
                 header = WordsOf(line);
+            // A line that starts with the previous row's group, or has two adjacent numbers, is treated as a row. A
+            // damaged row is then reported instead of being skipped as free text.
             var repeatsGroup = rows.Count > 0 && line.StartsWith($"{rows[^1].Cells[0]} ", StringComparison.Ordinal);
-            if (!isHeader && !repeatsGroup && !AdjacentNumbers().IsMatch(line))
+            var isTableLine = isHeader || repeatsGroup || AdjacentNumbers().IsMatch(line);
+            if (!isTableLine)
                 onTitleSkipped(number);
             else if (header is null)
                 throw new TextFormatException(number, "this row has no header line above it");
@@ -83,18 +86,17 @@ internal static partial class DescribeOutput
         var offsetColumn = Array.FindIndex(header, name => ColumnName(name.Value) == OffsetColumn);
         var words = WordsOf(line);
 
-        // The comparison includes the column after the offset, which shows that the offset is complete.
-        var columnStarts = header.Skip(1).Take(offsetColumn + 1).Select(name => name.Index);
-        var groupWords = words.Count(word => word.Index < header[1].Index);
-        var wordStarts = words.Skip(groupWords).Take(offsetColumn + 1).Select(word => word.Index);
-        var isAligned = groupWords > 0 && wordStarts.SequenceEqual(columnStarts);
+        // In an aligned row, all words to the left of the TOPIC heading form the group ID.
+        var topicColumnStart = header[1].Index;
+        var groupWordCount = words.Count(word => word.Index < topicColumnStart);
+        var isAligned = groupWordCount > 0 && AreAligned(words[groupWordCount..], header[1..], offsetColumn);
         if (!isAligned && words.Length != header.Length)
             throw new TextFormatException(
                 number,
                 $"the row has {words.Length} values for {header.Length} columns. Align each value with its heading"
             );
 
-        var afterGroup = words[(isAligned ? groupWords : 1)..];
+        var afterGroup = words[(isAligned ? groupWordCount : 1)..];
         string[] cells =
         [
             line[..afterGroup[0].Index].Trim(),
@@ -103,6 +105,17 @@ internal static partial class DescribeOutput
         if (Array.Find(cells, cell => cell.EndsWith('…')) is { } shortened)
             throw new TextFormatException(number, $"'{shortened}' was shortened to fit a terminal. Write it in full");
         return new CsvRow(number, cells);
+    }
+
+    /// <summary>
+    /// Whether each word after the group ID starts directly below its heading. The comparison ends with the column
+    /// after the offset, which shows that the offset is complete.
+    /// </summary>
+    private static bool AreAligned(Match[] wordsAfterGroup, Match[] headingsAfterGroup, int offsetColumn)
+    {
+        var wordStarts = wordsAfterGroup.Take(offsetColumn + 1).Select(word => word.Index);
+        var columnStarts = headingsAfterGroup.Take(offsetColumn + 1).Select(heading => heading.Index);
+        return wordStarts.SequenceEqual(columnStarts);
     }
 
     private static Match[] WordsOf(string line) => [.. Word().Matches(line).AsEnumerable()];

@@ -45,20 +45,23 @@ internal sealed class OffsetResets(IResetOptions options, AdminClient admin, Par
         }
 
         if (parsed.Has(options.Execute))
-        {
-            using var commitProgress = new Progress("resetting offsets", "groups", resets.Count, context);
-            foreach (var (i, (group, offsets)) in resets.Index())
-            {
-                commitProgress.Report(i);
-                await admin.Groups.AlterOffsets(group, offsets, context.Cancelled);
-            }
-        }
+            await Commit(resets);
 
         Print(resets, hasMultipleGroups);
         return parsed.Has(options.Execute) ? [.. resets.Select(reset => reset.Group)] : [];
 
         Task<IReadOnlyDictionary<TopicPartition, Offset>> ComputeNewOffsets(string group) =>
             plan.ComputeOffsets(group, topics, offsetsFile, topic => IsInputTopic(group, topic));
+    }
+
+    private async Task Commit(List<(string Group, IReadOnlyDictionary<TopicPartition, Offset> Offsets)> resets)
+    {
+        using var progress = new Progress("resetting offsets", "groups", resets.Count, context);
+        foreach (var (i, reset) in resets.Index())
+        {
+            progress.Report(i);
+            await admin.Groups.AlterOffsets(reset.Group, reset.Offsets, context.Cancelled);
+        }
     }
 
     private void Print(

@@ -32,14 +32,14 @@ internal static partial class OffsetRows
     {
         void SkipTitle(int line) => onSkipped(line, "has no offset and is skipped as a title or header");
 
-        if (text.TrimStart() is ['{' or '[', ..] && text.TrimEnd() is [.., '}' or ']'])
+        var looksLikeJson = text.TrimStart() is ['{' or '[', ..] && text.TrimEnd() is [.., '}' or ']'];
+        if (looksLikeJson)
             throw new TextFormatException(1, "this is JSON. Save the output of --describe without --output json");
 
         // The predicate recognizes a correctly split row, which lets the reader detect the file's separator.
-        var rows = DescribeOutput.Read(text, SkipTitle)
-            ?? CsvReader.Read(text, row => IsData(row) || ColumnsFromHeader(row) is not null);
+        var rows = DescribeOutput.Read(text, SkipTitle) ?? CsvReader.Read(text, IsDataOrHeader);
         // The leading rows are those before the first header or data row.
-        var leadingRowCount = rows.TakeWhile(row => !IsData(row) && ColumnsFromHeader(row) is null).Count();
+        var leadingRowCount = rows.TakeWhile(row => !IsDataOrHeader(row)).Count();
         var hasHeader = leadingRowCount < rows.Count && ColumnsFromHeader(rows[leadingRowCount]) is not null;
         var offsets = new Dictionary<(string?, TopicPartition), OffsetRow>();
         Columns? columns = null;
@@ -63,31 +63,46 @@ internal static partial class OffsetRows
                 continue;
 
             columns ??= ColumnsFromData(row);
-            if (columns.IsDescribeOutput && row.Cells.ElementAtOrDefault(columns.Offset) == DescribeOutput.Missing)
-            {
-                // A row without a partition stands for an idle member of the group.
-                var (topic, partition) = (
-                    row.Cells.ElementAtOrDefault(columns.Topic),
-                    row.Cells.ElementAtOrDefault(columns.Partition)
-                );
-                if (partition != DescribeOutput.Missing)
-                    onSkipped(row.Line, $"has no committed offset for {topic}-{partition} and is skipped");
-                continue;
-            }
-
-            var parsed = ParseRow(row, columns);
-            var key = (parsed.Group, parsed.Partition);
-            if (!offsets.TryAdd(key, parsed) && offsets[key].Offset != parsed.Offset)
-                throw new TextFormatException(
-                    row.Line,
-                    $"{parsed.Partition} has offset {parsed.Offset} here and {offsets[key].Offset} on line {offsets[key].Line}"
-                );
+            var lacksCommittedOffset =
+                columns.IsDescribeOutput && row.Cells.ElementAtOrDefault(columns.Offset) == DescribeOutput.Missing;
+            if (lacksCommittedOffset)
+                ReportMissingOffset(row, columns, onSkipped);
+            else
+                AddOffset(offsets, ParseRow(row, columns));
         }
 
-        return offsets.Count > 0
-            ? [.. offsets.Values]
-            : throw new TextFormatException(1, $"the file has no offsets; {ExpectedFormat}");
+        if (offsets.Count == 0)
+            throw new TextFormatException(1, $"the file has no offsets; {ExpectedFormat}");
+
+        return [.. offsets.Values];
     }
+
+    private static void ReportMissingOffset(CsvRow row, Columns columns, Action<int, string> onSkipped)
+    {
+        var topic = row.Cells.ElementAtOrDefault(columns.Topic);
+        var partition = row.Cells.ElementAtOrDefault(columns.Partition);
+
+        // A row without a partition stands for an idle member of the group.
+        if (partition != DescribeOutput.Missing)
+            onSkipped(row.Line, $"has no committed offset for {topic}-{partition} and is skipped");
+    }
+
+    /// <summary>Adds a row. A group's partition may be repeated only with the same offset.</summary>
+    private static void AddOffset(Dictionary<(string?, TopicPartition), OffsetRow> offsets, OffsetRow row)
+    {
+        var key = (row.Group, row.Partition);
+        if (offsets.TryAdd(key, row))
+            return;
+
+        var earlier = offsets[key];
+        if (earlier.Offset != row.Offset)
+            throw new TextFormatException(
+                row.Line,
+                $"{row.Partition} has offset {row.Offset} here and {earlier.Offset} on line {earlier.Line}"
+            );
+    }
+
+    private static bool IsDataOrHeader(CsvRow row) => IsData(row) || ColumnsFromHeader(row) is not null;
 
     /// <summary>A data row has at least a topic and two integers: the partition and the offset.</summary>
     private static bool IsData(CsvRow row) =>
@@ -114,7 +129,8 @@ internal static partial class OffsetRows
             names.Count,
             isDescribeOutput
         );
-        // With up to four columns, the position identifies the offset.
+        // If the offset column is not recognized by name, a file with up to four columns can still be read in the
+        // default order. With more columns, it is unclear which one has the wanted offsets.
         var isAmbiguous = columns.Offset < 0 && names.Count(name => name.Length > 0) > 4;
         if (isAmbiguous && names.Contains(DescribeOutput.OffsetColumn))
             throw new TextFormatException(

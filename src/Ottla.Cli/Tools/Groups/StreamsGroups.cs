@@ -214,6 +214,15 @@ internal sealed class StreamsGroups : OptionTool
                 await DeleteTopics(admin, internalTopics, context);
         }
 
+        PrintDeletions(deleted, faults, context);
+    }
+
+    private static void PrintDeletions(
+        List<string> deleted,
+        List<(string Group, string Fault)> faults,
+        CliContext context
+    )
+    {
         if (faults.Count == 0)
         {
             context.Out.WriteLine(
@@ -256,8 +265,8 @@ internal sealed class StreamsGroups : OptionTool
     private async Task ResetOffsets(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var groups = await SelectedGroups(admin, options, context);
-        // Run gets each group's state from the callback below, which also stores the description here. That happens
-        // before Run calls IsInputTopic for the group.
+        // OffsetResets.Run first gets a group's state from the callback below, and then calls IsInputTopic. The
+        // callback stores the group's description, from which IsInputTopic reads the source topics.
         var described = new Dictionary<string, StreamsGroupDescription>();
         var resets = new OffsetResets(_groupOptions, admin, options, context)
         {

@@ -196,14 +196,18 @@ internal sealed class MirrorTool : OptionTool
     private void AddAction(MirrorAction action, string description) =>
         _actions[Parser.Flag(action.ToString().ToLowerInvariant(), description)] = action;
 
-    private MirrorRequest BuildRequest(ParsedOptions options, CliContext context)
+    private MirrorAction ValidateAndGetAction(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
-        if (_actions.Keys.Where(options.Has).ToList() is not [var actionFlag])
+        var actionFlags = _actions.Keys.Where(options.Has).ToList();
+        if (actionFlags.Count != 1)
             throw new UsageException(
                 $"Command must include exactly one action: {string.Join(", ", _actions.Keys.Select(option => $"--{option.Name}"))}."
             );
+        var actionFlag = actionFlags[0];
         var action = _actions[actionFlag];
+
+        // _topics.Both are the options --topic and --topics.
         Option[] settings =
         [
             _source,
@@ -236,6 +240,12 @@ internal sealed class MirrorTool : OptionTool
             options.Require(_topics.Topics);
         if (action == MirrorAction.Alter && !settings.Any(options.Has))
             throw new OptionException("--alter needs a setting to change.");
+        return action;
+    }
+
+    private MirrorRequest BuildRequest(ParsedOptions options, CliContext context)
+    {
+        var action = ValidateAndGetAction(options, context);
         return new(options.Has(_dryRun) ? MirrorAction.Preview : action, options.Text(_name))
         {
             Source = options.Text(_source) is { } path ? ReadSourceProperties(path, context) : null,

@@ -61,33 +61,37 @@ internal sealed class ReassignPartitions : OptionTool
         else if (options.Has(_reassignOptions.Generate))
             await Generate(admin, options, context);
         else
-        {
-            var plan = ReassignmentPlan.Read(options.Text(_reassignOptions.PlanFile)!, context);
-            var throttles = new ReplicationThrottles(admin, context);
-            var progress = new ReassignmentProgress(admin, throttles, context);
-            if (options.Has(_reassignOptions.Execute))
-            {
-                await new ReassignmentStart(admin, throttles, context).Run(
-                    plan,
-                    isAdditional: options.Has(_reassignOptions.Additional),
-                    allowsReplicationFactorChange: !options.Has(_reassignOptions.SameFactor),
-                    interBrokerRate: options.Long(_reassignOptions.Throttle)!.Value,
-                    directoryRate: options.Long(_reassignOptions.DirectoryThrottle)!.Value
-                );
-                await new DirectoryMoves(admin, context).Start(
-                    plan.TargetDirectories,
-                    options.Long(_reassignOptions.Timeout)!.Value
-                );
-                context.Flush();
-            }
+            await RunPlanAction(admin, options, context);
+    }
 
-            if (options.Has(_reassignOptions.Wait))
-                await progress.Wait(plan);
-            if (options.Has(_reassignOptions.Verify) || options.Has(_reassignOptions.Wait))
-                await progress.Verify(plan, options.Has(_reassignOptions.PreserveThrottles));
-            else if (options.Has(_reassignOptions.Cancel))
-                await progress.Cancel(plan, options.Has(_reassignOptions.PreserveThrottles));
+    /// <summary>Runs --execute, --verify or --cancel, which all read a reassignment file.</summary>
+    private async Task RunPlanAction(AdminClient admin, ParsedOptions options, CliContext context)
+    {
+        var plan = ReassignmentPlan.Read(options.Text(_reassignOptions.PlanFile)!, context);
+        var throttles = new ReplicationThrottles(admin, context);
+        var progress = new ReassignmentProgress(admin, throttles, context);
+        if (options.Has(_reassignOptions.Execute))
+        {
+            await new ReassignmentStart(admin, throttles, context).Run(
+                plan,
+                isAdditional: options.Has(_reassignOptions.Additional),
+                allowsReplicationFactorChange: !options.Has(_reassignOptions.SameFactor),
+                interBrokerRate: options.Long(_reassignOptions.Throttle)!.Value,
+                directoryRate: options.Long(_reassignOptions.DirectoryThrottle)!.Value
+            );
+            await new DirectoryMoves(admin, context).Start(
+                plan.TargetDirectories,
+                options.Long(_reassignOptions.Timeout)!.Value
+            );
+            context.Flush();
         }
+
+        if (options.Has(_reassignOptions.Wait))
+            await progress.Wait(plan);
+        if (options.Has(_reassignOptions.Verify) || options.Has(_reassignOptions.Wait))
+            await progress.Verify(plan, options.Has(_reassignOptions.PreserveThrottles));
+        else if (options.Has(_reassignOptions.Cancel))
+            await progress.Cancel(plan, options.Has(_reassignOptions.PreserveThrottles));
     }
 
     private static async Task List(AdminClient admin, CliContext context)

@@ -97,7 +97,9 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             throw new UsageException(
                 "Command must include exactly one action: --generate, --execute, --verify, --cancel, --list"
             );
-        if ((options.Text(Servers) is null) == (options.Text(Controllers) is null))
+        var hasServers = options.Text(Servers) is not null;
+        var hasControllers = options.Text(Controllers) is not null;
+        if (hasServers == hasControllers)
             throw new UsageException("Please specify either --bootstrap-server or --bootstrap-controller");
         var action = chosen[0];
         if (action == Generate)
@@ -128,7 +130,7 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             PreserveThrottles,
             Wait,
         ];
-        foreach (var option in all.Except(allowed).Where(options.Has))
+        if (all.Except(allowed).FirstOrDefault(options.Has) is { } option)
             throw new UsageException($"Option \"{option}\" can't be used with action \"{action}\"");
     }
 }

@@ -35,25 +35,12 @@ internal sealed class ReassignmentProgress(AdminClient admin, ReplicationThrottl
     public async Task Verify(ReassignmentPlan plan, bool preserveThrottles)
     {
         var activeReassignments = await admin.ListReassignments(context.Cancelled);
-        var replicas = new Dictionary<TopicPartition, IReadOnlyList<int>>();
-        var outOfSync = new List<TopicPartition>();
-        var topicNames = plan.TargetReplicas.Keys.Select(partition => partition.Topic).Distinct();
-        var topics = await admin.DescribeTopics([.. topicNames], cancellation: context.Cancelled);
-        foreach (var topic in topics)
-        {
-            if (topic.Error.IsDenial())
-                throw new ToolException($"Cannot verify topic {topic.Name}: {Failures.Of(topic.Error, null)}");
-            foreach (var described in topic.Partitions)
-            {
-                var partition = new TopicPartition(topic.Name, described.Index);
-                var isDegraded = described.Leader < 0 || described.InSyncReplicas.Count < described.Replicas.Count;
-                var hasFinishedMoving =
-                    plan.TargetReplicas.ContainsKey(partition) && !activeReassignments.ContainsKey(partition);
-                if (isDegraded && hasFinishedMoving)
-                    outOfSync.Add(partition);
-                replicas[partition] = described.Replicas;
-            }
-        }
+        var (replicas, degraded) = await DescribePartitions(plan);
+
+        // A partition that is still moving is expected to have replicas that are out of sync.
+        var outOfSync = degraded.FindAll(partition =>
+            plan.TargetReplicas.ContainsKey(partition) && !activeReassignments.ContainsKey(partition)
+        );
 
         context.Out.WriteLine("Status of partition reassignment:");
         foreach (var (partition, target) in plan.TargetReplicas)
@@ -114,6 +101,33 @@ internal sealed class ReassignmentProgress(AdminClient admin, ReplicationThrottl
         if (preserveThrottles)
             return;
         await ClearThrottles(plan);
+    }
+
+    /// <summary>Describes the plan's topics. A degraded partition has no leader or is under-replicated.</summary>
+    private async Task<(
+        Dictionary<TopicPartition, IReadOnlyList<int>> Replicas,
+        List<TopicPartition> Degraded
+    )> DescribePartitions(ReassignmentPlan plan)
+    {
+        var replicas = new Dictionary<TopicPartition, IReadOnlyList<int>>();
+        var degraded = new List<TopicPartition>();
+        var topicNames = plan.TargetReplicas.Keys.Select(partition => partition.Topic).Distinct();
+        var topics = await admin.DescribeTopics([.. topicNames], cancellation: context.Cancelled);
+        foreach (var topic in topics)
+        {
+            if (topic.Error.IsDenial())
+                throw new ToolException($"Cannot verify topic {topic.Name}: {Failures.Of(topic.Error, null)}");
+
+            foreach (var described in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.Name, described.Index);
+                replicas[partition] = described.Replicas;
+                if (described.Leader < 0 || described.InSyncReplicas.Count < described.Replicas.Count)
+                    degraded.Add(partition);
+            }
+        }
+
+        return (replicas, degraded);
     }
 
     private void PrintStatus(

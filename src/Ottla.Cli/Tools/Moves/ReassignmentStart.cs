@@ -31,34 +31,49 @@ internal sealed class ReassignmentStart(AdminClient admin, ReplicationThrottles 
         var inProgress = await admin.ListReassignments(context.Cancelled);
         if (inProgress.Count > 0 && !isAdditional)
             throw new ExistingReassignmentException();
-        var knownBrokers = (await admin.Nodes.Describe(includeFenced: true, context.Cancelled))
-            .Nodes.Select(n => n.Id)
-            .ToHashSet();
-        foreach (var broker in plan.TargetReplicas.Values.SelectMany(r => r))
-        {
-            if (!knownBrokers.Contains(broker))
-                throw new ToolException($"Unknown broker id {broker}");
-        }
+        await CheckBrokersExist(plan);
 
         var current = await CurrentReplicas.Of(
             admin,
             [.. plan.TargetReplicas.Keys.Select(p => p.Topic).Distinct()],
             context.Cancelled
         );
-        foreach (var partition in plan.TargetReplicas.Keys.Where(p => !current.Replicas.ContainsKey(p)))
-            throw new ToolException($"Partition {partition.Partition} of topic {partition.Topic} does not exist");
-        context.Out.WriteLine("Current partition replica assignment");
-        context.Out.WriteLine();
-        context.Out.WriteLine(
-            ReassignmentPlan.ToJson(
-                current.Replicas.Where(r => plan.TargetReplicas.ContainsKey(r.Key)),
-                current.Directory
-            )
-        );
-        context.Out.WriteLine();
-        context.Out.WriteLine("Save this to use as the --reassignment-json-file option during rollback");
+        foreach (var partition in plan.TargetReplicas.Keys)
+        {
+            if (!current.Replicas.ContainsKey(partition))
+                throw new ToolException($"Partition {partition.Partition} of topic {partition.Topic} does not exist");
+        }
+
+        PrintRollbackPlan(plan, current);
         if (interBrokerRate >= 0 || directoryRate >= 0)
             await SetThrottles(plan, current, inProgress, interBrokerRate, directoryRate);
+
+        await Submit(plan, allowsReplicationFactorChange);
+    }
+
+    private async Task CheckBrokersExist(ReassignmentPlan plan)
+    {
+        var cluster = await admin.Nodes.Describe(includeFenced: true, context.Cancelled);
+        var knownBrokers = cluster.Nodes.Select(node => node.Id).ToHashSet();
+        foreach (var broker in plan.TargetReplicas.Values.SelectMany(replicas => replicas))
+        {
+            if (!knownBrokers.Contains(broker))
+                throw new ToolException($"Unknown broker id {broker}");
+        }
+    }
+
+    private void PrintRollbackPlan(ReassignmentPlan plan, CurrentReplicas current)
+    {
+        var affected = current.Replicas.Where(r => plan.TargetReplicas.ContainsKey(r.Key));
+        context.Out.WriteLine("Current partition replica assignment");
+        context.Out.WriteLine();
+        context.Out.WriteLine(ReassignmentPlan.ToJson(affected, current.Directory));
+        context.Out.WriteLine();
+        context.Out.WriteLine("Save this to use as the --reassignment-json-file option during rollback");
+    }
+
+    private async Task Submit(ReassignmentPlan plan, bool allowsReplicationFactorChange)
+    {
         var targetReplicas = plan.TargetReplicas.ToDictionary(
             target => target.Key,
             target => (IReadOnlyList<int>?)target.Value

@@ -109,10 +109,16 @@ internal sealed class ConsumerPerfReport(string dateFormat, long intervalMs, boo
     {
         var fetchMs = Math.Max(elapsedMs - rebalanceMs, 1);
         elapsedMs = Math.Max(elapsedMs, 1);
+        var mibPerSecond = intervalBytes / MiB * 1000 / elapsedMs;
+        var recordsPerSecond = intervalRecords * 1000 / elapsedMs;
+
+        // The fetch rates leave out the time spent in rebalances.
+        var fetchMibPerSecond = intervalBytes / MiB * 1000 / fetchMs;
+        var fetchRecordsPerSecond = intervalRecords * 1000 / fetchMs;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{totalBytes / MiB:F4}, {intervalBytes / MiB * 1000 / elapsedMs:F4}, {totalRecords}, {intervalRecords * 1000 / elapsedMs:F4}, {rebalanceMs:F0}, {fetchMs:F0}, "
-                + $"{intervalBytes / MiB * 1000 / fetchMs:F4}, {intervalRecords * 1000 / fetchMs:F4}"
+            $"{totalBytes / MiB:F4}, {mibPerSecond:F4}, {totalRecords}, {recordsPerSecond:F4}, "
+                + $"{rebalanceMs:F0}, {fetchMs:F0}, {fetchMibPerSecond:F4}, {fetchRecordsPerSecond:F4}"
         );
     }
 

@@ -22,10 +22,13 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
     /// </summary>
     public void CheckNames(ClusterSnapshot snapshot)
     {
-        foreach (var id in settings.Drained.Where(id => !snapshot.Knows(id)))
-            throw Refusal(
-                $"There is no broker {id}. The online brokers are {string.Join(", ", snapshot.Metadata.Brokers.Keys.Order())}."
-            );
+        foreach (var id in settings.Drained)
+        {
+            if (!snapshot.Knows(id))
+                throw Refusal(
+                    $"There is no broker {id}. The online brokers are {string.Join(", ", snapshot.Metadata.Brokers.Keys.Order())}."
+                );
+        }
         if (settings.Topics.WhyInvalid(snapshot) is { } reason)
             throw Refusal(reason);
     }
@@ -63,12 +66,13 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
     private static void CheckCopiesHaveLeaders(BalancePlan plan, ClusterSnapshot snapshot)
     {
         var copying = plan.Moves.Concat(snapshot.Active.Select(active => active.Move)).Where(move => move.Adding.Any());
-        foreach (var move in copying.Where(move => snapshot.Metadata.Partition(move.Partition) is { HasLeader: false }))
+        foreach (var move in copying)
         {
-            throw Refusal(
-                $"{move.Partition} has no leader, so it cannot be copied. "
-                    + $"Start one of its brokers ({string.Join(", ", move.From)}), or delete the topic."
-            );
+            if (snapshot.Metadata.Partition(move.Partition) is { HasLeader: false })
+                throw Refusal(
+                    $"{move.Partition} has no leader, so it cannot be copied. "
+                        + $"Start one of its brokers ({string.Join(", ", move.From)}), or delete the topic."
+                );
         }
     }
 
@@ -88,10 +92,14 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
     /// The brokers with an offline replica that the move waits for. A move waits for its new replicas, or for all
     /// remaining ones if it lowers the replication factor.
     /// </summary>
-    private static IEnumerable<int> OfflineBrokersBlocking(PartitionMove move, ClusterSnapshot snapshot) =>
-        (move.To.Count < move.From.Count ? move.To : move.Adding).Where(id =>
+    private static IEnumerable<int> OfflineBrokersBlocking(PartitionMove move, ClusterSnapshot snapshot)
+    {
+        var lowersReplicationFactor = move.To.Count < move.From.Count;
+        var awaitedBrokers = lowersReplicationFactor ? move.To : move.Adding;
+        return awaitedBrokers.Where(id =>
             snapshot.OfflineBrokers.Contains(id) || snapshot.FailedReplicas.Contains(new(move.Partition, id))
         );
+    }
 
     /// <summary>
     /// The planner's input: only the selected topics, with stuck moves reverted. Offline brokers count as draining.
@@ -126,8 +134,9 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
             return BalancePlanner.PlanLeaders(layout);
         if (layout.MissingRackWarning() is { } warning)
             context.Warn(warning);
-        // First try a plan that leaves previously drained brokers empty. They are refilled if that is impossible, or if
-        // no option (--drain, a topic selection, --leaders-only) restricts the run.
+        // A plain `ottla rebalance` uses all brokers, including those that an earlier run drained. A run that is
+        // restricted by --drain or a topic selection leaves those brokers empty, unless some partition then cannot be
+        // placed.
         if (drainedEarlier.Count > 0 && !settings.IsUnrestricted)
         {
             var brokers = layout.Brokers.Select(broker =>
@@ -174,27 +183,30 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
             .Except(settings.Drained)
             .Order()
             .ToList();
-        foreach (var id in undrainedBrokersWithReplicas.Where(id => !snapshot.Metadata.Brokers.ContainsKey(id)))
-            throw Refusal(
-                $"Broker {id} has replicas and is offline. Start it, or replace its replicas with --drain {id}."
-            );
+        foreach (var id in undrainedBrokersWithReplicas)
+        {
+            if (!snapshot.Metadata.Brokers.ContainsKey(id))
+                throw Refusal(
+                    $"Broker {id} has replicas and is offline. Start it, or replace its replicas with --drain {id}."
+                );
+        }
         var failed = snapshot.FailedReplicas.Where(replica => settings.Topics.Contains(replica.Partition.Topic));
         var failedByBroker = failed.GroupBy(replica => replica.Broker, replica => replica.Partition);
-        foreach (
-            var failedOnBroker in failedByBroker.IntersectBy(undrainedBrokersWithReplicas, partitions => partitions.Key)
-        )
+        foreach (var failedOnBroker in failedByBroker)
         {
-            throw Refusal(
-                $"A log directory of broker {failedOnBroker.Key} has failed, and its replicas are offline: {NameList.Of(failedOnBroker)}. "
-                    + $"Replace the disk and restart the broker, or replace its replicas with --drain {failedOnBroker.Key}."
-            );
+            if (undrainedBrokersWithReplicas.Contains(failedOnBroker.Key))
+                throw Refusal(
+                    $"A log directory of broker {failedOnBroker.Key} has failed, and its replicas are offline: {NameList.Of(failedOnBroker)}. "
+                        + $"Replace the disk and restart the broker, or replace its replicas with --drain {failedOnBroker.Key}."
+                );
         }
 
         foreach (var move in snapshot.Active.Select(active => active.Move).Except(StuckMoves(snapshot)))
         {
-            foreach (var id in OfflineBrokersBlocking(move, snapshot))
+            var blockingBrokers = OfflineBrokersBlocking(move, snapshot).ToList();
+            if (blockingBrokers.Count > 0)
                 throw Refusal(
-                    $"The move of {move.Partition} waits for an offline replica on broker {id}. Cancel that move first."
+                    $"The move of {move.Partition} waits for an offline replica on broker {blockingBrokers[0]}. Cancel that move first."
                 );
         }
     }

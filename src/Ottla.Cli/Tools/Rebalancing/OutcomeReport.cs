@@ -53,11 +53,8 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
         var failed = snapshot.FailedReplicas.Select(replica => replica.Partition).ToHashSet();
         List<TopicPartition> offline = [],
             lagging = [];
-        foreach (
-            var (partition, replicas, _) in _partitions.Where(layout =>
-                settings.Topics.Contains(layout.Partition.Topic)
-            )
-        )
+        var selectedPartitions = _partitions.Where(layout => settings.Topics.Contains(layout.Partition.Topic));
+        foreach (var (partition, replicas, _) in selectedPartitions)
         {
             var described = snapshot.Metadata.Partition(partition)!;
             if (!described.HasLeader || failed.Contains(partition) || replicas.Any(snapshot.OfflineBrokers.Contains))

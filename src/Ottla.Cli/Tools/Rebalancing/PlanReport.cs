@@ -29,11 +29,8 @@ internal sealed class PlanReport(CliContext context)
                 : $"Plan for {Count(plan.Moves.Count, "partition")}: {Count(plan.ReplicaMoves, "replica move")}, {Count(plan.DiskMoves, "log directory move")}, "
                     + $"{Count(plan.LeaderChanges, "leader change")}, {Size(plan.BytesToCopy)} to copy."
         );
-        foreach (
-            var move in plan
-                .Moves.Where(move => move.To.Count > move.From.Count)
-                .DistinctBy(move => move.Partition.Topic)
-        )
+        var movesAddingReplicas = plan.Moves.Where(move => move.To.Count > move.From.Count);
+        foreach (var move in movesAddingReplicas.DistinctBy(move => move.Partition.Topic))
             context.Out.WriteLine(
                 $"The replication factor of {move.Partition.Topic} rises from {move.From.Count} to {move.To.Count}."
             );

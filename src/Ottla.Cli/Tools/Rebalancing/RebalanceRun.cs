@@ -72,8 +72,9 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             context.Cancelled
         );
         var deniedTopics = snapshot.HiddenTopics.Names.Concat(executor.DeniedTopics).ToList();
-        // A throttle rate remains on a broker that was offline when it should have been removed.
-        var throttlesNote = executor.HasLeftRates || deniedTopics.Count > 0 ? "" : " and removed the throttles";
+        // HasLeftRates is true if a broker was offline, so that its throttle rate could not be removed.
+        var hasRemainingThrottles = executor.HasLeftRates || deniedTopics.Count > 0;
+        var throttlesNote = hasRemainingThrottles ? "" : " and removed the throttles";
         context.Out.WriteLine(
             $"Cancelled {Amounts.Count(cancelledCount, "move")}{throttlesNote}. Completed moves were kept."
         );
@@ -96,22 +97,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         var executor = await CreateExecutor(snapshot);
         try
         {
-            // Mark the brokers that this run empties completely, and unmark those that it fills again.
-            await BalancerStatus.SetDrained(
-                admin,
-                settings.Drained.Where(WillBeEmpty),
-                isDrained: true,
-                context.Cancelled
-            );
-            var refilled = plan
-                .Brokers.Where(load => !load.Broker.IsDraining && !settings.IsLeadersOnly)
-                .Select(load => load.Broker.Id);
-            await BalancerStatus.SetDrained(
-                admin,
-                drainedEarlier.Intersect(refilled),
-                isDrained: false,
-                context.Cancelled
-            );
+            await UpdateDrainedMarks(snapshot, plan, drainedEarlier);
             var finalSnapshot = await ExecuteMoves(executor, snapshot, plan, drainedEarlier);
             await Finish(executor, finalSnapshot);
         }
@@ -123,7 +109,20 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         {
             throw new ToolException($"{Failures.Message(failed)}\n{HowToContinue}");
         }
+    }
 
+    /// <summary>Marks the brokers that this run empties completely, and unmarks those that it fills again.</summary>
+    private async Task UpdateDrainedMarks(ClusterSnapshot snapshot, BalancePlan plan, IReadOnlyList<int> drainedEarlier)
+    {
+        await BalancerStatus.SetDrained(admin, settings.Drained.Where(WillBeEmpty), isDrained: true, context.Cancelled);
+
+        var refilled = plan
+            .Brokers.Where(load => !load.Broker.IsDraining && !settings.IsLeadersOnly)
+            .Select(load => load.Broker.Id);
+        await BalancerStatus.SetDrained(admin, drainedEarlier.Intersect(refilled), isDrained: false, context.Cancelled);
+
+        // A broker keeps the replicas of topics that this run does not select. Hidden topics are those that the user
+        // may not describe.
         bool WillBeEmpty(int broker) =>
             TopicsOn(broker, snapshot).Concat(snapshot.HiddenTopicsOn(broker)).All(settings.Topics.Contains);
     }
@@ -145,6 +144,8 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
     {
         using var progress = new ProgressReport(context);
         executor.Progressed = progress.Show;
+
+        // A running move is stuck if it waits for an offline replica on a broker that is now being drained.
         var stuck = _planner.StuckMoves(snapshot);
         if (stuck.Count > 0)
         {

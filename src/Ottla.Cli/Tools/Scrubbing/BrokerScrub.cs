@@ -9,6 +9,8 @@ namespace Ottla.Cli.Tools.Scrubbing;
 
 /// <summary>Starts a scrub pass on one broker and polls its status.</summary>
 /// <remarks>In a scrub pass, the broker reads its replicas from disk and repairs damage from other replicas.</remarks>
+/// <param name="topics">The topics to check. An empty set means all.</param>
+/// <param name="acceptsLoss">Whether the broker may give up damaged records that no online replica has.</param>
 internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<string> topics, bool acceptsLoss)
 {
     /// <summary>
@@ -18,8 +20,8 @@ internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<st
 
     private static readonly ServiceEnvelope _envelope = new(ScrubRequest.Service);
 
-    private readonly HashSet<string> _shown = [];
-    private int _failures;
+    private readonly HashSet<string> _reportedEvents = [];
+    private int _consecutiveFailures;
 
     public int Broker => broker;
 
@@ -46,18 +48,28 @@ internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<st
             var hasStarted = Status is { HasStarted: true };
             var request = new ScrubRequest(Starts: !hasStarted, topics) { AcceptsLoss = acceptsLoss };
             Status = ScrubStatus.Parse(await _envelope.Send(connection, request.Format(), cancellation));
-            _failures = 0;
+            _consecutiveFailures = 0;
+
+            // A broker that does not recognize a start request returns its status without starting a pass.
             if (request.Starts && !Status.HasStarted)
                 Problem = "it runs an older Ottla, which has no --accept-loss";
             if (IsFinished && Status.Progress.Skipped > 0)
                 Problem = "a log directory is offline or full, or it has no file descriptors left";
-            return [.. Status.Events.Where(_shown.Add)];
+            List<string> newEvents = [];
+            foreach (var line in Status.Events)
+            {
+                if (_reportedEvents.Add(line))
+                    newEvents.Add(line);
+            }
+
+            return newEvents;
         }
         catch (BrokerException failure) when (!failure.Code.IsDenial())
         {
             // A broker without the scrub service closes the connection instead of responding.
             var lacksService = Status is null && ServiceEnvelope.WasClosed(failure);
-            if (++_failures == FailuresMax)
+            _consecutiveFailures++;
+            if (_consecutiveFailures == FailuresMax)
                 Problem = lacksService ? "it runs Apache Kafka or an older Ottla" : Failures.Message(failure);
             return [];
         }

@@ -283,26 +283,28 @@ internal sealed class SecurityTool : CommandTool
         var controllerListener = isController
             ? $",{SecuritySetup.ControllerListener}://{bindAddress.Address(node.ControllerPort)}"
             : "";
-        return SecuritySetup.Lines(
-                ("process.roles", isController ? "broker,controller" : "broker"),
-                ("node.id", $"{node.Id}"),
-                ("controller.quorum.voters", string.Join(',', voters)),
-                ("controller.listener.names", SecuritySetup.ControllerListener),
-                (
-                    "listeners",
-                    $"{SecuritySetup.ClientListener}://{bindAddress.Address(node.ClientPort)}{controllerListener}"
-                ),
-                ("advertised.listeners", $"{SecuritySetup.ClientListener}://{node.Address(node.ClientPort)}"),
-                ("log.dirs", Path.Combine(setup.DirectoryOf(node.Id), "data")),
-                ("default.replication.factor", $"{replicas}"),
-                ("min.insync.replicas", minIsr),
-                ("offsets.topic.replication.factor", $"{replicas}"),
-                ("transaction.state.log.replication.factor", $"{replicas}"),
-                ("transaction.state.log.min.isr", minIsr),
-                ("share.coordinator.state.topic.replication.factor", $"{replicas}"),
-                ("share.coordinator.state.topic.min.isr", minIsr),
-                ("ottla.http.listener", (node.IsLocal ? "" : "https://") + bindAddress.Address(node.HttpPort))
-            )
+        var httpScheme = node.IsLocal ? "" : "https://";
+        var nodeSettings = SecuritySetup.Lines(
+            ("process.roles", isController ? "broker,controller" : "broker"),
+            ("node.id", $"{node.Id}"),
+            ("controller.quorum.voters", string.Join(',', voters)),
+            ("controller.listener.names", SecuritySetup.ControllerListener),
+            (
+                "listeners",
+                $"{SecuritySetup.ClientListener}://{bindAddress.Address(node.ClientPort)}{controllerListener}"
+            ),
+            ("advertised.listeners", $"{SecuritySetup.ClientListener}://{node.Address(node.ClientPort)}"),
+            ("log.dirs", Path.Combine(setup.DirectoryOf(node.Id), "data")),
+            ("default.replication.factor", $"{replicas}"),
+            ("min.insync.replicas", minIsr),
+            ("offsets.topic.replication.factor", $"{replicas}"),
+            ("transaction.state.log.replication.factor", $"{replicas}"),
+            ("transaction.state.log.min.isr", minIsr),
+            ("share.coordinator.state.topic.replication.factor", $"{replicas}"),
+            ("share.coordinator.state.topic.min.isr", minIsr),
+            ("ottla.http.listener", httpScheme + bindAddress.Address(node.HttpPort))
+        );
+        return nodeSettings
             + "\n# The same as security.properties, which is for adding to the file of an existing node\n"
             + setup.SettingsOf(node.Id);
     }

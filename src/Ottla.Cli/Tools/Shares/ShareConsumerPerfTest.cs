@@ -103,44 +103,54 @@ internal sealed class ShareConsumerPerfTest : OptionTool
                 .Range(0, consumerCount)
                 .Select(id => Consume(id, settings, totals, options, context));
             var perConsumer = await Task.WhenAll(consumerTasks);
-            if (totals.Records < targetRecords)
-            {
-                context.Out.WriteLine(
-                    $"WARNING: Exiting before consuming the expected number of records: timeout ({options.Long(_timeout)} ms) exceeded. "
-                        + "You can use the --timeout option to increase the timeout."
-                );
-            }
-
-            if (options.Has(_perConsumer))
-            {
-                foreach (var (id, (records, bytes)) in perConsumer.Index())
-                    context.Out.WriteLine(
-                        $"Share consumer {id}: {FormatThroughput(records, bytes, totals.StartTime, context)}"
-                    );
-            }
-
-            var times = $"{FormatTime(totals.StartTime, options)}, {FormatTime(context.Time.GetUtcNow(), options)}";
-            if (!isDetailed)
-                context.Out.WriteLine(
-                    $"{times}, {FormatThroughput(totals.Records, totals.Bytes, totals.StartTime, context)}"
-                );
-            const string MetricGroup = "consumer-share-fetch-manager-metrics";
-            if (options.Has(_metrics))
-            {
-                ClientMetric[] metrics =
-                [
-                    new(MetricGroup, "records-consumed-total", [], totals.Records),
-                    new(MetricGroup, "bytes-consumed-total", [], totals.Bytes),
-                ];
-                Performance.MetricsTable.Print(metrics, settings["client.id"], context.Out);
-            }
-
+            PrintSummary(totals, perConsumer, settings["client.id"], options, context);
             return 0;
         }
         catch (BrokerException failed)
         {
             context.Error.WriteLine(Failures.Of(failed));
             return 1;
+        }
+    }
+
+    private void PrintSummary(
+        Totals totals,
+        (long Records, long Bytes)[] perConsumer,
+        string clientId,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        if (!totals.IsDone)
+        {
+            context.Out.WriteLine(
+                $"WARNING: Exiting before consuming the expected number of records: timeout ({options.Long(_timeout)} ms) exceeded. "
+                    + "You can use the --timeout option to increase the timeout."
+            );
+        }
+
+        if (options.Has(_perConsumer))
+        {
+            foreach (var (id, (records, bytes)) in perConsumer.Index())
+                context.Out.WriteLine(
+                    $"Share consumer {id}: {FormatThroughput(records, bytes, totals.StartTime, context)}"
+                );
+        }
+
+        var times = $"{FormatTime(totals.StartTime, options)}, {FormatTime(context.Time.GetUtcNow(), options)}";
+        if (!options.Has(_detailed))
+            context.Out.WriteLine(
+                $"{times}, {FormatThroughput(totals.Records, totals.Bytes, totals.StartTime, context)}"
+            );
+        const string MetricGroup = "consumer-share-fetch-manager-metrics";
+        if (options.Has(_metrics))
+        {
+            ClientMetric[] metrics =
+            [
+                new(MetricGroup, "records-consumed-total", [], totals.Records),
+                new(MetricGroup, "bytes-consumed-total", [], totals.Bytes),
+            ];
+            Performance.MetricsTable.Print(metrics, clientId, context.Out);
         }
     }
 

@@ -54,10 +54,9 @@ internal sealed class ShellCommands(ShellFolder root, TextWriter output)
                     output.WriteLine($"{name, -18}{description}");
                 break;
             default:
-                output.WriteLine(
-                    $"invalid choice: '{words[0]}' (choose from {(isInteractive ? string.Join(", ", _interactiveCommands.Select(c => $"'{c.Usage.Split(' ')[0]}'"))
-                    : "'cat', 'find', 'ls', 'tree'")})"
-                );
+                var interactiveNames = _interactiveCommands.Select(c => $"'{c.Usage.Split(' ')[0]}'");
+                var choices = isInteractive ? string.Join(", ", interactiveNames) : "'cat', 'find', 'ls', 'tree'";
+                output.WriteLine($"invalid choice: '{words[0]}' (choose from {choices})");
                 break;
         }
 

@@ -22,7 +22,10 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
     /// <summary>A check that begins just before the end of the wait has this long to finish.</summary>
     private static readonly TimeSpan _grace = TimeSpan.FromSeconds(15);
 
-    /// <summary>In the queue, a check must end well within <see cref="StopTicket.Lifetime"/>.</summary>
+    /// <summary>
+    /// The node's ticket in the <see cref="Queue"/> is renewed between checks, so a check must end well within
+    /// <see cref="StopTicket.Lifetime"/>.
+    /// </summary>
     private static readonly TimeSpan _queuedCheckTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>
@@ -38,7 +41,10 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
 
     private long _lastCheckedAt = context.Time.GetTimestamp();
 
-    /// <summary>Null without `--queue`.</summary>
+    /// <summary>
+    /// With `--queue`, nodes that want to stop at the same time take numbered tickets, and each counts the nodes ahead
+    /// of it as down. Two nodes then cannot each rely on the other to stay up. Null without `--queue`.
+    /// </summary>
     public StopQueueClient? Queue { get; init; }
 
     /// <param name="maxWait">
@@ -96,12 +102,14 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
         {
             return [_noResponse];
         }
-        catch (BrokerException failed)
-            when (Queue is null ? failed.Code.IsRetriable() : StopQueueClient.MayBeTemporary(failed))
+        catch (BrokerException failed) when (ShouldRetry(failed))
         {
             return [new(RiskKind.Blocking, $"Cannot check the cluster: {Failures.Message(failed)}")];
         }
     }
+
+    private bool ShouldRetry(BrokerException failure) =>
+        Queue is null ? failure.Code.IsRetriable() : StopQueueClient.MayBeTemporary(failure);
 
     private int Report(List<StopRisk> risks)
     {

@@ -107,12 +107,16 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         var names = hidden.Names.Where(name => storedTopics is null || storedTopics.Contains(name)).ToList();
         if (names.Count > 0)
             return new(RiskKind.Blocking, $"This user may not describe these topics: {NameList.Of(names)}.");
-        return isBroker && storedTopics is null && !hidden.IsComplete
-            ? new(
-                RiskKind.Blocking,
-                $"Broker {node} does not respond, and can have topics that this user may not describe."
-            )
-            : null;
+        // If the broker did not report its topics, only a complete list of the cluster's topics can rule out hidden
+        // ones.
+        var isUnresponsiveBroker = isBroker && storedTopics is null;
+        if (!isUnresponsiveBroker || hidden.IsComplete)
+            return null;
+
+        return new(
+            RiskKind.Blocking,
+            $"Broker {node} does not respond, and can have topics that this user may not describe."
+        );
     }
 
     private async Task<List<StopRisk?>> PartitionRisks(List<TopicMetadata> topics, List<BrokerReport> reports)
@@ -131,27 +135,33 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         }
 
         List<StopRisk?> risks = [UnknownHealthRisk(reports)];
-        foreach (var (name, _, _, _, partitions) in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
-            if (
-                configs[name].Entries is [var entry]
-                && int.TryParse(entry.Value, CultureInfo.InvariantCulture, out var minInSync)
-            )
-                risks.AddRange(
-                    partitions.Select(partition =>
-                        StopRisk.OfPartition(node, name, partition, minInSync, respondingBrokers, health)
-                    )
-                );
-            else
+            var config = configs[topic.Name];
+            if (ParseMinIsr(config) is not { } minIsr)
+            {
                 risks.Add(
                     new(
                         RiskKind.Blocking,
-                        $"Cannot read min.insync.replicas of {name}: {configs[name].Error.ProtocolName()}."
+                        $"Cannot read min.insync.replicas of {topic.Name}: {config.Error.ProtocolName()}."
                     )
                 );
+                continue;
+            }
+
+            foreach (var partition in topic.Partitions)
+                risks.Add(StopRisk.OfPartition(node, topic.Name, partition, minIsr, respondingBrokers, health));
         }
 
         return risks;
+    }
+
+    private static int? ParseMinIsr(ConfigDescription config)
+    {
+        if (config.Entries.Count != 1)
+            return null;
+
+        return int.TryParse(config.Entries[0].Value, CultureInfo.InvariantCulture, out var minIsr) ? minIsr : null;
     }
 
     /// <summary>

@@ -45,6 +45,8 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
         if (_brokers.Count == 0)
             return null;
         var states = await Announce();
+
+        // Number 0 means that this node is still choosing its number. Take one above all that the brokers have.
         if (_ticket.Number == 0 && states.Count > 0)
         {
             var highest = states.SelectMany(state => state.Tickets).Append(_ticket).Max(ticket => ticket.Number);
@@ -53,7 +55,13 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
             states.AddRange(await Announce());
         }
 
-        // A broker that has missed a renewal can still have a node's number 0.
+        return PositionIn(states);
+    }
+
+    /// <summary>Merges the brokers' copies of the queue and finds this node's place in it.</summary>
+    private QueuePosition PositionIn(List<StopQueueState> states)
+    {
+        // Use each node's highest number, because a broker that has missed a renewal can still have its number 0.
         var tickets = states
             .SelectMany(state => state.Tickets)
             .OrderByDescending(ticket => ticket.Number)
@@ -62,7 +70,8 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
         var ahead = tickets.Where(ticket => ticket.Node != node && ticket.IsAheadOf(_ticket));
         var sameRole = states.SelectMany(state => state.SameRole).ToHashSet();
 
-        // Two overlapping rolling restarts stop two nodes, which in a cluster of two would look like a full shutdown.
+        // In a full shutdown, every node with this node's role has a ticket. That requires more than two nodes: two
+        // overlapping rolling restarts also queue two nodes, and must not be mistaken for a shutdown.
         var isFullShutdown =
             sameRole.Count > 2 && sameRole.Contains(node) && sameRole.IsSubsetOf(tickets.Select(ticket => ticket.Node));
         return new(
@@ -72,6 +81,7 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
         );
     }
 
+    /// <summary>Sends this node's ticket to all brokers, and returns the queue of each broker that responds.</summary>
     private async Task<List<StopQueueState>> Announce()
     {
         var states = await Task.WhenAll(
