@@ -53,23 +53,8 @@ public static class BrokerChanges
             rejection ??= ValidateJavaClasses(changes);
         if (rejection is null && isElrEnabled)
             rejection = ValidateMinInsyncReplicas(changes, isClusterDefault);
-        if (rejection is null && config is not null)
-        {
-            // WithResolvedReferences takes the cluster-wide dynamic configs, and then the per-broker ones.
-            var after = isClusterDefault
-                ? config.WithResolvedReferences(merged, config.Broker)
-                : config.WithResolvedReferences(config.Cluster, merged);
-            rejection = ValidateResultingConfig(config, after, merged);
-            // The new default must also be valid for brokers that have no override.
-            if (isClusterDefault)
-                rejection ??= ValidateCrossConfigRules(config.WithResolvedReferences(merged, EffectiveConfig.None));
-            if (rejection is not null)
-            {
-                // The message may quote a secret from either the old or the new config.
-                rejection = RedactResolvedValues(rejection, config);
-                rejection = RedactResolvedValues(rejection, after);
-            }
-        }
+        if (config is not null)
+            rejection ??= ValidateEffectOnBroker(config, merged, isClusterDefault);
 
         return rejection is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, rejection);
     }
@@ -90,6 +75,30 @@ public static class BrokerChanges
         }
 
         return rejection;
+    }
+
+    /// <summary>Computes and validates the effective config that this broker would have after the change.</summary>
+    private static ConfigRefusal? ValidateEffectOnBroker(
+        EffectiveConfig before,
+        IReadOnlyDictionary<string, string> merged,
+        bool isClusterDefault
+    )
+    {
+        var after = isClusterDefault
+            ? before.WithResolvedReferences(cluster: merged, broker: before.Broker)
+            : before.WithResolvedReferences(cluster: before.Cluster, broker: merged);
+        var rejection = ValidateResultingConfig(before, after, merged);
+
+        // The new default must also be valid for brokers that have no override.
+        if (isClusterDefault)
+            rejection ??= ValidateCrossConfigRules(before.WithResolvedReferences(merged, EffectiveConfig.None));
+
+        if (rejection is null)
+            return null;
+
+        // The message may quote a secret from either the old or the new config.
+        rejection = RedactResolvedValues(rejection, before);
+        return RedactResolvedValues(rejection, after);
     }
 
     private static ConfigRefusal? ValidateReferences(IReadOnlyList<ConfigChange> changes, EffectiveConfig config)
@@ -195,28 +204,34 @@ public static class BrokerChanges
 
     private static ConfigRefusal? ValidateOttlaConfigs(IReadOnlyList<ConfigChange> changes, bool isClusterDefault)
     {
-        foreach (
-            var change in changes.Where(change =>
-                change.Operation == ConfigOperation.Set && OwnConfigNames.IsDynamic(change.Name)
-            )
-        )
+        foreach (var change in changes)
         {
+            if (change.Operation != ConfigOperation.Set || !OwnConfigNames.IsDynamic(change.Name))
+                continue;
+
             if (!isClusterDefault)
                 return ConfigRefusal.InvalidRequest(
                     $"{change.Name} applies to the whole cluster. Set it with --entity-default."
                 );
-            var isInvalidFlag = change.Name == HealthSettings.EnableName && !HealthSettings.IsValid(change.Value);
-            var allowedValuesIfInvalid = isInvalidFlag
-                ? HealthSettings.AllowedValues
-                : BalancerSettings.Expected(change.Name, change.Value)
-                    ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);
-            if (allowedValuesIfInvalid is not null)
+            if (AllowedValuesIfInvalid(change) is { } allowedValues)
                 return ConfigRefusal.InvalidRequest(
-                    $"Invalid value for configuration {change.Name}: it must be {allowedValuesIfInvalid}."
+                    $"Invalid value for configuration {change.Name}: it must be {allowedValues}."
                 );
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Describes the allowed values of one of Ottla's dynamic configs, or returns null if the new value is valid.
+    /// </summary>
+    private static string? AllowedValuesIfInvalid(ConfigChange change)
+    {
+        if (change.Name == HealthSettings.EnableName && !HealthSettings.IsValid(change.Value))
+            return HealthSettings.AllowedValues;
+
+        return BalancerSettings.Expected(change.Name, change.Value)
+            ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);
     }
 
     /// <summary>Validates changes to the configs in which Ottla stores its own state rather than settings.</summary>

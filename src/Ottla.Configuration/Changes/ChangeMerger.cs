@@ -110,11 +110,9 @@ internal static class ChangeMerger
             return string.Join(',', items.Where(item => !removed.Contains(item)));
         }
 
-        var existing = new HashSet<string>(items, StringComparer.Ordinal);
         // Appending an empty value adds an empty item, which a list with fixed allowed values then rejects.
         var appended = operands.Count == 0 ? [""] : operands;
-        // Add returns false for an item that is already present, which drops duplicates.
-        var newItems = appended.Where(existing.Add);
+        var newItems = appended.Except(items, StringComparer.Ordinal);
         return string.Join(',', items.Concat(newItems));
     }
 

@@ -51,12 +51,12 @@ internal static class TieredTopicRules
     {
         // A retention of -1 means unlimited. A local retention of -2 means the same as the total retention.
         const long sameAsTotal = -2;
-        var (totalName, localName, lagName) = (
-            $"retention.{unit}",
-            $"local.retention.{unit}",
-            $"remote.copy.lag.{unit}"
-        );
-        var (total, local, lag) = (Value(totalName), Value(localName), Value(lagName));
+        var totalName = $"retention.{unit}";
+        var localName = $"local.retention.{unit}";
+        var lagName = $"remote.copy.lag.{unit}";
+        var total = Value(totalName);
+        var local = Value(localName);
+        var lag = Value(lagName);
         if (total >= 0 && local == -1)
             return Invalid(localName, local, $"Value must not be -1 as {totalName} value is set as {total}.");
         if (total >= 0 && local > total)
@@ -64,10 +64,12 @@ internal static class TieredTopicRules
         var effective = local == sameAsTotal ? total : local;
         if (effective >= 0 && lag > effective)
             return Invalid(lagName, lag, $"Value must not exceed {localName} (effective value: {effective})");
-        return config.TopicValueOf("remote.log.copy.disable", configs).AsBoolean() && effective != total
-            ? $"When `remote.log.copy.disable` is set to true, the `{localName}` and `{totalName}` must be set to the identical value because "
-                + "there will be no more logs copied to the remote storage."
-            : null;
+        var isCopyDisabled = config.TopicValueOf("remote.log.copy.disable", configs).AsBoolean();
+        if (!isCopyDisabled || effective == total)
+            return null;
+
+        return $"When `remote.log.copy.disable` is set to true, the `{localName}` and `{totalName}` must be set to the identical value because "
+            + "there will be no more logs copied to the remote storage.";
 
         long Value(string name) => config.TopicValueOf(name, configs).AsLong();
     }

@@ -79,6 +79,11 @@ internal sealed class ContainerData(IFileSystem files, IReadOnlyDictionary<strin
     /// <param name="usedDirectories">The node's log directories and its metadata directory, as full paths.</param>
     public IEnumerable<string> Warnings(IReadOnlyCollection<string> usedDirectories)
     {
+        return UnusedDirectoryWarnings(usedDirectories).Concat(UnusedVolumeWarnings(usedDirectories));
+    }
+
+    private IEnumerable<string> UnusedDirectoryWarnings(IReadOnlyCollection<string> usedDirectories)
+    {
         var usedText = string.Join(", ", usedDirectories);
         foreach (var directory in Candidates.Concat(FindDirectoriesOfPreviousHosts()).Except(usedDirectories))
         {
@@ -87,13 +92,14 @@ internal sealed class ContainerData(IFileSystem files, IReadOnlyDictionary<strin
             if (MayHoldData(directory))
                 yield return $"{directory} may hold other data, which is not served. The node uses {usedText}; KAFKA_LOG_DIRS selects it.";
         }
+    }
 
+    private IEnumerable<string> UnusedVolumeWarnings(IReadOnlyCollection<string> usedDirectories)
+    {
+        var usedText = string.Join(", ", usedDirectories);
         DataLocation[] locations = [.. _preferredLocations, .. _fallbackLocations, .. _warningOnlyLocations];
-        foreach (
-            var volume in _mounts
-                .Where(mount => mount is { IsAnonymous: false, IsReadOnly: false })
-                .DistinctBy(mount => mount.MountPoint)
-        )
+        var persistentVolumes = _mounts.Where(mount => !mount.IsAnonymous && !mount.IsReadOnly);
+        foreach (var volume in persistentVolumes.DistinctBy(mount => mount.MountPoint))
         {
             var isMeantForData = locations.Any(location => location.IsStoredOn(volume));
             if (!isMeantForData || usedDirectories.Any(directory => PersistsDirectory(volume, directory)))

@@ -67,10 +67,12 @@ internal static class ContainerEnvironment
             return false;
         if (name is "KAFKA_TLS_TRUSTSTORE_FILE" or "KAFKA_CONF_FILE" || ContainerNotes.IsZooKeeperVariable(name))
             return false;
-        // The file holds the value if NAME is no config variable at all, or stands for a secret or a known broker
-        // config.
-        return EnvironmentNames.ToConfig(name[..^FileSuffix.Length]) is not { } config
-            || config.EndsWith("jaas.config", StringComparison.Ordinal)
+        // NAME is not a config, but one of the image's own variables.
+        if (EnvironmentNames.ToConfig(name[..^FileSuffix.Length]) is not { } config)
+            return true;
+
+        // If NAME is neither a secret nor a known config, "file" is assumed to be part of the config's name.
+        return config.EndsWith("jaas.config", StringComparison.Ordinal)
             || config.EndsWith("password", StringComparison.Ordinal)
             || BrokerConfigs.Catalog.Knows(ListenerConfigs.BaseNameOf(config));
     }

@@ -40,20 +40,7 @@ internal sealed class ContainerSecurity(
 
     public void AddConfigs()
     {
-        // The variables of apache/kafka and cp-kafka, such as KAFKA_SSL_KEYSTORE_FILENAME. Everything after this loop
-        // is for Bitnami's.
-        foreach (var store in (ReadOnlySpan<string>)["keystore", "truststore", "key"])
-        {
-            var prefix = $"KAFKA_SSL_{store.ToUpperInvariant()}_";
-            if (VariableValue(variables, prefix + "FILENAME") is { } name)
-                SetDefault($"ssl.{store}.location", Path.Combine(SecretsDirectory, name), prefix + "FILENAME");
-            if (VariableValue(variables, prefix + "CREDENTIALS") is { } file)
-                SetDefaultFromFile(
-                    $"ssl.{store}.password",
-                    Path.Combine(SecretsDirectory, file),
-                    prefix + "CREDENTIALS"
-                );
-        }
+        FillStoresFromSecretsDirectory();
 
         var listeners = Listeners();
         // Report security variables that no listener's protocol uses.
@@ -76,6 +63,27 @@ internal sealed class ContainerSecurity(
         }
     }
 
+    /// <summary>Applies the variables of apache/kafka and cp-kafka, such as KAFKA_SSL_KEYSTORE_FILENAME.</summary>
+    private void FillStoresFromSecretsDirectory()
+    {
+        foreach (var store in (ReadOnlySpan<string>)["keystore", "truststore", "key"])
+        {
+            var prefix = $"KAFKA_SSL_{store.ToUpperInvariant()}_";
+            if (VariableValue(variables, prefix + "FILENAME") is { } name)
+                SetDefault($"ssl.{store}.location", Path.Combine(SecretsDirectory, name), prefix + "FILENAME");
+
+            if (VariableValue(variables, prefix + "CREDENTIALS") is { } file)
+                SetDefaultFromFile(
+                    $"ssl.{store}.password",
+                    Path.Combine(SecretsDirectory, file),
+                    prefix + "CREDENTIALS"
+                );
+        }
+    }
+
+    /// <summary>
+    /// Configures the keystore and the truststore from Bitnami's files, such as certs/kafka.keystore.jks.
+    /// </summary>
     private void FillBitnamiStores()
     {
         const string typeVariable = "KAFKA_TLS_TYPE",
@@ -96,11 +104,10 @@ internal sealed class ContainerSecurity(
         if (FindCertificateFile(isPem ? "kafka.keystore.pem" : "kafka.keystore.jks") is not { } keyStore)
             return;
         SetDefault("ssl.client.auth", "required", ClientAuthVariable);
-        if (
-            isPem
-            && FindCertificateFile("kafka.keystore.key") is { } key
-            && !values.ContainsKey("ssl.keystore.location")
-        )
+        // A PEM private key may be in a file of its own. One location cannot name two files, so both are then read into
+        // configs.
+        var key = isPem ? FindCertificateFile("kafka.keystore.key") : null;
+        if (key is not null && !values.ContainsKey("ssl.keystore.location"))
         {
             SetDefaultFromFile("ssl.keystore.certificate.chain", keyStore, typeVariable);
             SetDefaultFromFile("ssl.keystore.key", key, typeVariable);
@@ -173,6 +180,8 @@ internal sealed class ContainerSecurity(
         SetDefault("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", originVariable);
         if (isInterBrokerListener)
             nodeAccount = ConfigureInterBrokerLogin(prefix, nodeAccount, users[0]);
+        // In JAAS, username and password are this node's own login, and each user_NAME is an account that PLAIN
+        // accepts.
         var login = string.Concat(
             nodeAccount.Select(user => $" username={Quoted(user.Name)} password={Quoted(user.Password)}")
         );

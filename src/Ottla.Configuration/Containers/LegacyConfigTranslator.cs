@@ -33,7 +33,8 @@ internal sealed class LegacyConfigTranslator(Dictionary<string, StaticValue> val
         }
 
         var hasLegacyAdvertisedAddress = values.ContainsKey("advertised.host.name") || HasPortValue("advertised.port");
-        if (!values.ContainsKey(ListenersConfig) && (isBitnami || hasLegacyAdvertisedAddress || HasPortValue("port")))
+        var impliesPlaintextListener = isBitnami || hasLegacyAdvertisedAddress || HasPortValue("port");
+        if (impliesPlaintextListener && !values.ContainsKey(ListenersConfig))
         {
             // A listener without a host is advertised with the container's name.
             var port = HasPortValue("port") ? RemoveValue("port") : $"{EmbeddedDefaults.ClientPort}";
@@ -86,10 +87,10 @@ internal sealed class LegacyConfigTranslator(Dictionary<string, StaticValue> val
 
     private void WarnIfAdvertisedPortIsNotDefault(StaticValue advertised)
     {
-        if (
-            ListenerParser.ParseEndpoint(advertised.Text.Trim())
-            is not { Port: not EmbeddedDefaults.ClientPort } address
-        )
+        if (ListenerParser.ParseEndpoint(advertised.Text.Trim()) is not { } address)
+            return;
+
+        if (address.Port == EmbeddedDefaults.ClientPort)
             return;
         warnings.Add(
             $"The node listens on the advertised port {address.Port}. If the container publishes port "

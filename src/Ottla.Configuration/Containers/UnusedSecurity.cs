@@ -18,8 +18,12 @@ internal sealed class UnusedSecurity(
         var variablesByIsTls = variables
             .Keys.Where(name => EnvironmentNames.IsContainerSecurity(name) && Value(name) is not null)
             .ToLookup(IsTlsVariable);
-        var tlsVariables = variablesByIsTls[true];
-        var saslVariables = variablesByIsTls[false];
+        CheckSasl(variablesByIsTls[false], listeners);
+        CheckTls(variablesByIsTls[true], listeners);
+    }
+
+    private void CheckSasl(IEnumerable<string> saslVariables, List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
         var withSasl = listeners.FindAll(listener =>
             listener.Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl
         );
@@ -30,7 +34,10 @@ internal sealed class UnusedSecurity(
             && !withSasl.Exists(found => EqualsIgnoreCase(found.Name, named))
         )
             Warn(["KAFKA_CLIENT_LISTENER_NAME"], $"{named} is not a SASL listener.");
+    }
 
+    private void CheckTls(IEnumerable<string> tlsVariables, List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
         var withTls = listeners.FindAll(listener =>
             listener.Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl
         );
@@ -48,6 +55,7 @@ internal sealed class UnusedSecurity(
         Warn([.. unused.Except(required)], reason);
     }
 
+    /// <summary>Classifies a variable by the word after KAFKA_. All other security variables are for SASL.</summary>
     private static bool IsTlsVariable(string name) => name.Split('_')[1] is "TLS" or "SSL" or "CERTIFICATE";
 
     /// <summary>Whether a TLS variable affects this listener: it applies to all listeners, or names this one.</summary>

@@ -197,8 +197,7 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
     private static bool TryParseDuration(ReadOnlySpan<char> text, out double seconds)
     {
         seconds = 0;
-        // `| 0x20` converts an ASCII letter to lower case.
-        if (text.Length < 3 || (text[0] | 0x20) != 'p')
+        if (text.Length < 3 || text[0] is not ('P' or 'p'))
             return false;
         var unitLetters = "dhms";
         var firstAllowedUnit = 0;
@@ -206,7 +205,7 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
         var isAfterTimeMarker = false;
         for (var at = 1; at < text.Length; )
         {
-            if ((text[at] | 0x20) == 't')
+            if (text[at] is 'T' or 't')
             {
                 if (isAfterTimeMarker || at + 1 == text.Length)
                     return false;
@@ -221,7 +220,8 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
             if (at == from || at == text.Length)
                 return false;
             // Searching only the units after the previous one rejects those that are repeated or out of order.
-            var unit = unitLetters.IndexOf((char)(text[at] | 0x20), firstAllowedUnit);
+            var lowerCaseLetter = (char)(text[at] | 0x20);
+            var unit = unitLetters.IndexOf(lowerCaseLetter, firstAllowedUnit);
             if (unit < 0)
                 return false;
             // Days come before the T and all other units after it. Only seconds may have a fraction.

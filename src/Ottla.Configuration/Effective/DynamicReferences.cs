@@ -14,10 +14,17 @@ namespace Ottla.Configuration.Effective;
 internal static class DynamicReferences
 {
     /// <summary>Whether a value contains <c>${...:...}</c>, regardless of the provider that it names.</summary>
-    public static bool IsReference(string text) =>
-        text.Split("${")
-            .Skip(1)
-            .Any(part => part.Split('}', 2) is [var inside, _] && inside.Contains(':', StringComparison.Ordinal));
+    public static bool IsReference(string text)
+    {
+        foreach (var afterOpening in text.Split("${").Skip(1))
+        {
+            var closing = afterOpening.IndexOf('}', StringComparison.Ordinal);
+            if (closing >= 0 && afterOpening.AsSpan(0, closing).Contains(':'))
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>
     /// Whether a config may contain references. Passwords and keystore and truststore locations may. A numeric config
@@ -31,9 +38,8 @@ internal static class DynamicReferences
             return false;
         if (definition.IsSensitive || baseName is "ssl.keystore.location" or "ssl.truststore.location")
             return true;
-        return definition.Type is ConfigType.Int or ConfigType.Long or ConfigType.Double
-            && !TopicConfigs.Catalog.All.ToArray().Any(config => TopicConfigs.BrokerSynonymOf(config.Name) == baseName)
-            && !GroupConfigs.Catalog.All.ToArray().Any(config => GroupConfigs.BrokerSynonymOf(config.Name) == baseName);
+        var isNumeric = definition.Type is ConfigType.Int or ConfigType.Long or ConfigType.Double;
+        return isNumeric && !IsInheritedByTopicsOrGroups(baseName);
     }
 
     /// <summary>The value to apply; null if its reference cannot be resolved. It may read a file.</summary>
@@ -62,4 +68,8 @@ internal static class DynamicReferences
         return "its reference does not resolve to a valid value with the config.providers, allowed paths and allowed variables "
             + "of the broker's properties file.";
     }
+
+    private static bool IsInheritedByTopicsOrGroups(string name) =>
+        TopicConfigs.Catalog.All.ToArray().Any(config => TopicConfigs.BrokerSynonymOf(config.Name) == name)
+        || GroupConfigs.Catalog.All.ToArray().Any(config => GroupConfigs.BrokerSynonymOf(config.Name) == name);
 }

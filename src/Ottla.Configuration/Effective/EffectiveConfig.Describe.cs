@@ -30,20 +30,8 @@ public sealed partial class EffectiveConfig
                 availableNames.Add(name);
         }
 
-        // Ottla's other static configs are left out of a full listing, and are returned only when requested by name.
-        // For example, the web consoles of other nodes request the HTTP listener this way.
-        var isHttpListenerRequested = names?.Contains(OwnConfigNames.HttpListener) == true;
-        if (isHttpListenerRequested && _static[OwnConfigNames.HttpListener] is not null)
-            availableNames.Add(OwnConfigNames.HttpListener);
-        if (names?.Contains(RegistryListener) == true && _static[RegistryListener] is not null)
-            availableNames.Add(RegistryListener);
-        // This is no stored config. Its value is computed: the replication that the internal topics should have.
-        if (names?.Contains(InternalTopicTarget.ConfigName) == true)
-            availableNames.Add(InternalTopicTarget.ConfigName);
-        // Topic rules are the configs of Ottla's topic policy, such as a name pattern for new topics.
-        availableNames.UnionWith(
-            names?.Where(name => OwnConfigNames.IsTopicRule(name) && _static[name] is not null) ?? []
-        );
+        if (names is not null)
+            availableNames.UnionWith(names.Where(IsBrokerConfigDescribedOnlyByName));
 
         availableNames.UnionWith(_clusterDefaults.Keys);
         availableNames.UnionWith(_brokerOverrides.Keys);
@@ -68,7 +56,8 @@ public sealed partial class EffectiveConfig
     {
         var availableNames = DescribableNames(TopicConfigs.Catalog, ofTopic)
             .Where(name => names is not null || !IsDescribedOnlyByName(name));
-        // An inherited value is described only by name, because tools copy a full listing to Apache Kafka's topics.
+        // Tools copy a full listing to topics of Apache Kafka, which does not know this config of Ottla's. So a topic
+        // that only inherits it shows it only when it is requested by name.
         if (names is not null)
             availableNames = availableNames.Union([OwnConfigNames.CompressedBatchValidation]);
         return DescribeRequested(availableNames, names, name => TopicEntry(name, ofTopic));
@@ -146,6 +135,26 @@ public sealed partial class EffectiveConfig
     /// <summary>Whether a topic config holds internal state that is described only when requested by name.</summary>
     private static bool IsDescribedOnlyByName(string name) =>
         StateConfigs.Find(ConfigResourceType.Topic, name) is { Visibility: StateVisibility.OnRequest };
+
+    /// <summary>
+    /// Whether this is one of Ottla's configs that a full listing omits, but that a client can request by name. For
+    /// example, the web consoles of other nodes request the HTTP listener this way.
+    /// </summary>
+    private bool IsBrokerConfigDescribedOnlyByName(string name)
+    {
+        // This entry is computed rather than stored. It holds the replication that the internal topics should have.
+        if (name == InternalTopicTarget.ConfigName)
+            return true;
+
+        return IsDescribableOttlaConfig(name) && _static[name] is not null;
+    }
+
+    /// <summary>
+    /// Ottla's static configs that clients may read. Topic rules are the configs of Ottla's topic policy, such as a
+    /// name pattern for new topics.
+    /// </summary>
+    private static bool IsDescribableOttlaConfig(string name) =>
+        name is OwnConfigNames.HttpListener or RegistryListener || OwnConfigNames.IsTopicRule(name);
 
     private static List<ConfigEntry> DescribeRequested(
         IEnumerable<string> present,
@@ -230,9 +239,7 @@ public sealed partial class EffectiveConfig
             );
         }
 
-        var isOttlaStaticConfig =
-            name is OwnConfigNames.HttpListener or RegistryListener || OwnConfigNames.IsTopicRule(name);
-        if (isOttlaStaticConfig && includesAllSources)
+        if (IsDescribableOttlaConfig(name) && includesAllSources)
             return new ConfigEntry(
                 name,
                 _static[name],
@@ -242,13 +249,18 @@ public sealed partial class EffectiveConfig
                 ConfigType.String,
                 [new(name, _static[name], ConfigSource.StaticBroker)]
             );
+        return StandardBrokerEntry(name, includesAllSources);
+    }
+
+    private ConfigEntry StandardBrokerEntry(string name, bool includesAllSources)
+    {
         var baseName = ListenerConfigs.BaseNameOf(name);
         BrokerConfigs.Catalog.TryGet(baseName, out var definition);
-        // As in Kafka, a config outside the catalog is treated as sensitive.
-        var isSensitive =
-            StateConfigs.Find(ConfigResourceType.Broker, name) is { Visibility: StateVisibility.NameOnly }
-            || definition is null
-            || definition.IsSensitive;
+        // As in Kafka, a config outside the catalog is treated as sensitive. Ottla also hides the internal state that
+        // it stores in broker configs.
+        var isHiddenState =
+            StateConfigs.Find(ConfigResourceType.Broker, name) is { Visibility: StateVisibility.NameOnly };
+        var isSensitive = isHiddenState || definition is null || definition.IsSensitive;
         var synonyms = new List<ConfigSynonym>();
         AddBrokerSynonyms(name, synonyms, isSensitive, includesAllSources);
         // This looks up the full name, so a config with a listener prefix is always shown as read-only.

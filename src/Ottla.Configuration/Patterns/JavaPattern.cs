@@ -73,7 +73,8 @@ public sealed class JavaPattern
         if (parts.Count == 0)
             return [text];
         parts.Add(text[start..]);
-        return parts[..(parts.FindLastIndex(static part => part.Length > 0) + 1)];
+        var lastNonEmpty = parts.FindLastIndex(static part => part.Length > 0);
+        return parts[..(lastNonEmpty + 1)];
     }
 
     private TimeoutException TimedOut(string? input) =>

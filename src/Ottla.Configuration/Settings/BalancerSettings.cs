@@ -5,7 +5,10 @@ using Ottla.Configuration.Sources;
 
 namespace Ottla.Configuration.Settings;
 
-/// <summary>The controller's balancer, which moves replicas when brokers join or are cordoned.</summary>
+/// <summary>
+/// The settings of the balancer, a part of Ottla's controller that reassigns replicas automatically when brokers join
+/// or are cordoned (KIP-1066).
+/// </summary>
 public sealed record BalancerSettings
 {
     public const string EnableName = OwnConfigNames.BalancerEnable;
@@ -52,6 +55,10 @@ public sealed record BalancerSettings
         return found;
     }
 
+    /// <summary>
+    /// Returns a copy with the configured values applied. A missing or invalid value keeps the current setting.
+    /// </summary>
+    /// <param name="onInvalid">Receives the name of an invalid config and a description of its allowed values.</param>
     private BalancerSettings Read(Func<string, string?> valueOf, Action<string, string> onInvalid)
     {
         return new BalancerSettings

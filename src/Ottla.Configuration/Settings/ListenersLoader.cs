@@ -44,15 +44,7 @@ internal sealed class ListenersLoader(
         if (boundListeners.Count == 0)
             return null;
         CheckRoles(boundListeners, controllerNames);
-        var names = boundListeners.Select(listener => listener.Name).Concat(controllerNames);
-        foreach (var early in _reader.List("early.start.listeners"))
-        {
-            if (!names.Contains(early, StringComparer.OrdinalIgnoreCase))
-                diagnostics.AddError(
-                    "early.start.listeners",
-                    $"{early} is not in listeners or controller.listener.names"
-                );
-        }
+        CheckEarlyStartListeners(boundListeners, controllerNames);
 
         var (advertised, advertisedControllers) = LoadAdvertised(boundListeners, controllerNames, protocols);
         if (diagnostics.Errors.Count > 0)
@@ -94,6 +86,19 @@ internal sealed class ListenersLoader(
         if (reason is not null)
             diagnostics.AddError(name, reason);
         return listeners;
+    }
+
+    private void CheckEarlyStartListeners(IReadOnlyList<ListenerAddress> boundListeners, string[] controllerNames)
+    {
+        var names = boundListeners.Select(listener => listener.Name).Concat(controllerNames);
+        foreach (var early in _reader.List("early.start.listeners"))
+        {
+            if (!names.Contains(early, StringComparer.OrdinalIgnoreCase))
+                diagnostics.AddError(
+                    "early.start.listeners",
+                    $"{early} is not in listeners or controller.listener.names"
+                );
+        }
     }
 
     private void CheckRoles(IReadOnlyList<ListenerAddress> boundListeners, string[] controllerNames)
@@ -141,7 +146,11 @@ internal sealed class ListenersLoader(
             : [];
 
         // As in Kafka, advertised listeners are validated only for the roles that this node has.
-        var validatedListeners = (isBroker ? brokerListeners : []).Concat(isController ? controllerListeners : []);
+        List<ListenerAddress> validatedListeners = [];
+        if (isBroker)
+            validatedListeners.AddRange(brokerListeners);
+        if (isController)
+            validatedListeners.AddRange(controllerListeners);
         foreach (var listener in validatedListeners)
         {
             if (listener.Host == AnyAddress)
@@ -177,16 +186,13 @@ internal sealed class ListenersLoader(
         if (listener.Host.Length > 0 && listener.Host != AnyAddress)
             return listener;
         // The voter address belongs to the first controller listener.
-        return LocalVoter is { } voter && listener.Name == controllerNames[0]
-            ? listener with
-            {
-                Host = voter.Host,
-                Port = voter.Port,
-            }
-            : listener with
-            {
-                Host = "",
-            };
+        if (LocalVoter is { } voter && listener.Name == controllerNames[0])
+            return listener with { Host = voter.Host, Port = voter.Port };
+
+        return listener with
+        {
+            Host = "",
+        };
     }
 
     private string? LoadInterBrokerName(

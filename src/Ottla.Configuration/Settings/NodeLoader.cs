@@ -32,10 +32,7 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
         var directories = LoadDirectories();
         var usedPorts = listeners?.All.Select(listener => ($"listener {listener.Name}", listener.Port)).ToList() ?? [];
         var http = LoadHttpListener(OwnConfig.HttpListenerName, usedPorts);
-        var registry =
-            isBroker && listeners is not null
-                ? LoadRegistry(listeners.All, listeners.ControllerNames, listeners.InterBrokerName)
-                : new();
+        var registry = isBroker && listeners is not null ? LoadRegistry(listeners, usedPorts, http) : new();
         var limits = LimitSettings.Load(config.Static, diagnostics);
         var scrub = ScrubSettings.Load(config.Static, diagnostics);
         var metrics = MetricsSettings.Load(config.Static, diagnostics);
@@ -74,26 +71,28 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
             Registry = registry,
             OwnLogDir = config.Static["ottla.log.dir"] is { Length: > 0 } directory ? directory : null,
         };
+    }
 
-        RegistrySettings LoadRegistry(
-            IReadOnlyList<ListenerAddress> all,
-            IReadOnlyList<string> controllerNames,
-            string interBrokerName
-        )
-        {
-            const string name = RegistrySettings.ListenerName;
-            // The listeners whose users may log in to the registry: the broker listeners, with the inter-broker
-            // listener last.
-            var candidates = all.Where(listener => !controllerNames.Contains(listener.Name))
-                .OrderBy(listener => listener.Name == interBrokerName);
-            var settings = RegistrySettings.Load(config.Static, diagnostics, candidates);
-            // The registry must not use the port of a Kafka listener or of the HTTP listener. Without an HTTP listener,
-            // port 0 is passed, which never counts as a conflict.
-            var address = LoadHttpListener(name, [.. usedPorts, (OwnConfig.HttpListenerName, http?.Port ?? 0)]);
-            if (address is null)
-                return settings;
-            return settings with { Listener = address, UsesTls = IsHttps(name), IsRequired = IsExplicitlySet(name) };
-        }
+    /// <summary>Loads the settings of the broker's built-in schema registry.</summary>
+    private RegistrySettings LoadRegistry(
+        LoadedListeners listeners,
+        List<(string User, int Port)> usedPorts,
+        HostAndPort? http
+    )
+    {
+        const string name = RegistrySettings.ListenerName;
+        // The listeners whose users may log in to the registry: the broker listeners, with the inter-broker
+        // listener last.
+        var candidates = listeners
+            .All.Where(listener => !listeners.ControllerNames.Contains(listener.Name))
+            .OrderBy(listener => listener.Name == listeners.InterBrokerName);
+        var settings = RegistrySettings.Load(config.Static, diagnostics, candidates);
+        // The registry must not use the port of a Kafka listener or of the HTTP listener. Without an HTTP listener,
+        // port 0 is passed, which never counts as a conflict.
+        var address = LoadHttpListener(name, [.. usedPorts, (OwnConfig.HttpListenerName, http?.Port ?? 0)]);
+        if (address is null)
+            return settings;
+        return settings with { Listener = address, UsesTls = IsHttps(name), IsRequired = IsExplicitlySet(name) };
     }
 
     private int LoadNodeId()

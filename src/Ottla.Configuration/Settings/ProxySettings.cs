@@ -37,22 +37,29 @@ internal static class ProxySettings
 
     private static Uri? ParseUrl(string text, ConfigDiagnostics findings)
     {
-        // The path is written into pages and cookies, so it must not need escaping.
-        if (
-            Uri.TryCreate(text, UriKind.Absolute, out var url)
-            && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
-            && url.AbsolutePath.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '-' or '_' or '.')
-            && !url.AbsolutePath.Contains("//", StringComparison.Ordinal)
-        )
-        {
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && IsPlainHttpUrl(url))
             return url;
-        }
 
         findings.AddRedactedError(
             UrlName,
             "it must be an http or https URL with at most a plain path, such as https://example.com/ottla"
         );
         return null;
+    }
+
+    private static bool IsPlainHttpUrl(Uri url)
+    {
+        if (url.Scheme is not ("http" or "https"))
+            return false;
+
+        if (url.UserInfo.Length > 0 || url.Query.Length > 0 || url.Fragment.Length > 0)
+            return false;
+
+        // The path is written into pages and cookies, so it must not need escaping.
+        var hasSafeCharacters = url.AbsolutePath.All(letter =>
+            char.IsAsciiLetterOrDigit(letter) || letter is '/' or '-' or '_' or '.'
+        );
+        return hasSafeCharacters && !url.AbsolutePath.Contains("//", StringComparison.Ordinal);
     }
 
     private static IPNetwork ParseNetwork(string text, ConfigDiagnostics findings)

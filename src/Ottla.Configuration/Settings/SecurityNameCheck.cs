@@ -49,14 +49,12 @@ internal static class SecurityNameCheck
             }
 
             var nearest = BrokerConfigs.FindSimilarName(baseName);
-            var isSuspect =
-                isSecured
-                && (
-                    IsSecurityConfig(baseName)
-                    || IsSecurityConfig(nearest ?? "")
-                    || name.EndsWith("jaas.config", StringComparison.Ordinal)
-                );
-            if (isSuspect || nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name))
+            var resemblesSecurityConfig =
+                IsSecurityConfig(baseName)
+                || IsSecurityConfig(nearest ?? "")
+                || name.EndsWith("jaas.config", StringComparison.Ordinal);
+            var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
+            if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
                 findings.AddRedactedError(
                     name,
                     "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}")

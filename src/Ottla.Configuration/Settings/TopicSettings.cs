@@ -96,16 +96,21 @@ public sealed class TopicSettings
 
     public bool DeletesRemoteOnDisable { get; }
 
-    /// <summary>The effective value; -1 is no limit.</summary>
+    /// <summary>How long a tiered topic keeps segments on local disk; -1 means no limit.</summary>
     public long LocalRetentionMs { get; }
 
-    /// <summary>The effective value; negative is no limit.</summary>
+    /// <summary>How many bytes a tiered partition keeps on local disk; a negative value means no limit.</summary>
     public long LocalRetentionBytes { get; }
 
-    /// <summary>The effective value; negative if age alone does not start a copy.</summary>
+    /// <summary>
+    /// The age at which a segment is copied to remote storage; negative if age alone does not start a copy.
+    /// </summary>
     public long RemoteCopyLagMs { get; }
 
-    /// <summary>The effective value; negative if size alone does not start a copy.</summary>
+    /// <summary>
+    /// A closed segment is copied to remote storage once this many bytes follow it; negative if size alone does not
+    /// start a copy.
+    /// </summary>
     public long RemoteCopyLagBytes { get; }
 
     public long FileDeleteDelayMs { get; }
@@ -164,7 +169,10 @@ public sealed class TopicSettings
 
     public bool HasDeletionProtection { get; }
 
-    /// <summary>Whether `ottla.compressed.batch.validation` is `header`.</summary>
+    /// <summary>
+    /// Whether `ottla.compressed.batch.validation` is `header`, which lets the leader validate a compressed batch
+    /// without decompressing its records.
+    /// </summary>
     internal bool TrustsCompressedBatches { get; }
 
     public bool ValidatesKeySchemas { get; }

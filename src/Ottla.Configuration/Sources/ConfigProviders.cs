@@ -159,21 +159,29 @@ public sealed class ConfigProviders
         var secondColon = reference.IndexOf(':', firstColon + 1);
         var path = secondColon < 0 ? "" : reference[(firstColon + 1)..secondColon];
         var key = secondColon < 0 ? reference[(firstColon + 1)..] : reference[(secondColon + 1)..];
-        if (provider.Kind == Kind.Environment)
+        return provider.Kind == Kind.Environment
+            ? ResolveVariable(provider, path, key, out fault)
+            : ResolveFile(provider, path, key, isFromClient, out fault);
+    }
+
+    private string? ResolveVariable(Provider provider, string path, string key, out string? fault)
+    {
+        fault = path.Length > 0 ? "an environment variable reference cannot have a path" : null;
+        try
         {
-            if (path.Length > 0)
-                fault = "an environment variable reference cannot have a path";
-            try
-            {
-                var isAllowed = provider.AllowedVariables is null || provider.AllowedVariables.Matches(key);
-                return isAllowed ? _environment.GetValueOrDefault(key) : null;
-            }
-            catch (TimeoutException timeout)
-            {
-                fault = timeout.Message;
-                return null;
-            }
+            var isAllowed = provider.AllowedVariables is null || provider.AllowedVariables.Matches(key);
+            return isAllowed ? _environment.GetValueOrDefault(key) : null;
         }
+        catch (TimeoutException timeout)
+        {
+            fault = timeout.Message;
+            return null;
+        }
+    }
+
+    private string? ResolveFile(Provider provider, string path, string key, bool isFromClient, out string? fault)
+    {
+        fault = null;
 
         if (path.Length == 0 || !provider.Allows(path, Path.GetFullPath))
             return null;

@@ -133,17 +133,7 @@ public static class EmbeddedDefaults
             return;
         if (!values["process.roles"].Text.Contains("controller", StringComparison.Ordinal))
             return;
-        // Start after the last listener's port. Port 0 lets the system choose one.
-        var clientPort = PortOf(listeners.Text);
-        var port = clientPort is > 0 and < ushort.MaxValue ? clientPort + 1 : 0;
-        int[] usedPorts =
-        [
-            .. listeners.Text.Split(',', StringSplitOptions.TrimEntries).Select(PortOf),
-            values.TryGetValue("ottla.http.listener", out var http) ? PortOf(http.Text) : HttpPort,
-            values.TryGetValue("ottla.registry.listener", out var registry) ? PortOf(registry.Text) : RegistryPort,
-        ];
-        while (port != 0 && usedPorts.Contains(port))
-            port++;
+        var port = ChooseControllerPort(listeners.Text, values);
         values["listeners"] = listeners with { Text = $"{listeners.Text},{ControllerListener}://{Host}:{port}" };
         const string map = "listener.security.protocol.map";
         if (
@@ -151,6 +141,29 @@ public static class EmbeddedDefaults
             && !protocols.Text.Contains(ControllerListener + ":", StringComparison.OrdinalIgnoreCase)
         )
             values[map] = protocols with { Text = $"{protocols.Text},{ControllerListener}:PLAINTEXT" };
+    }
+
+    /// <summary>
+    /// Returns the first port after the last listener's that this node does not use. If that listener has no fixed
+    /// port, returns 0, which lets the system choose.
+    /// </summary>
+    private static int ChooseControllerPort(string listeners, Dictionary<string, StaticValue> values)
+    {
+        var lastPort = PortOf(listeners);
+        if (lastPort is <= 0 or >= ushort.MaxValue)
+            return 0;
+
+        int[] usedPorts =
+        [
+            .. listeners.Split(',', StringSplitOptions.TrimEntries).Select(PortOf),
+            values.TryGetValue("ottla.http.listener", out var http) ? PortOf(http.Text) : HttpPort,
+            values.TryGetValue("ottla.registry.listener", out var registry) ? PortOf(registry.Text) : RegistryPort,
+        ];
+        var port = lastPort + 1;
+        while (usedPorts.Contains(port))
+            port++;
+
+        return port;
     }
 
     /// <summary>

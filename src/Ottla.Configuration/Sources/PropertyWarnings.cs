@@ -50,13 +50,16 @@ internal static class PropertyWarnings
             return "the value contains a non-breaking space or an invisible character. Type it again";
         if (raw.Length > 1 && raw[^1] == ';' && !HasEnding(entry.Name, "jaas.config"))
             return "the semicolon is part of the value. Remove it";
-        if (!isPath)
-            return null;
-        // This matches ~, %NAME% and $NAME, but not ${...}, which is a config provider reference.
-        if (
-            raw.Split(',', StringSplitOptions.TrimEntries)
-                .Any(static path => path is ['~' or '%', ..] or ['$', not '{', ..])
-        )
+        return isPath ? PathCause(raw, isUtf8) : null;
+    }
+
+    /// <summary>Matches ~, %NAME% and $NAME, but not ${...}, which is a config provider reference.</summary>
+    private static bool NeedsShellExpansion(string path) => path is ['~' or '%', ..] or ['$', not '{', ..];
+
+    private static string? PathCause(string raw, bool isUtf8)
+    {
+        var paths = raw.Split(',', StringSplitOptions.TrimEntries);
+        if (Array.Exists(paths, NeedsShellExpansion))
             return "~ and shell variables are not expanded. Write the full path";
         return isUtf8 && !Ascii.IsValid(raw)
             ? $@"Apache Kafka reads this file as ISO 8859-1 and would use '{KafkaDirectoryNames.AsKafkaReads(raw)}'. Use \uXXXX escapes if both read it"
