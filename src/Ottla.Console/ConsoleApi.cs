@@ -30,9 +30,7 @@ internal static class ConsoleApi
         var overview = new OverviewApi(cluster, traffic, quorum);
         var voters = new VotersApi(cluster);
         var broker = new BrokerApi(cluster);
-        var topics = new TopicsApi(cluster, growth);
-        var moves = new ReassignmentsApi(cluster);
-        var configs = new ConfigsApi(cluster);
+
         var backlogs = new ShareBacklogs(cluster, nodes);
         var groups = new GroupsApi(cluster, backlogs);
 
@@ -41,17 +39,23 @@ internal static class ConsoleApi
         var history = new ClusterHistory(cluster, new TrafficMonitor(cluster, nodes, new LogGrowth(cluster)), groups);
         var events = new ClusterEvents(cluster.Time);
         cluster.MetadataFetched += events.Observe;
+
+        // The diagnosis periodically runs the checks of `ottla doctor`. The charts reuse the lag and the past
+        // throughput that it collects.
         cluster.Diagnosis.Completed += groups.RecordLags;
         cluster.Diagnosis.Completed += result =>
             history.Prepend([.. result.Snapshot.Brokers.Values.Select(node => node.Activity?.Traffic ?? [])]);
-        var queues = new QueuesApi(cluster, backlogs);
-        var transactions = new TransactionsApi(cluster);
+
         var subjects = new SubjectsApi(options.Registry, options.Platform);
-        var records = new RecordsApi(cluster, limits, subjects);
+
         var lab = new LabApi(options.Lab);
         var routes = new ApiTable(cluster.Close);
         AddAccess(routes, api, cluster);
         AddSubjects(routes, api, subjects);
+        AddTopics(routes, api, cluster, nodes, growth);
+        AddGroups(routes, api, groups, new QueuesApi(cluster, backlogs));
+        AddTransactions(routes, api, new TransactionsApi(cluster));
+        AddRecords(routes, api, new RecordsApi(cluster, limits, subjects), new ResendApi(cluster, limits));
         return routes
             .Get("/api/overview", Api.Query(ResponseJson.Default.OverviewResponse, overview.Describe))
             .Get("/api/quorum", Api.Query(ResponseJson.Default.QuorumResponse, quorum.Describe))
@@ -64,6 +68,15 @@ internal static class ConsoleApi
             .Get("/api/live", Api.WithErrorHandling(new LiveFeed(cluster, quorum, events).Stream))
             .Get("/api/lab", Api.Query(ResponseJson.Default.LabNodeRowArray, lab.List))
             .Post("/api/lab", api.Change(ResponseJson.Default.LabRequest, lab.Run))
+            .Get("/api/mirrors", Api.Query(ResponseJson.Default.MirrorsResponse, new MirrorsApi(cluster).List));
+    }
+
+    private static void AddTopics(ApiTable routes, Api api, ConsoleCluster cluster, NodeHttp nodes, LogGrowth growth)
+    {
+        var topics = new TopicsApi(cluster, growth);
+        var moves = new ReassignmentsApi(cluster);
+        var configs = new ConfigsApi(cluster);
+        routes
             .Get("/api/topics", Api.Query(ResponseJson.Default.TopicRowArray, topics.List))
             .Get(
                 "/api/topics/details",
@@ -87,7 +100,11 @@ internal static class ConsoleApi
             .Post("/api/topic/move", api.Change(ResponseJson.Default.MoveRequest, moves.StartReassignment))
             .Post("/api/topic/stay", api.Change(ResponseJson.Default.NameRequest, moves.CancelReassignment))
             .Get("/api/configs", Api.Query(ResponseJson.Default.ConfigRowArray, configs.Describe))
-            .Post("/api/configs", api.Change(ResponseJson.Default.ConfigRequest, configs.Alter))
+            .Post("/api/configs", api.Change(ResponseJson.Default.ConfigRequest, configs.Alter));
+    }
+
+    private static void AddGroups(ApiTable routes, Api api, GroupsApi groups, QueuesApi queues) =>
+        routes
             .Get("/api/groups", Api.Query(ResponseJson.Default.GroupRowArray, groups.List))
             .Get("/api/group", Api.Query(ResponseJson.Default.GroupResponse, groups.Describe))
             .Get("/api/group/queue", Api.Query(ResponseJson.Default.QueueResponse, queues.Describe))
@@ -102,26 +119,27 @@ internal static class ConsoleApi
             )
             .Post("/api/group/reset", api.Change(ResponseJson.Default.ResetRequest, groups.Reset))
             .Post("/api/group/forget", api.Change(ResponseJson.Default.ForgetRequest, groups.DeleteOffset))
-            .Post("/api/group/delete", api.Change(ResponseJson.Default.NameRequest, groups.Delete))
-            .Get("/api/mirrors", Api.Query(ResponseJson.Default.MirrorsResponse, new MirrorsApi(cluster).List))
+            .Post("/api/group/delete", api.Change(ResponseJson.Default.NameRequest, groups.Delete));
+
+    private static void AddTransactions(ApiTable routes, Api api, TransactionsApi transactions) =>
+        routes
             .Get("/api/transactions", Api.Query(ResponseJson.Default.TransactionsResponse, transactions.List))
             .Get("/api/transactions/hanging", Api.Query(ResponseJson.Default.HangingResponse, transactions.Hanging))
             .Post("/api/transaction/abort", api.Change(ResponseJson.Default.NameRequest, transactions.Abort))
             .Post(
                 "/api/transactions/hanging/abort",
                 api.Change(ResponseJson.Default.AbortHangingRequest, transactions.AbortHanging)
-            )
+            );
+
+    private static void AddRecords(ApiTable routes, Api api, RecordsApi records, ResendApi resend) =>
+        routes
             .Get("/api/records", api.Records(records.Search))
             .Post("/api/records/search", api.Records(records.Search))
-            .Post(
-                "/api/records/resend",
-                api.Change(ResponseJson.Default.ResendRequest, new ResendApi(cluster, limits).Resend)
-            )
+            .Post("/api/records/resend", api.Change(ResponseJson.Default.ResendRequest, resend.Resend))
             .Get("/api/place", Api.Query(ResponseJson.Default.PlaceResponse, records.PartitionForKey))
             .Get("/api/record", api.Records(records.Download))
             .Post("/api/record", api.Records(records.Download))
             .Post("/api/records", api.Change(ResponseJson.Default.ProduceRequest, records.Produce));
-    }
 
     private static void AddSubjects(ApiTable routes, Api api, SubjectsApi subjects) =>
         routes

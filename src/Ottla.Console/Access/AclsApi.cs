@@ -52,12 +52,11 @@ internal sealed class AclsApi(ConsoleCluster cluster)
     /// </summary>
     internal static string? ExplainIneffectiveAcl(AclRow acl)
     {
-        if (
-            acl.Principal.Split(':', 2) is not [{ Length: > 0 } type, { Length: > 0 } name]
-            || type != type.Trim()
-            || name != name.Trim()
-        )
+        var parts = acl.Principal.Split(':', 2);
+        var isWellFormed = parts.Length == 2 && Array.TrueForAll(parts, part => part.Length > 0 && part == part.Trim());
+        if (!isWellFormed)
             return "The principal needs a type and a name without surrounding spaces, such as User:alice.";
+        var (type, name) = (parts[0], parts[1]);
         if (type != "User" && type.Equals("User", StringComparison.OrdinalIgnoreCase))
             return $"Write the principal as User:{name}.";
         if (name != "*" && name.EndsWith('*'))

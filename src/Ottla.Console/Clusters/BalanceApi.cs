@@ -52,25 +52,16 @@ internal sealed class BalanceApi(ConsoleCluster cluster)
     public Task<BalanceResponse> Describe(HttpRequest request, CancellationToken cancellation) =>
         _cache.Get(BuildResponse, cancellation);
 
-    private static BalanceMoves SummarizeMoves(List<(PartitionMove Move, long? Copied)> moves) =>
-        new(
-            moves.Count,
-            moves.Sum(found => found.Move.BytesToCopy),
-            moves.Sum(found => found.Copied ?? 0),
-            [
-                .. from found in moves.Take(RowsMax)
-                let move = found.Move
-                select new BalanceMoveRow(
-                    move.Partition.Topic,
-                    move.Partition.Partition,
-                    move.From,
-                    move.To,
-                    move.Disks,
-                    move.BytesToCopy,
-                    found.Copied
-                ),
-            ]
-        );
+    private static BalanceMoves SummarizeMoves(List<(PartitionMove Move, long? Copied)> moves)
+    {
+        var totalBytes = moves.Sum(entry => entry.Move.BytesToCopy);
+        var copiedBytes = moves.Sum(entry => entry.Copied ?? 0);
+        var rows = moves.Take(RowsMax).Select(entry => ToRow(entry.Move, entry.Copied));
+        return new BalanceMoves(moves.Count, totalBytes, copiedBytes, [.. rows]);
+    }
+
+    private static BalanceMoveRow ToRow(PartitionMove move, long? copied) =>
+        new(move.Partition.Topic, move.Partition.Partition, move.From, move.To, move.Disks, move.BytesToCopy, copied);
 
     private static IEnumerable<string> Warnings(ClusterSnapshot snapshot, ClusterLayout layout)
     {
@@ -83,24 +74,30 @@ internal sealed class BalanceApi(ConsoleCluster cluster)
     private async Task<BalanceResponse> BuildResponse()
     {
         var snapshot = await ClusterSnapshot.Read(cluster.Admin, CancellationToken.None).ConfigureAwait(false);
-        var layout = snapshot.Layout([]);
+        var layout = snapshot.Layout(drained: []);
         var plan = BalancePlanner.Plan(layout);
         var hasPlan = snapshot.OfflineBrokers.Count == 0 && snapshot.FailedReplicas.Count == 0;
+        var brokers = plan.Brokers.Select(load => new BalanceBrokerRow(
+            load.Broker.Id,
+            load.Broker.Rack,
+            load.Broker.IsDraining,
+            snapshot.OfflineBrokers.Contains(load.Broker.Id),
+            load.Before,
+            PlannedLoad(load)
+        ));
+        var currentSkew = Skew.Of(plan, load => load.Before);
+        var plannedSkew = Skew.Of(plan, PlannedLoad);
+        var activeMoves = SummarizeMoves([
+            .. snapshot.Active.Select(active => (active.Move, (long?)active.CopiedBytes)),
+        ]);
+        var plannedMoves = hasPlan ? SummarizeMoves([.. plan.Moves.Select(move => (move, (long?)null))]) : null;
+
         return new BalanceResponse(
-            [
-                .. plan.Brokers.Select(load => new BalanceBrokerRow(
-                    load.Broker.Id,
-                    load.Broker.Rack,
-                    load.Broker.IsDraining,
-                    snapshot.OfflineBrokers.Contains(load.Broker.Id),
-                    load.Before,
-                    PlannedLoad(load)
-                )),
-            ],
-            Skew.Of(plan, load => load.Before),
-            Skew.Of(plan, PlannedLoad),
-            SummarizeMoves([.. snapshot.Active.Select(active => (active.Move, (long?)active.CopiedBytes))]),
-            hasPlan ? SummarizeMoves([.. plan.Moves.Select(move => (move, (long?)null))]) : null,
+            [.. brokers],
+            currentSkew,
+            plannedSkew,
+            activeMoves,
+            plannedMoves,
             plan.Blocked.Count,
             [.. Warnings(snapshot, layout)]
         );

@@ -3,13 +3,17 @@ using Ottla.Diagnosis.Rules;
 
 namespace Ottla.Console.Clusters;
 
+/// <summary>A resource that a finding concerns, such as a topic or a group. The page links to it.</summary>
 internal sealed record SubjectLink(string Kind, string Name, int? Partition, long? Offset);
 
 /// <summary>The short form of a finding in the overview's `problems`.</summary>
 /// <param name="Topic">The affected topic, if there is only one.</param>
 internal sealed record Problem(string Text, string Advice, string? Topic);
 
-/// <summary>A warning or a failure of the diagnosis, as the pages show it.</summary>
+/// <summary>
+/// A finding as the web console shows it. A finding is a warning or a failure that one of the cluster checks of `ottla
+/// doctor` reports, and its rule is the name of that check.
+/// </summary>
 internal sealed record FindingRow(
     string Rule,
     bool IsFailure,
@@ -23,7 +27,8 @@ internal sealed record FindingRow(
 )
 {
     /// <summary>
-    /// An offline broker can affect every topic. The topic list shows each topic's state in any case.
+    /// Limits the links of one finding, because an offline broker can affect every topic. The topic list still shows
+    /// the state of the omitted topics.
     /// </summary>
     private const int SubjectsMax = 2_000;
 
@@ -53,10 +58,14 @@ internal sealed record FindingRow(
     /// <summary>
     /// Past repairs, and checks for which the user lacks the rights, are shown apart from the problems.
     /// </summary>
-    public static bool IsProblem(Finding finding) =>
-        finding.Severity == Severity.Failure
-        || finding
-            is { Severity: Severity.Warning, Rule: not (BrokerRules.DamageHistoryRule or AllRules.OmissionRule) };
+    public static bool IsProblem(Finding finding)
+    {
+        if (finding.Severity == Severity.Failure)
+            return true;
+
+        var isShownSeparately = finding.Rule is BrokerRules.DamageHistoryRule or AllRules.OmissionRule;
+        return finding.Severity == Severity.Warning && !isShownSeparately;
+    }
 
     /// <summary>Makes a sentence of the summary. A topic or a config at its start keeps its case.</summary>
     public static string Headline(Finding finding)

@@ -3,6 +3,7 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Console.Http;
 using Ottla.Network.Pages;
 using Ottla.Runtime;
+using Ottla.Security.Tls;
 
 namespace Ottla.Console.Clusters;
 
@@ -37,30 +38,14 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
     )
     {
         var isConfigured = options.Metrics.TryGetValue(broker.Id, out var configuredAddress);
-        if (!isConfigured && !await cluster.IsAllowedOnCluster(AclOperation.DescribeConfigs).ConfigureAwait(false))
-            throw new RefusedException(
-                "You need the DescribeConfigs permission on the cluster to see the brokers' throughput."
-            );
         var endpoint = isConfigured
             ? new NodeSite(configuredAddress, IsHttps: false)
-            : await DiscoverEndpoint(broker, cancellation).ConfigureAwait(false)
-                ?? throw new RefusedException(
-                    $"The metrics address of broker {broker.Id} is unknown. Set ottla.http.listener on it, or for Apache Kafka run "
-                        + $"ottla console --metrics {broker.Id}=HOST:PORT."
-                );
+            : await RequireDiscoveredEndpoint(broker, cancellation).ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(RequestTimeout, cluster.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
-            // For HTTPS, use the TLS settings for metrics if there are any, and otherwise those of the Kafka
-            // connection.
-            var tls = (endpoint.IsHttps, options.MetricsTls) switch
-            {
-                (IsHttps: false, _) => null,
-                (_, MetricsTls: { } getTls) => await getTls().ConfigureAwait(false),
-                _ => options.Connection?.Security?.Tls?.Invoke()
-                    ?? throw new IOException("the console has no TLS settings"),
-            };
+            var tls = endpoint.IsHttps ? await GetTlsContext().ConfigureAwait(false) : null;
             var httpResponse = await NodePage
                 .Get(
                     options.Platform.Transport,
@@ -91,6 +76,31 @@ internal sealed class NodeHttp(ConsoleCluster cluster, ConsoleOptions options)
                     : failed.Message;
             throw new RefusedException($"Cannot read the metrics of broker {broker.Id} at {endpoint}: {reason}");
         }
+    }
+
+    /// <summary>
+    /// Returns the TLS settings for metrics if there are any, and otherwise those of the Kafka connection.
+    /// </summary>
+    private async Task<TlsContext> GetTlsContext()
+    {
+        if (options.MetricsTls is { } getTls)
+            return await getTls().ConfigureAwait(false);
+
+        return options.Connection?.Security?.Tls?.Invoke() ?? throw new IOException("the console has no TLS settings");
+    }
+
+    private async Task<NodeSite> RequireDiscoveredEndpoint((int Id, string Host) broker, CancellationToken cancellation)
+    {
+        if (!await cluster.IsAllowedOnCluster(AclOperation.DescribeConfigs).ConfigureAwait(false))
+            throw new RefusedException(
+                "You need the DescribeConfigs permission on the cluster to see the brokers' throughput."
+            );
+
+        return await DiscoverEndpoint(broker, cancellation).ConfigureAwait(false)
+            ?? throw new RefusedException(
+                $"The metrics address of broker {broker.Id} is unknown. Set ottla.http.listener on it, or for Apache Kafka run "
+                    + $"ottla console --metrics {broker.Id}=HOST:PORT."
+            );
     }
 
     private async Task<NodeSite?> DiscoverEndpoint((int Id, string Host) broker, CancellationToken cancellation)

@@ -87,11 +87,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var diagnosisTask = outage is null ? cluster.Diagnosis.Get(cancellation) : null;
         var metadata = await cluster.GetMetadata(cancellation).ConfigureAwait(false);
         var downNodeIds = outage?.DownNodes ?? [];
-        var partitions = (
-            from topic in metadata.Topics.Values
-            from partition in topic.Partitions
-            select (Topic: topic.Name, Partition: ExcludeDownNodes(downNodeIds, partition))
-        ).ToList();
+        var partitions = ListPartitions(metadata, downNodeIds);
         var unhealthy = partitions.Where(entry => IsOfflineOrUnderReplicated(entry.Partition)).ToList();
 
         var throughput = traffic.GetLatest(metadata);
@@ -108,13 +104,9 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             .ToArray();
 
         var (quorum, quorumProblem) = await quorumTask.ConfigureAwait(false);
-        int controller;
-        if (outage is not null)
-            controller = NoLeader;
-        else if (quorum is null)
-            controller = await cluster.FindActiveController(metadata, cancellation).ConfigureAwait(false);
-        else
-            controller = Array.Find(quorum, voter => voter.Leads)?.Id ?? NoLeader;
+        var controller = outage is null
+            ? await FindController(quorum, metadata, cancellation).ConfigureAwait(false)
+            : NoLeader;
 
         var userTopics = metadata.Topics.Values.Where(topic => !topic.IsInternal).ToList();
         var userPartitions = userTopics.Sum(topic => topic.Partitions.Count);
@@ -168,6 +160,29 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         }
 
         return count;
+    }
+
+    private static List<(string Topic, PartitionMetadata Partition)> ListPartitions(
+        ClusterMetadata metadata,
+        IReadOnlyList<int> downNodeIds
+    )
+    {
+        List<(string Topic, PartitionMetadata Partition)> partitions = [];
+        foreach (var topic in metadata.Topics.Values)
+        {
+            foreach (var partition in topic.Partitions)
+                partitions.Add((topic.Name, ExcludeDownNodes(downNodeIds, partition)));
+        }
+
+        return partitions;
+    }
+
+    private async Task<int> FindController(VoterRow[]? quorum, ClusterMetadata metadata, CancellationToken cancellation)
+    {
+        if (quorum is null)
+            return await cluster.FindActiveController(metadata, cancellation).ConfigureAwait(false);
+
+        return Array.Find(quorum, voter => voter.Leads)?.Id ?? NoLeader;
     }
 
     private static bool IsOfflineOrUnderReplicated(PartitionMetadata partition) =>

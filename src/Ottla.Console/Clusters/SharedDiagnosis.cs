@@ -34,14 +34,10 @@ internal sealed class SharedDiagnosis(Func<ClusterDiagnosis> create, TimeProvide
     public async Task<DiagnosisResult> Get(CancellationToken cancellation)
     {
         var (run, latest) = StartIfDue();
+        var timeout = latest is null ? Timeout.InfiniteTimeSpan : _freshResultTimeout;
         try
         {
-            return await run.WaitAsync(
-                    latest is null ? Timeout.InfiniteTimeSpan : _freshResultTimeout,
-                    time,
-                    cancellation
-                )
-                .ConfigureAwait(false);
+            return await run.WaitAsync(timeout, time, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException) when (latest is not null)
         {
@@ -62,7 +58,8 @@ internal sealed class SharedDiagnosis(Func<ClusterDiagnosis> create, TimeProvide
     }
 
     /// <summary>
-    /// A run costs more on a larger cluster. With 100,000 partitions and 1,000 groups, the pause is a minute.
+    /// The pause between runs grows with the cluster, because a run costs more there. It is 2 s, plus 0.5 ms per
+    /// partition and 10 ms per group, up to one minute.
     /// </summary>
     private static TimeSpan PauseAfter(DiagnosisResult? result)
     {
@@ -77,18 +74,22 @@ internal sealed class SharedDiagnosis(Func<ClusterDiagnosis> create, TimeProvide
         _idleTimer ??= time.CreateTimer(_ => Dispose(), state: null, _idleTimeout, Timeout.InfiniteTimeSpan);
         _idleTimer.Change(_idleTimeout, Timeout.InfiniteTimeSpan);
         if (_run is null || (_run.IsCompleted && time.GetElapsedTime(_finishedAt) >= PauseAfter(_latest)))
-            _run = Run(_diagnosis ??= create());
+        {
+            _diagnosis ??= create();
+            _run = Run(_diagnosis);
+        }
         return (_run, _latest);
     }
 
     private async Task<DiagnosisResult> Run(ClusterDiagnosis diagnosis)
     {
-        // The caller holds the lock.
+        // The caller holds the lock. Yield, so that the diagnosis runs outside it.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var result = await diagnosis.Examine(elapsedMs: 0, CancellationToken.None).ConfigureAwait(false);
         lock (_lock)
         {
-            _latest = _diagnosis == diagnosis ? result : null;
+            var wasDisposedDuringRun = _diagnosis != diagnosis;
+            _latest = wasDisposedDuringRun ? null : result;
             _finishedAt = time.GetTimestamp();
         }
 

@@ -115,8 +115,9 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp nodes, Log
                 rows.Add(id, reading.RatesSince(before, cluster.Time));
         }
 
-        var firstFailedScrape = Array.Find(responses, response => response.Response.Reading is null);
-        var scrapeProblem = firstFailedScrape.Response.Problem; // Null if all scrapes have succeeded.
+        var scrapeProblem = responses
+            .Select(scrape => scrape.Response.Problem)
+            .FirstOrDefault(problem => problem is not null);
         var hasAllRates = responses.Length > 0 && rows.Count == responses.Length;
         var total = hasAllRates
             ? new TrafficRow(

@@ -102,12 +102,16 @@ internal sealed class UserRights(Func<AdminClient> getAdmin, TimeProvider time)
         // If the user lacks Describe on the cluster, the broker reports no operations at all, even if others are
         // allowed. So send one DescribeConfigs request, which may be denied, to find out whether the user can access
         // configs.
-        if (
-            rights.Bits == 0
-            && await _canDescribeConfigs.Get(ProbeDescribeConfigs, CancellationToken.None).ConfigureAwait(false)
-        )
+        if (rights.Bits == 0)
+        {
+            var canDescribeConfigs = await _canDescribeConfigs
+                .Get(ProbeDescribeConfigs, CancellationToken.None)
+                .ConfigureAwait(false);
+
             // AlterConfigs is assumed rather than probed. The broker still enforces it.
-            rights = rights.With(AclOperation.DescribeConfigs).With(AclOperation.AlterConfigs);
+            if (canDescribeConfigs)
+                rights = rights.With(AclOperation.DescribeConfigs).With(AclOperation.AlterConfigs);
+        }
         _lastClusterRights = Task.FromResult(rights);
         return rights;
     }

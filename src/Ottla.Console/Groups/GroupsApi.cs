@@ -206,7 +206,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
     }
 
     /// <param name="topic">Empty for all topics.</param>
-    private async Task<(GroupListing Listing, GroupRow Row, bool IsLagKnown)[]> ListWithLag(
+    private async Task<ListedGroup[]> ListWithLag(
         string topic,
         DiagnosisResult? diagnosis,
         CancellationToken cancellation
@@ -215,19 +215,29 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         var groups = await cluster.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
         var skipsLag = groups.Count > GroupsWithLagMax && topic.Length == 0;
         if (skipsLag)
-            return
-            [
-                .. groups.Select(group =>
-                    (
-                        Listing: group,
-                        Row: new GroupRow(group.Id, group.State, group.Type, Lag: null, Topics: [])
-                        {
-                            WaitingMs = GroupStatus.Of(group.Id, diagnosis).Oldest?.WaitingMs,
-                        },
-                        IsLagKnown: false
-                    )
-                ),
-            ];
+            return [.. groups.Select(group => WithoutLag(group, diagnosis))];
+
+        var committed = await ReadPositions(groups, cancellation).ConfigureAwait(false);
+        var consumedPartitions = committed
+            .Values.SelectMany(offsets => offsets?.Keys ?? [])
+            .Where(partition => MatchesFilter(partition.Topic, topic))
+            .Distinct();
+        var endOffsets = await cluster
+            .ListOffsets(consumedPartitions, ListOffsetsTimestamp.Latest, cancellation)
+            .ConfigureAwait(false);
+
+        var listed = groups.Select(group => WithLag(group, committed[group.Id], endOffsets, topic, diagnosis));
+        return [.. listed.Where(entry => topic.Length == 0 || entry.Row.Topics.Length > 0)];
+    }
+
+    /// <summary>
+    /// Returns the committed offsets by group ID, with null for a group whose offsets cannot be read.
+    /// </summary>
+    private async Task<Dictionary<string, IReadOnlyDictionary<TopicPartition, GroupPosition>?>> ReadPositions(
+        IEnumerable<GroupListing> groups,
+        CancellationToken cancellation
+    )
+    {
         var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, GroupPosition>?>();
         foreach (var chunk in groups.Chunk(ConcurrentRequestsMax))
         {
@@ -237,37 +247,46 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
                 committed[group.Id] = response;
         }
 
-        var consumedPartitions = committed
-            .Values.SelectMany(offsets => offsets?.Keys ?? [])
-            .Where(IsSelected)
-            .Distinct();
-        var endOffsets = await cluster
-            .ListOffsets(consumedPartitions, ListOffsetsTimestamp.Latest, cancellation)
-            .ConfigureAwait(false);
-        return [.. groups.Select(Row).Where(entry => topic.Length == 0 || entry.Row.Topics.Length > 0)];
-
-        bool IsSelected(TopicPartition partition) => topic.Length == 0 || partition.Topic == topic;
-
-        (GroupListing Listing, GroupRow Row, bool IsLagKnown) Row(GroupListing group)
-        {
-            var offsets = committed[group.Id]?.Where(entry => IsSelected(entry.Key)).ToList() ?? [];
-            var isKnown =
-                committed[group.Id] is not null && offsets.TrueForAll(offset => endOffsets.ContainsKey(offset.Key));
-            long? lag =
-                isKnown && offsets.Count > 0
-                    ? offsets.Sum(offset => offset.Value.LagTo(endOffsets[offset.Key].Value))
-                    : null;
-            var status = GroupStatus.Of(group.Id, diagnosis);
-            var assigned = status.AssignedTopics.Where(name => topic.Length == 0 || name == topic);
-            string[] topics =
-            [
-                .. offsets.Select(offset => offset.Key.Topic).Union(assigned).Order(StringComparer.Ordinal),
-            ];
-            return (
-                group,
-                new GroupRow(group.Id, group.State, group.Type, lag, topics) { WaitingMs = status.Oldest?.WaitingMs },
-                isKnown
-            );
-        }
+        return committed;
     }
+
+    private static ListedGroup WithoutLag(GroupListing group, DiagnosisResult? diagnosis)
+    {
+        var row = new GroupRow(group.Id, group.State, group.Type, Lag: null, Topics: [])
+        {
+            WaitingMs = GroupStatus.Of(group.Id, diagnosis).Oldest?.WaitingMs,
+        };
+        return new ListedGroup(group, row, IsLagKnown: false);
+    }
+
+    private static ListedGroup WithLag(
+        GroupListing group,
+        IReadOnlyDictionary<TopicPartition, GroupPosition>? committed,
+        IReadOnlyDictionary<TopicPartition, Offset> endOffsets,
+        string topicFilter,
+        DiagnosisResult? diagnosis
+    )
+    {
+        var offsets = committed?.Where(entry => MatchesFilter(entry.Key.Topic, topicFilter)).ToList() ?? [];
+        var isLagKnown = committed is not null && offsets.TrueForAll(offset => endOffsets.ContainsKey(offset.Key));
+        long? lag = null;
+        if (isLagKnown && offsets.Count > 0)
+            lag = offsets.Sum(offset => offset.Value.LagTo(endOffsets[offset.Key].Value));
+
+        // A group reads a topic if it has committed offsets or assigned partitions there.
+        var status = GroupStatus.Of(group.Id, diagnosis);
+        var assigned = status.AssignedTopics.Where(name => MatchesFilter(name, topicFilter));
+        var topics = offsets.Select(offset => offset.Key.Topic).Union(assigned).Order(StringComparer.Ordinal);
+
+        var row = new GroupRow(group.Id, group.State, group.Type, lag, [.. topics])
+        {
+            WaitingMs = status.Oldest?.WaitingMs,
+        };
+        return new ListedGroup(group, row, isLagKnown);
+    }
+
+    private static bool MatchesFilter(string topic, string topicFilter) =>
+        topicFilter.Length == 0 || topic == topicFilter;
+
+    private readonly record struct ListedGroup(GroupListing Listing, GroupRow Row, bool IsLagKnown);
 }

@@ -30,22 +30,7 @@ internal sealed class OffsetReset(ConsoleCluster cluster)
         CancellationToken cancellation
     )
     {
-        var partitions = committed.Keys.Where(IsSelected).ToList();
-        if (partitions.Count == 0 && request.Topic is { } topic)
-        {
-            // Offsets can also be set for a topic that the group has never consumed.
-            var described = await cluster
-                .Admin.DescribeTopics([topic], cancellation: cancellation)
-                .ConfigureAwait(false);
-            partitions =
-            [
-                .. described
-                    .SelectMany(found => found.Partitions)
-                    .Select(partition => new TopicPartition(topic, partition.Index)),
-            ];
-            if (request.Partition is { } selected)
-                partitions.RemoveAll(partition => partition.Partition != selected);
-        }
+        var partitions = await SelectPartitions(request, committed.Keys, cancellation).ConfigureAwait(false);
 
         var startOffsets = await cluster
             .ListOffsets(partitions, ListOffsetsTimestamp.Earliest, cancellation)
@@ -69,10 +54,6 @@ internal sealed class OffsetReset(ConsoleCluster cluster)
             .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
             .ThenBy(partition => partition.Partition);
         return [.. availablePartitions.Select(PlanPartition)];
-
-        bool IsSelected(TopicPartition partition) =>
-            (request.Topic is null || partition.Topic == request.Topic)
-            && (request.Partition is null || partition.Partition == request.Partition);
 
         ResetRow PlanPartition(TopicPartition partition)
         {
@@ -105,6 +86,28 @@ internal sealed class OffsetReset(ConsoleCluster cluster)
         var offsets = rows.ToDictionary(row => new TopicPartition(row.Topic, row.Partition), row => new Offset(row.To));
         await _groupLookup.AlterOffsets(request.Id, group, offsets, cancellation).ConfigureAwait(false);
         return rows.Length;
+    }
+
+    private async Task<List<TopicPartition>> SelectPartitions(
+        ResetRequest request,
+        IEnumerable<TopicPartition> committed,
+        CancellationToken cancellation
+    )
+    {
+        var partitions = committed.Where(IsSelected).ToList();
+        if (partitions.Count > 0 || request.Topic is not { } topic)
+            return partitions;
+
+        // Offsets can also be set for a topic that the group has never consumed.
+        var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
+        var topicPartitions = described
+            .SelectMany(found => found.Partitions)
+            .Select(partition => new TopicPartition(topic, partition.Index));
+        return [.. topicPartitions.Where(IsSelected)];
+
+        bool IsSelected(TopicPartition partition) =>
+            (request.Topic is null || partition.Topic == request.Topic)
+            && (request.Partition is null || partition.Partition == request.Partition);
     }
 
     private static long RequiredValue(ResetRequest request) =>

@@ -13,7 +13,9 @@ internal sealed class ClusterEvents(TimeProvider time)
 {
     private const int EventsMax = 50;
 
-    /// <summary>After a longer pause, the time of a change is unknown.</summary>
+    /// <summary>
+    /// Responses that are further apart are not compared, because the time of a change would be unknown.
+    /// </summary>
     private const int PauseMsMax = 60_000;
 
     private readonly List<ClusterEvent> _events = [];
@@ -51,13 +53,9 @@ internal sealed class ClusterEvents(TimeProvider time)
         foreach (var broker in after.Brokers.Keys.Except(before.Brokers.Keys))
             yield return new Change($"Broker {broker} came online.", IsBad: false);
 
-        var partitionsByChange =
-            from topic in after.Topics.Values
-            let old = before.Topic(topic.Name)
-            where !topic.IsInternal && old?.Id == topic.Id
-            from pair in old!.Partitions.Zip(topic.Partitions)
-            from change in Compare(pair.First, pair.Second)
-            group new TopicPartition(topic.Name, pair.Second.Index) by change;
+        // Partitions with the same change share one event.
+        var partitionsByChange = PartitionChanges(before, after)
+            .GroupBy(entry => entry.Change, entry => entry.Partition);
         foreach (var partitions in partitionsByChange)
             yield return partitions.Key with
             {
@@ -79,6 +77,26 @@ internal sealed class ClusterEvents(TimeProvider time)
             yield return new Change($"The ISR shrank: broker {broker} left it in", IsBad: true);
         foreach (var broker in after.InSyncReplicas.Except(before.InSyncReplicas))
             yield return new Change($"The ISR grew: broker {broker} joined it in", IsBad: false);
+    }
+
+    private static IEnumerable<(TopicPartition Partition, Change Change)> PartitionChanges(
+        ClusterMetadata before,
+        ClusterMetadata after
+    )
+    {
+        foreach (var topic in after.Topics.Values)
+        {
+            // A new or recreated topic has no earlier state to compare with.
+            var oldTopic = before.Topic(topic.Name);
+            if (topic.IsInternal || oldTopic is null || oldTopic.Id != topic.Id)
+                continue;
+
+            foreach (var (oldPartition, partition) in oldTopic.Partitions.Zip(topic.Partitions))
+            {
+                foreach (var change in Compare(oldPartition, partition))
+                    yield return (new TopicPartition(topic.Name, partition.Index), change);
+            }
+        }
     }
 
     private sealed record Change(string Text, bool IsBad);

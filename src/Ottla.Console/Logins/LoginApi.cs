@@ -231,7 +231,14 @@ internal sealed partial class LoginApi(
                 return CreateSession(login.User, identity);
         }
 
-        // Console users are defined in the console's configuration, and all share the console's own Kafka identity.
+        return VerifyConsoleUser(login);
+    }
+
+    /// <summary>
+    /// Console users are defined in the console's configuration, and all share the console's own Kafka identity.
+    /// </summary>
+    private Session? VerifyConsoleUser(LoginRequest login)
+    {
         var user = options.Users.FirstOrDefault(user => user.Name == login.User);
         if (options.Users.Count == 0)
             return null;

@@ -115,9 +115,7 @@ internal sealed class RecordSearch(
     /// </remarks>
     public async Task FindNewest(int limit, CancellationToken cancellation)
     {
-        // A min-heap of the newest matches so far, so Peek returns the oldest of them.
-        var newest = new PriorityQueue<SortKey, SortKey>(SortKey.Order);
-        var oldestScannedKeys = new Dictionary<int, SortKey>();
+        var newest = new NewestMatches(limit);
         var windowMaxPerPartition = SearchRange.LimitMax / Math.Max(1, range.Partitions.Count);
         var windowLength = Math.Max(1L, Math.Min(limit, windowMaxPerPartition));
         for (var remaining = range.Partitions; remaining.Count > 0; windowLength *= WindowGrowthFactor)
@@ -126,12 +124,12 @@ internal sealed class RecordSearch(
                 partitionRange => partitionRange.Key,
                 partitionRange => LastOffsetsOf(partitionRange.Value, windowLength)
             );
-            await ScanWindow(window).ConfigureAwait(false);
+            await ScanWindow(window, newest, limit, cancellation).ConfigureAwait(false);
 
             // A partition is finished at its start, or when enough matches are newer than all its unscanned records.
             remaining = remaining
                 .Where(partitionRange => window[partitionRange.Key].From > partitionRange.Value.From)
-                .Where(partitionRange => MayHaveNewerMatches(partitionRange.Key.Partition))
+                .Where(partitionRange => newest.MayHaveNewerMatches(partitionRange.Key.Partition))
                 .ToDictionary(
                     partitionRange => partitionRange.Key,
                     partitionRange => (partitionRange.Value.From, To: window[partitionRange.Key].From)
@@ -139,54 +137,6 @@ internal sealed class RecordSearch(
         }
 
         await ReportProgress(isDone: true).ConfigureAwait(false);
-
-        // Writes the window's matches, and records the oldest sort key that it has seen in each partition.
-        async Task ScanWindow(Dictionary<TopicPartition, (Offset From, Offset To)> window)
-        {
-            var firstKeys = new Dictionary<int, SortKey>();
-            var lastSortTimes = new Dictionary<int, long>();
-            var pageLines = new PriorityQueue<RecordLine, SortKey>(SortKey.Order);
-            await Scan(
-                    window,
-                    isLive: false,
-                    async record =>
-                    {
-                        // Cap the sort time at that of the first record of the previous window, which has higher
-                        // offsets. That keeps the partition's records in offset order across windows.
-                        var sortTimeMax = oldestScannedKeys.TryGetValue(record.Partition, out var previousWindowStart)
-                            ? previousWindowStart.Time
-                            : NoSortTimeLimit;
-                        var key = SortKey.Next(record, lastSortTimes, sortTimeMax);
-                        firstKeys.TryAdd(record.Partition, key);
-                        if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
-                            return true;
-                        EnqueueBounded(newest, key, key, limit);
-                        if (writer.IsForPage)
-                            EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
-                        else
-                            await writer.Write(match).ConfigureAwait(false);
-                        return true;
-                    },
-                    cancellation
-                )
-                .ConfigureAwait(false);
-
-            while (pageLines.TryDequeue(out var line, out _))
-                await writer.Write(line).ConfigureAwait(false);
-            foreach (var (partition, firstKey) in firstKeys)
-                oldestScannedKeys[partition] = firstKey;
-        }
-
-        // Whether a partition's unscanned records, which are older than its scanned ones, could still be among the
-        // newest matches.
-        bool MayHaveNewerMatches(int partitionIndex)
-        {
-            if (newest.Count < limit)
-                return true;
-            if (!oldestScannedKeys.TryGetValue(partitionIndex, out var oldestScanned))
-                return true;
-            return SortKey.Order.Compare(oldestScanned, newest.Peek()) > 0;
-        }
     }
 
     /// <summary>Writes new matches as they arrive, until the request is cancelled.</summary>
@@ -211,6 +161,44 @@ internal sealed class RecordSearch(
                 cancellation
             )
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Writes the window's matches, and records the oldest sort key that it has seen in each partition.
+    /// </summary>
+    private async Task ScanWindow(
+        Dictionary<TopicPartition, (Offset From, Offset To)> window,
+        NewestMatches newest,
+        int limit,
+        CancellationToken cancellation
+    )
+    {
+        var firstKeys = new Dictionary<int, SortKey>();
+        var lastSortTimes = new Dictionary<int, long>();
+        var pageLines = new PriorityQueue<RecordLine, SortKey>(SortKey.Order);
+        await Scan(window, isLive: false, HandleRecord, cancellation).ConfigureAwait(false);
+
+        while (pageLines.TryDequeue(out var line, out _))
+            await writer.Write(line).ConfigureAwait(false);
+
+        foreach (var (partition, firstKey) in firstKeys)
+            newest.SetOldestScanned(partition, firstKey);
+
+        async Task<bool> HandleRecord(ConsumedRecord record)
+        {
+            var key = SortKey.Next(record, lastSortTimes, newest.SortTimeMax(record.Partition));
+            firstKeys.TryAdd(record.Partition, key);
+            if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
+                return true;
+
+            newest.Add(key);
+            if (writer.IsForPage)
+                EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
+            else
+                await writer.Write(match).ConfigureAwait(false);
+
+            return true;
+        }
     }
 
     private static (Offset From, Offset To) LastOffsetsOf((Offset From, Offset To) offsets, long count)
@@ -342,5 +330,38 @@ internal sealed class RecordSearch(
                         ?? decoder.RegistryProblem,
             }
         );
+    }
+
+    /// <summary>What a backward search remembers from one window to the next.</summary>
+    private sealed class NewestMatches(int limit)
+    {
+        /// <summary>A min-heap of the newest matches so far, so Peek returns the oldest of them.</summary>
+        private readonly PriorityQueue<SortKey, SortKey> _matches = new(SortKey.Order);
+        private readonly Dictionary<int, SortKey> _oldestScanned = [];
+
+        public void Add(SortKey match) => EnqueueBounded(_matches, match, match, limit);
+
+        public void SetOldestScanned(int partition, SortKey key) => _oldestScanned[partition] = key;
+
+        /// <summary>
+        /// Caps sort times at that of the first record of the previous window, which has higher offsets. That keeps the
+        /// partition's records in offset order across windows.
+        /// </summary>
+        public long SortTimeMax(int partition) =>
+            _oldestScanned.TryGetValue(partition, out var key) ? key.Time : NoSortTimeLimit;
+
+        /// <summary>
+        /// Whether a partition's unscanned records, which are older than its scanned ones, could still be among the
+        /// newest matches.
+        /// </summary>
+        public bool MayHaveNewerMatches(int partition)
+        {
+            if (_matches.Count < limit)
+                return true;
+            if (!_oldestScanned.TryGetValue(partition, out var oldestScanned))
+                return true;
+
+            return SortKey.Order.Compare(oldestScanned, _matches.Peek()) > 0;
+        }
     }
 }

@@ -4,7 +4,10 @@ using Ottla.Console.Http;
 
 namespace Ottla.Console.Records;
 
-/// <summary>Writes what a search finds: lines of JSON for the page, or a file with whole keys and values.</summary>
+/// <summary>
+/// Writes the results of a record search in the web console to the HTTP response: JSON lines with previews for the
+/// browser's page, or an export file with whole keys and values.
+/// </summary>
 internal sealed class RecordWriter
 {
     private readonly HttpContext _context;
@@ -35,10 +38,18 @@ internal sealed class RecordWriter
         );
     }
 
-    public Task Write(DecodedRecord record, long? sortTime = null) =>
-        _file is null
-            ? Write(RecordLine.Of(record, sortTime ?? record.Stored.TimestampMs))
-            : _file.Write(_isJsonLines ? record.ForExport : record.ForDisplay);
+    /// <param name="sortTime">
+    /// The time by which the page sorts the record. It defaults to the record's timestamp.
+    /// </param>
+    public Task Write(DecodedRecord record, long? sortTime = null)
+    {
+        if (_file is null)
+            return Write(RecordLine.Of(record, sortTime ?? record.Stored.TimestampMs));
+
+        // CSV shows records decoded, as the page does. JSON Lines keeps the stored bytes, unless the user supplied a
+        // schema.
+        return _file.Write(_isJsonLines ? record.ForExport : record.ForDisplay);
+    }
 
     /// <summary>Writes one line. Use it only if <see cref="IsForPage"/> is true.</summary>
     public async Task Write(RecordLine line)

@@ -149,24 +149,38 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             .ToList();
 
         // Encode all records before sending any, so that nothing is produced if one does not match its schema.
-        var records = request
-            .Records.Select(
-                (record, index) =>
-                    new ProducerRecord(request.Topic)
-                    {
-                        Partition = request.Partition ?? (record.Key is null ? NextInTurn(online) : null),
-                        Key = encodeKey(record.Key, index),
-                        Value = encodeValue(record.Value, index),
-                        Headers =
-                        [
-                            .. (record.Headers ?? []).Select(header => new RecordHeader(
-                                header.Key,
-                                EncodeUtf8(header.Value)
-                            )),
-                        ],
-                    }
-            )
-            .ToList();
+        List<ProducerRecord> records = [];
+        foreach (var (index, record) in request.Records.Index())
+        {
+            var chosenPartition = request.Partition;
+            if (chosenPartition is null && record.Key is null)
+                chosenPartition = NextInTurn(online);
+
+            var headers = (record.Headers ?? []).Select(header => new RecordHeader(
+                header.Key,
+                EncodeUtf8(header.Value)
+            ));
+            records.Add(
+                new ProducerRecord(request.Topic)
+                {
+                    Partition = chosenPartition,
+                    Key = encodeKey(record.Key, index),
+                    Value = encodeValue(record.Value, index),
+                    Headers = [.. headers],
+                }
+            );
+        }
+
+        return await SendAll(request, records, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends the records, and returns a sentence that says where they were written.</summary>
+    private async Task<string> SendAll(
+        ProduceRequest request,
+        List<ProducerRecord> records,
+        CancellationToken cancellation
+    )
+    {
         await using var producer = cluster.CreateProducer();
         // A user is waiting, so report an unwritable partition instead of retrying until the timeout.
         producer.FailFastOnUnwritablePartitions();

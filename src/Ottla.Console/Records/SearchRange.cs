@@ -37,32 +37,24 @@ internal sealed record SearchRange(
     /// </summary>
     public SearchRange NarrowToPage(string cursor, bool isBackward)
     {
-        var offsets = new Dictionary<int, long>();
-        foreach (var entry in cursor.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        var cursorOffsets = ParseCursor(cursor);
+        var ranges = new Dictionary<TopicPartition, (Offset From, Offset To)>();
+        List<string> pageStarts = [];
+        foreach (var (partition, (start, end)) in Partitions)
         {
-            if (
-                entry.Split(':') is not [var partitionText, var offsetText]
-                || !int.TryParse(partitionText, CultureInfo.InvariantCulture, out var partition)
-                || !long.TryParse(offsetText, CultureInfo.InvariantCulture, out var offset)
-            )
-                throw new RefusedException("Invalid cursor. Expected partition:offset pairs separated by commas.");
-            offsets[partition] = offset;
+            var pageStart = isBackward ? end : start;
+            if (cursorOffsets.TryGetValue(partition.Partition, out var offset))
+                pageStart = new Offset(Math.Clamp(offset, start.Value, end.Value));
+
+            ranges[partition] = isBackward ? (start, pageStart) : (pageStart, end);
+            pageStarts.Add($"{partition.Partition}:{pageStart.Value}");
         }
 
-        var ranges = Partitions.ToDictionary(
-            part => part.Key,
-            part =>
-            {
-                if (!offsets.TryGetValue(part.Key.Partition, out var offset))
-                    return part.Value;
-                var bound = new Offset(Math.Clamp(offset, part.Value.From.Value, part.Value.To.Value));
-                return isBackward ? (part.Value.From, To: bound) : (From: bound, part.Value.To);
-            }
-        );
-        var starts = ranges.Select(part =>
-            $"{part.Key.Partition}:{(isBackward ? part.Value.To : part.Value.From).Value}"
-        );
-        return this with { Partitions = ranges, Cursor = string.Join(',', starts) };
+        return this with
+        {
+            Partitions = ranges,
+            Cursor = string.Join(',', pageStarts),
+        };
     }
 
     /// <summary>
@@ -88,17 +80,7 @@ internal sealed record SearchRange(
         var (from, value) = (request.Query["from"].ToString(), request.QueryNumber("value", 0));
         if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time"))
             throw new RefusedException($"Invalid from='{from}'. Use earliest, latest, end, offset or time.");
-        var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
-        var selected = described
-            .SelectMany(found => found.Partitions)
-            .Where(partition => requestedPartition < 0 || partition.Index == requestedPartition)
-            .ToList();
-        if (selected.Count == 0)
-            throw new RefusedException(
-                requestedPartition < 0
-                    ? $"Topic {topic} does not exist."
-                    : $"Topic {topic} has no partition {requestedPartition}."
-            );
+        var selected = await SelectPartitions(cluster, topic, requestedPartition, cancellation).ConfigureAwait(false);
 
         var partitionsByLeader = selected
             .Where(partition => partition.Leader >= 0)
@@ -140,16 +122,66 @@ internal sealed record SearchRange(
         var unavailable = selected.Where(partition => !ranges.ContainsKey(new TopicPartition(topic, partition.Index)));
         return new SearchRange(ranges, DescribeUnavailable(unavailable));
 
-        async Task<Dictionary<TopicPartition, Offset>> ListOffsets(long timestamp)
+        Task<Dictionary<TopicPartition, Offset>> ListOffsets(long timestamp) =>
+            ListOffsetsByLeader(cluster, partitionsByLeader, timestamp, isolation, cancellation);
+    }
+
+    private static Dictionary<int, long> ParseCursor(string cursor)
+    {
+        var offsets = new Dictionary<int, long>();
+        foreach (var entry in cursor.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
-            var requests = partitionsByLeader.Select(leader => ListLeaderOffsetsOrEmpty(leader, timestamp));
-            var responses = await Task.WhenAll(requests).ConfigureAwait(false);
-            return responses.SelectMany(response => response).ToDictionary();
+            if (
+                entry.Split(':') is not [var partitionText, var offsetText]
+                || !int.TryParse(partitionText, CultureInfo.InvariantCulture, out var partition)
+                || !long.TryParse(offsetText, CultureInfo.InvariantCulture, out var offset)
+            )
+                throw new RefusedException("Invalid cursor. Expected partition:offset pairs separated by commas.");
+
+            offsets[partition] = offset;
         }
 
+        return offsets;
+    }
+
+    private static async Task<List<PartitionDescription>> SelectPartitions(
+        ConsoleCluster cluster,
+        string topic,
+        long requestedPartition,
+        CancellationToken cancellation
+    )
+    {
+        var selectsAll = requestedPartition < 0;
+        var described = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
+        var selected = described
+            .SelectMany(found => found.Partitions)
+            .Where(partition => selectsAll || partition.Index == requestedPartition)
+            .ToList();
+        if (selected.Count == 0)
+            throw new RefusedException(
+                selectsAll ? $"Topic {topic} does not exist." : $"Topic {topic} has no partition {requestedPartition}."
+            );
+
+        return selected;
+    }
+
+    /// <summary>
+    /// Queries the leaders in parallel, and omits the partitions of a leader that fails or times out.
+    /// </summary>
+    private static async Task<Dictionary<TopicPartition, Offset>> ListOffsetsByLeader(
+        ConsoleCluster cluster,
+        ILookup<int, TopicPartition> partitionsByLeader,
+        long timestamp,
+        IsolationLevel isolation,
+        CancellationToken cancellation
+    )
+    {
+        var requests = partitionsByLeader.Select(ListLeaderOffsetsOrEmpty);
+        var responses = await Task.WhenAll(requests).ConfigureAwait(false);
+        return responses.SelectMany(response => response).ToDictionary();
+
         async Task<IReadOnlyDictionary<TopicPartition, Offset>> ListLeaderOffsetsOrEmpty(
-            IEnumerable<TopicPartition> leaderPartitions,
-            long timestamp
+            IEnumerable<TopicPartition> leaderPartitions
         )
         {
             try

@@ -190,12 +190,12 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
             .Admin.Replicas.Reassign(targets, mayChangeFactor: true, cancellation)
             .ConfigureAwait(false);
         // A reassignment that has completed meanwhile needs no cancellation.
-        foreach (var result in results.Values.Where(result => result.Error != ErrorCode.NoReassignmentInProgress))
-            BrokerException.ThrowIf(
-                result.Error,
-                result.Error == ErrorCode.None
-                    ? null
-                    : $"{result.Name}: {result.Message ?? result.Error.ProtocolName()}"
-            );
+        foreach (var result in results.Values)
+        {
+            if (result.Error is ErrorCode.None or ErrorCode.NoReassignmentInProgress)
+                continue;
+
+            BrokerException.ThrowIf(result.Error, $"{result.Name}: {result.Message ?? result.Error.ProtocolName()}");
+        }
     }
 }

@@ -52,13 +52,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp nodes)
             });
         var responses = await Task.WhenAll(requests).ConfigureAwait(false);
         var rows = responses.SelectMany(response => response).ToList();
-        var reported = rows.Select(row => row.Partition).ToHashSet();
-        var unreportedWithLeader =
-            from leader in partitionsByLeader
-            from index in leader
-            where !reported.Contains(index)
-            select (LeaderId: leader.Key, Partition: new TopicPartition(name, index));
-        var unreported = unreportedWithLeader.ToLookup(entry => entry.LeaderId, entry => entry.Partition);
+        var unreported = UnreportedByLeader(name, partitionsByLeader, rows);
         if (unreported.Count > 0)
             rows.AddRange(await EstimateWholeLogs(name, unreported, cancellation).ConfigureAwait(false));
         return [.. rows.OrderBy(row => row.Partition).ThenBy(row => row.First)];
@@ -85,6 +79,23 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp nodes)
         }
     }
 
+    /// <summary>Returns the partitions for which no segment was reported, by leader ID.</summary>
+    private static ILookup<int, TopicPartition> UnreportedByLeader(
+        string topic,
+        ILookup<int, int> partitionsByLeader,
+        List<SegmentRow> rows
+    )
+    {
+        var reported = rows.Select(row => row.Partition).ToHashSet();
+        var unreported =
+            from leader in partitionsByLeader
+            from index in leader
+            where !reported.Contains(index)
+            select (LeaderId: leader.Key, Partition: new TopicPartition(topic, index));
+        return unreported.ToLookup(entry => entry.LeaderId, entry => entry.Partition);
+    }
+
+    /// <summary>Describes each partition as a single segment, using only Kafka's standard APIs.</summary>
     private async Task<IEnumerable<SegmentRow>> EstimateWholeLogs(
         string name,
         ILookup<int, TopicPartition> partitionsByLeader,

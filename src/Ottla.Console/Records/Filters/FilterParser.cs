@@ -80,6 +80,11 @@ internal sealed class FilterParser(string text)
             return ParseSearchText();
         if (OperatorAt(field.End) is { } op)
             return ParseComparison(field, op);
+        return ParseFieldWithoutOperator(field, start);
+    }
+
+    private Predicate<ConsumedRecord> ParseFieldWithoutOperator(Field field, int start)
+    {
         if (HasUnknownOperator(field, start))
         {
             // Point at the word that should have been the operator, such as `is` in `value.city is Paris`.
@@ -180,19 +185,27 @@ internal sealed class FilterParser(string text)
             "contains" => "~",
             _ => op,
         };
-        if (isNumeric && !op.Contains('~', StringComparison.Ordinal) && ExactNumber.Parse(operand) is null)
-        {
-            if (field.Name != "timestamp")
-                throw Error(start, $"{field.Name} must be compared with a number");
-            var time = Comparison.ParseTime(operand)
-                ?? throw Error(
-                    start,
-                    "expected milliseconds since 1970 or an ISO 8601 time, such as 2026-01-31T12:00:00Z"
-                );
-            operand = time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
-        }
+        var isSubstringTest = op.Contains('~', StringComparison.Ordinal);
+        if (isNumeric && !isSubstringTest)
+            operand = ToNumericOperand(field, operand, start);
 
         return new Comparison(field.Name, field.Path, op, operand, isQuoted && !isNumeric).Matches;
+    }
+
+    /// <summary>
+    /// Returns a number unchanged, and converts a time to Unix milliseconds if the field is the timestamp.
+    /// </summary>
+    private static string ToNumericOperand(Field field, string operand, int start)
+    {
+        if (ExactNumber.Parse(operand) is not null)
+            return operand;
+
+        if (field.Name != "timestamp")
+            throw Error(start, $"{field.Name} must be compared with a number");
+
+        var time = Comparison.ParseTime(operand)
+            ?? throw Error(start, "expected milliseconds since 1970 or an ISO 8601 time, such as 2026-01-31T12:00:00Z");
+        return time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
     }
 
     /// <summary>
