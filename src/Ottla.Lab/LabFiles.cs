@@ -29,22 +29,8 @@ internal static class LabFiles
                 context.Files.Replace(node.PropertiesFile, Encoding.UTF8.GetBytes(plan.PropertiesOf(node)));
             if (context.Files.FileExists(node.MetaFile))
                 continue;
-            using var output = new MemoryStream();
-            using var error = new MemoryStream();
-            using var quiet = new CliContext(Stream.Null, output, error)
-            {
-                Transport = context.Transport,
-                Files = context.Files,
-                Time = context.Time,
-                Random = context.Random,
-                Program = context.Program,
-            };
-            var status = await Verbs
-                .Find("storage")!
-                .Run(["format", "-t", clusterId, "-c", node.PropertiesFile], quiet)
-                .ConfigureAwait(false);
-            if (status != 0)
-                return $"Cannot format node {node.Id}: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
+            if (await Format(node, clusterId, context).ConfigureAwait(false) is { } problem)
+                return problem;
         }
 
         return null;
@@ -65,5 +51,26 @@ internal static class LabFiles
             throw new IOException(problem);
         context.Files.Replace(LabPlan.PlanFilePath(plan.Directory), Encoding.UTF8.GetBytes(grown.ToText()));
         return grown;
+    }
+
+    /// <summary>Runs `ottla storage format` with its output captured. Returns null, or why it failed.</summary>
+    private static async Task<string?> Format(NodePlan node, string clusterId, CliContext context)
+    {
+        using var output = new MemoryStream();
+        using var error = new MemoryStream();
+        using var quiet = new CliContext(Stream.Null, output, error)
+        {
+            Transport = context.Transport,
+            Files = context.Files,
+            Time = context.Time,
+            Random = context.Random,
+            Program = context.Program,
+        };
+
+        var storageTool = Verbs.Find("storage")!;
+        var status = await storageTool
+            .Run(["format", "-t", clusterId, "-c", node.PropertiesFile], quiet)
+            .ConfigureAwait(false);
+        return status == 0 ? null : $"Cannot format node {node.Id}: {Encoding.UTF8.GetString(error.ToArray()).Trim()}";
     }
 }
