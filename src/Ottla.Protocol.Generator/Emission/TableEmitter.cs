@@ -47,24 +47,23 @@ internal static class TableEmitter
             code.Line($"    new(ApiKey.{api.Name}, \"{api.Name}\", {versions}, {flags}),");
         }
         code.Line("];");
-        foreach (
-            var (name, type, section) in new[]
-            {
-                ("ReadRequest", "IRequest", "Request"),
-                ("ReadResponse", "IResponse", "Response"),
-            }
-        )
-        {
-            code.Line();
-            code.Open(
-                $"public static {type} {name}(ApiKey key, ref MessageReader reader, short version) => key switch"
-            );
-            foreach (var api in apis)
-                code.Line($"ApiKey.{api.Name} => {api.Name}{section}.Read(ref reader, version),");
-            code.Line("_ => throw UnsupportedVersionException.Of(key),");
-            code.Close(";");
-        }
+        EmitApiReader(code, apis, "Request");
+        EmitApiReader(code, apis, "Response");
         code.Close();
+    }
+
+    /// <summary>Emits ReadRequest or ReadResponse, which selects the message class by API key.</summary>
+    private static void EmitApiReader(CodeWriter code, List<Schema> apis, string section)
+    {
+        code.Line();
+        code.Open(
+            $"public static I{section} Read{section}(ApiKey key, ref MessageReader reader, short version) => key switch"
+        );
+        foreach (var api in apis)
+            code.Line($"ApiKey.{api.Name} => {api.Name}{section}.Read(ref reader, version),");
+
+        code.Line("_ => throw UnsupportedVersionException.Of(key),");
+        code.Close(";");
     }
 
     private static void EmitRecords(CodeWriter code, List<Schema> records)

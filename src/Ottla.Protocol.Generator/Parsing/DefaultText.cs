@@ -64,15 +64,19 @@ internal static class DefaultText
         return (true, value == 0 ? null : value.ToString(CultureInfo.InvariantCulture) + suffix);
     }
 
-    private static string Describe(TypeText type) =>
-        type.IsArray
-            ? "an array (only null is)"
-            : type.Scalar switch
-            {
-                Scalar.Bool => "a bool: true or false",
-                Scalar.Int8 or Scalar.Int16 or Scalar.Int32 or Scalar.Int64 or Scalar.UInt16 or Scalar.UInt32 =>
-                    $"{type.Scalar.ToString().ToLowerInvariant()}: a whole number within its range",
-                _ =>
-                    $"{(type.Name.Length > 0 ? type.Name : type.Scalar.ToString().ToLowerInvariant())} (only null is, where it is nullable)",
-            };
+    private static string Describe(TypeText type)
+    {
+        if (type.IsArray)
+            return "an array (only null is)";
+
+        var scalarName = type.Scalar.ToString().ToLowerInvariant();
+        var typeName = type.Name.Length > 0 ? type.Name : scalarName;
+        return type.Scalar switch
+        {
+            Scalar.Bool => "a bool: true or false",
+            Scalar.Int8 or Scalar.Int16 or Scalar.Int32 or Scalar.Int64 or Scalar.UInt16 or Scalar.UInt32 =>
+                $"{scalarName}: a whole number within its range",
+            _ => $"{typeName} (only null is, where it is nullable)",
+        };
+    }
 }

@@ -15,6 +15,8 @@ internal static class FieldParser
     public static RawField? Parse(SchemaLine line, Versions messageVersions, ProblemList problems)
     {
         var words = new TokenReader(line, problems);
+
+        // Next takes a description of the expected token, for the error that it reports if the line has ended.
         var range = words.Next("versions")!.Value;
         if (!VersionText.TryRead(range.Text, messageVersions, out var versions))
         {
@@ -75,22 +77,21 @@ internal static class FieldParser
             else if (words.Next("a tag's number") is { } number)
             {
                 tagAt = number;
-                if (
-                    !int.TryParse(number.Text, NumberStyles.None, CultureInfo.InvariantCulture, out tag)
-                    || tag > TagMax
-                )
-                {
-                    problems.Add(
-                        Diagnostics.BadTag,
-                        number,
-                        $"'{number.Text}' is not a tag: a number from 0 to {TagMax}"
-                    );
-                    tag = -1;
-                }
+                tag = ParseTag(number, problems);
             }
             if (words.AtEnd || !words.Expect(","))
                 break;
         }
         return new RawField(field.Name, field.Type, field.Versions, field.Default, tag, tagAt, ignorable);
+    }
+
+    /// <summary>Returns the tag. If it is invalid, reports that and returns -1.</summary>
+    private static int ParseTag(Token number, ProblemList problems)
+    {
+        if (int.TryParse(number.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var tag) && tag <= TagMax)
+            return tag;
+
+        problems.Add(Diagnostics.BadTag, number, $"'{number.Text}' is not a tag: a number from 0 to {TagMax}");
+        return -1;
     }
 }

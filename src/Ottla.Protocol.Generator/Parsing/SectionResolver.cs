@@ -131,41 +131,51 @@ internal sealed class SectionResolver
             var isReservedName = raw.Name.Text == "UnknownTags" || (isRoot && isMessageMember);
             if (isReservedName)
                 _problems.Add(Diagnostics.BadName, raw.Name, $"'{raw.Name.Text}' is a member that every message has");
-            if (TypeText.Read(raw.Type, _section.Versions, _problems) is not { } type)
-                continue;
-            var isStructure = type.Name.Length > 0;
-            if (isStructure && !_draftsByName.ContainsKey(type.Name))
-            {
-                _problems.Add(
-                    Diagnostics.UnknownType,
-                    raw.Type,
-                    $"'{type.Name}' is neither a type nor a structure of this message"
-                );
-                continue;
-            }
-            if (raw.Tag >= 0 && !_section.Flexible.Covers(raw.Versions))
-                _problems.Add(
-                    Diagnostics.BadTag,
-                    raw.TagAt,
-                    $"a tagged field lives in flexible versions ({_section.Flexible}) only; this one has {raw.Versions}"
-                );
-            var @default = DefaultText.Read(raw.Default, type, _problems);
-            var className = isStructure ? $"{_messageName}.{_draftsByName[type.Name].ClassName}" : "";
-            var fieldType = new FieldType(type.Scalar, type.IsArray, className);
-            var field = new Field(
-                raw.Name.Text,
-                fieldType,
-                raw.Versions,
-                type.Nullable.Intersect(raw.Versions),
-                raw.Tag,
-                raw.Ignorable,
-                @default
-            );
-            if (type.Scalar == Scalar.Structure && type.IsArray)
-                _draftsByName[type.Name].InArray = true;
-            draft.Fields.Add((field, isStructure ? _draftsByName[type.Name] : null));
+            ResolveField(draft, raw);
         }
+
         CheckTags(draft);
+    }
+
+    /// <summary>
+    /// Resolves a field's type and default, and adds it to the draft. A field with an invalid type is reported and left
+    /// out.
+    /// </summary>
+    private void ResolveField(StructureDraft draft, RawField raw)
+    {
+        if (TypeText.Read(raw.Type, _section.Versions, _problems) is not { } type)
+            return;
+        var isStructure = type.Name.Length > 0;
+        if (isStructure && !_draftsByName.ContainsKey(type.Name))
+        {
+            _problems.Add(
+                Diagnostics.UnknownType,
+                raw.Type,
+                $"'{type.Name}' is neither a type nor a structure of this message"
+            );
+            return;
+        }
+        if (raw.Tag >= 0 && !_section.Flexible.Covers(raw.Versions))
+            _problems.Add(
+                Diagnostics.BadTag,
+                raw.TagAt,
+                $"a tagged field lives in flexible versions ({_section.Flexible}) only; this one has {raw.Versions}"
+            );
+        var @default = DefaultText.Read(raw.Default, type, _problems);
+        var className = isStructure ? $"{_messageName}.{_draftsByName[type.Name].ClassName}" : "";
+        var fieldType = new FieldType(type.Scalar, type.IsArray, className);
+        var field = new Field(
+            raw.Name.Text,
+            fieldType,
+            raw.Versions,
+            type.Nullable.Intersect(raw.Versions),
+            raw.Tag,
+            raw.Ignorable,
+            @default
+        );
+        if (type.Scalar == Scalar.Structure && type.IsArray)
+            _draftsByName[type.Name].InArray = true;
+        draft.Fields.Add((field, isStructure ? _draftsByName[type.Name] : null));
     }
 
     private void CheckTags(StructureDraft draft)
