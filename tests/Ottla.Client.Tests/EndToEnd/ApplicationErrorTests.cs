@@ -62,7 +62,13 @@ public sealed class ApplicationErrorTests(SharedNode node) : IClassFixture<Share
                 (await Task.WhenAll(sent)).Select(delivery => (int)delivery.Offset.Value)
             );
             if (transactionalId is not null)
+            {
                 await producer.CommitTransaction();
+                // The marker is written after the commit returns, and could otherwise reach the recreated topic.
+                var latest = new Dictionary<TopicPartition, long> { [new(topic, 0)] = -1 };
+                await TestWait.Until(() => admin.ListOffsets(latest), ends => ends.Values.Single().Offset.Value == 101);
+            }
+
             (await admin.DeleteTopics([topic]))[0].ThrowIfFailed();
         }
     }
