@@ -46,11 +46,17 @@ public static partial class BrokerConfigs
     private static readonly string[] FlushInterval = ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"];
 
     /// <summary>Can be set on a running broker only; DescribeConfigs shows them when they are set.</summary>
+    /// <remarks>
+    /// The columns are the name, type, default, valid values and importance, as in Kafka's documentation. Optional
+    /// flags follow: the dynamic update mode (`per-broker` or `cluster-wide`), and `internal` for a config that is
+    /// described only if it is set. <see cref="Definitions.CatalogTable"/> has the notation for valid values, such as
+    /// `1..` for a minimum and `{a|b}` for a choice.
+    /// </remarks>
     private const string DynamicOnlyTable = """
-        # how fast replicas may be moved
-        leader.replication.throttled.rate               long 9223372036854775807 0.. mid cluster internal
-        follower.replication.throttled.rate             long 9223372036854775807 0.. mid cluster internal
-        replica.alter.log.dirs.io.max.bytes.per.second  long 9223372036854775807 0.. mid cluster internal
+        # replication throttles
+        leader.replication.throttled.rate              long 9223372036854775807 0.. medium cluster-wide internal
+        follower.replication.throttled.rate            long 9223372036854775807 0.. medium cluster-wide internal
+        replica.alter.log.dirs.io.max.bytes.per.second long 9223372036854775807 0.. medium cluster-wide internal
         """;
 
     /// <summary>Suggests a config for a mistyped name, or returns null.</summary>

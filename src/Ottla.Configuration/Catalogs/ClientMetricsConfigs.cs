@@ -13,9 +13,14 @@ public static class ClientMetricsConfigs
 
     public const int IntervalMsMax = 3_600_000;
 
+    /// <remarks>
+    /// The columns are the name, type, default, valid values and importance, as in Kafka's documentation.
+    /// <see cref="Definitions.CatalogTable"/> has the notation for valid values, such as `1..` for a minimum and
+    /// `{a|b}` for a choice.
+    /// </remarks>
     private const string Table = """
-        interval.ms int  300000 * mid
-        match       list ""     * mid
-        metrics     list ""     * mid
+        interval.ms int  300000 any medium
+        match       list ""     any medium
+        metrics     list ""     any medium
         """;
 }

@@ -2,6 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 internal static partial class Documentation
 {
+    /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string GroupsTable = """
         group.initial.rebalance.delay.ms How long the first rebalance of a new group waits for more members.
         group.min.session.timeout.ms Minimum session timeout that a member may request.

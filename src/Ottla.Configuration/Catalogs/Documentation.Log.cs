@@ -2,6 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 internal static partial class Documentation
 {
+    /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string LogTable = """
         log.dir,log.dirs Directories that store partition data.
         cordoned.log.dirs Log directories that receive no new partitions; * means all.

@@ -2,6 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 internal static partial class Documentation
 {
+    /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string NodeTable = """
         node.id,broker.id ID of this node. Must be unique in the cluster.
         process.roles Roles of this node: broker, controller, or both.

@@ -2,6 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 internal static partial class Documentation
 {
+    /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string ReplicasTable = """
         num.partitions Default number of partitions for new topics.
         default.replication.factor Default replication factor for new topics.

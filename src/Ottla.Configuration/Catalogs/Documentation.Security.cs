@@ -2,6 +2,7 @@ namespace Ottla.Configuration.Catalogs;
 
 internal static partial class Documentation
 {
+    /// <summary>Each entry has comma-separated config names, a space, and their description.</summary>
     private const string SecurityTable = """
         authorizer.class.name Class name of the authorizer. If not set, all operations are allowed.
         principal.builder.class Java class that derives the principal of an authenticated connection.

@@ -16,14 +16,19 @@ public static class QuotaConfigs
 
     public static ConfigCatalog OfIps => _ips ??= new("ip quota", IpTable);
 
+    /// <remarks>
+    /// The columns are the name, type, default, valid values and importance, as in Kafka's documentation.
+    /// <see cref="Definitions.CatalogTable"/> has the notation for valid values, such as `1..` for a minimum and
+    /// `{a|b}` for a choice.
+    /// </remarks>
     private const string ClientTable = """
-        producer_byte_rate       double - 0.. mid
-        consumer_byte_rate       double - 0.. mid
-        request_percentage       double - 0.. mid
-        controller_mutation_rate double - 0.. mid
+        producer_byte_rate       double null 0.. medium
+        consumer_byte_rate       double null 0.. medium
+        request_percentage       double null 0.. medium
+        controller_mutation_rate double null 0.. medium
         """;
 
     private const string IpTable = """
-        connection_creation_rate double - 0.. mid
+        connection_creation_rate double null 0.. medium
         """;
 }

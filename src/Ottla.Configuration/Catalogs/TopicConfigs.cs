@@ -48,77 +48,82 @@ public static class TopicConfigs
             _ => null,
         };
 
+    /// <remarks>
+    /// The columns are the name, type, default, valid values and importance, as in Kafka's documentation. The flag
+    /// `internal` marks a config that is described only if it is set. <see cref="Definitions.CatalogTable"/> has the
+    /// notation for valid values, such as `1..` for a minimum and `{a|b}` for a choice.
+    /// </remarks>
     private const string Table =
         """
-            # what stays, and how long
-            cleanup.policy        list     delete      {compact|delete} mid
-            delete.retention.ms   long     86400000    0..            mid
-            file.delete.delay.ms  long     60000       0..            mid
-            local.retention.bytes long     -2          -2..           mid
-            local.retention.ms    long     -2          -2..           mid
-            retention.bytes       long     -1          *              mid
-            retention.ms          long     604800000   -1..           mid
+            # retention
+            cleanup.policy        list delete    {compact|delete} medium
+            delete.retention.ms   long 86400000  0..              medium
+            file.delete.delay.ms  long 60000     0..              medium
+            local.retention.bytes long -2        -2..             medium
+            local.retention.ms    long -2        -2..             medium
+            retention.bytes       long -1        any              medium
+            retention.ms          long 604800000 -1..             medium
 
             # Ottla only, so they are described only if they are set
-            ottla.compressed.batch.validation string full {full|header} mid   internal
-            ottla.deletion.protection bool     false       *              mid   internal
+            ottla.compressed.batch.validation string full  {full|header} medium internal
+            ottla.deletion.protection         bool   false any           medium internal
 
             # segments and indexes
-            index.interval.bytes   int      4096        0..            mid
-            internal.segment.bytes int      -           *              mid   internal
-            preallocate            bool     false       *              mid
-            segment.bytes          int      1073741824  1048576..      mid
-            segment.index.bytes    int      10485760    4..            mid
-            segment.jitter.ms      long     0           0..            mid
-            segment.ms             long     604800000   1..            mid
+            index.interval.bytes   int  4096       0..       medium
+            internal.segment.bytes int  null       any       medium internal
+            preallocate            bool false      any       medium
+            segment.bytes          int  1073741824 1048576.. medium
+            segment.index.bytes    int  10485760   4..       medium
+            segment.jitter.ms      long 0          0..       medium
+            segment.ms             long 604800000  1..       medium
 
             # flushing
-            flush.messages long     9223372036854775807 1..            mid
-            flush.ms       long     9223372036854775807 0..            mid
+            flush.messages long 9223372036854775807 1.. medium
+            flush.ms       long 9223372036854775807 0.. medium
 
-            # what a record may be
-            compression.gzip.level          int      -1          1..9|-1        mid
-            compression.lz4.level           int      9           1..17          mid
-            compression.type                string   producer    {uncompressed|zstd|lz4|snappy|gzip|producer} mid
-            compression.zstd.level          int      3           -131072..22    mid
-            max.decompressed.message.bytes  int      2147483639  1..2147483639  mid
-            max.message.bytes               int      1048588     0..            mid
-            message.timestamp.after.max.ms  long     3600000     0..            mid
-            message.timestamp.before.max.ms long     9223372036854775807 0..            mid
-            message.timestamp.type          string   CreateTime  {CreateTime|LogAppendTime} mid
+            # record validation
+            compression.gzip.level          int    -1                  1..9|-1       medium
+            compression.lz4.level           int    9                   1..17         medium
+            compression.type                string producer            {uncompressed|zstd|lz4|snappy|gzip|producer} medium
+            compression.zstd.level          int    3                   -131072..22   medium
+            max.decompressed.message.bytes  int    2147483639          1..2147483639 medium
+            max.message.bytes               int    1048588             0..           medium
+            message.timestamp.after.max.ms  long   3600000             0..           medium
+            message.timestamp.before.max.ms long   9223372036854775807 0..           medium
+            message.timestamp.type          string CreateTime          {CreateTime|LogAppendTime} medium
 
             # compaction
-            max.compaction.lag.ms     long     9223372036854775807 1..            mid
-            min.cleanable.dirty.ratio double   0.5         0..1           mid
-            min.compaction.lag.ms     long     0           0..            mid
+            max.compaction.lag.ms     long   9223372036854775807 1..  medium
+            min.cleanable.dirty.ratio double 0.5                 0..1 medium
+            min.compaction.lag.ms     long   0                   0..  medium
 
             # replicas
-            follower.replication.throttled.replicas list     ""          throttled-replicas mid
-            leader.replication.throttled.replicas   list     ""          throttled-replicas mid
-            min.insync.replicas                     int      1           1..            mid
-            unclean.leader.election.enable          bool     false       *              mid
+            follower.replication.throttled.replicas list ""    throttled-replicas medium
+            leader.replication.throttled.replicas   list ""    throttled-replicas medium
+            min.insync.replicas                     int  1     1..                medium
+            unclean.leader.election.enable          bool false any                medium
 
             # tiered storage
-            remote.copy.lag.bytes        long     -1          -1..           mid
-            remote.copy.lag.ms           long     0           -1..           mid
-            remote.log.copy.disable      bool     false       *              mid
-            remote.log.delete.on.disable bool     false       *              mid
-            remote.storage.enable        bool     false       *              mid
+            remote.copy.lag.bytes        long -1    -1.. medium
+            remote.copy.lag.ms           long 0     -1.. medium
+            remote.log.copy.disable      bool false any  medium
+            remote.log.delete.on.disable bool false any  medium
+            remote.storage.enable        bool false any  medium
 
             # imports; ottla mirror and ottla restore set these
-            ottla.import        string   -           *              low   internal
-            ottla.import.sealed string   -           *              low   internal
-            ottla.mirror.state  string   -           *              low   internal
+            ottla.import        string null any low internal
+            ottla.import.sealed string null any low internal
+            ottla.mirror.state  string null any low internal
 
             # dead letters
-            errors.deadletterqueue.group.enable bool     false       *              mid
+            errors.deadletterqueue.group.enable bool false any medium
 
             # schema validation; Apache Kafka does not have these, so they are described only if they are set
-            confluent.key.schema.validation   bool     false       *              mid   internal
-            confluent.value.schema.validation bool     false       *              mid   internal
+            confluent.key.schema.validation   bool false any medium internal
+            confluent.value.schema.validation bool false any medium internal
             """
-        + $"\nconfluent.key.subject.name.strategy   string {Subjects}TopicNameStrategy {Strategies} mid internal"
-        + $"\nconfluent.value.subject.name.strategy string {Subjects}TopicNameStrategy {Strategies} mid internal";
+        + $"\nconfluent.key.subject.name.strategy   string {Subjects}TopicNameStrategy {Strategies} medium internal"
+        + $"\nconfluent.value.subject.name.strategy string {Subjects}TopicNameStrategy {Strategies} medium internal";
 
     private const string Subjects = "io.confluent.kafka.serializers.subject.";
     private const string Strategies =

@@ -5,12 +5,12 @@ namespace Ottla.Configuration.Definitions;
 
 /// <summary>Parses the catalog tables, which have one config per line and space-separated columns.</summary>
 /// <remarks>
-/// Columns: name, type, default, allowed values, importance (low, mid, high) and flags.
-/// Default: `-` is null, `""` is empty, and `!` means required.
-/// Allowed values: `*` is anything; `1..` and `0..1` are ranges; `1..9|-1` is a range plus one value; `{a|b}` lists
-/// choices; `{~a|b}` ignores case; `{a|b}+` requires at least one item; `nonempty`, `throttled-replicas` and
+/// Columns: name, type, default, allowed values, importance (low, medium, high) and flags.
+/// Default: a value, `null`, `""` for an empty value, or `required`.
+/// Allowed values: `any` allows everything; `1..` and `0..1` are ranges; `1..9|-1` is a range plus one value; `{a|b}`
+/// lists choices; `{~a|b}` ignores case; `{a|b}+` requires at least one item; `nonempty`, `throttled-replicas` and
 /// `reset{a|b}` are special validators.
-/// Flags: `per-broker` or `cluster` (otherwise read-only), and `internal`.
+/// Flags: `per-broker` or `cluster-wide` (otherwise read-only), and `internal`.
 /// Parsing text is faster at startup than JIT-compiling 400 constructor calls. Likewise, lines are split manually to
 /// avoid compiling .NET's vectorized splitters.
 /// </remarks>
@@ -56,7 +56,7 @@ internal static class CatalogTable
         var isInternal = false;
         while (NextWord(ref line) is { IsEmpty: false } flag)
         {
-            if (flag is "cluster")
+            if (flag is "cluster-wide")
                 update = UpdateMode.ClusterWide;
             else if (flag is "per-broker")
                 update = UpdateMode.PerBroker;
@@ -66,10 +66,10 @@ internal static class CatalogTable
                 Invariant.Fail("an unknown mark in a catalog");
         }
 
-        var isRequired = defaultColumn is "!";
+        var isRequired = defaultColumn is "required";
         var defaultText = defaultColumn switch
         {
-            "-" or "!" => null,
+            "null" or "required" => null,
             "\"\"" => "",
             _ => defaultColumn.ToString(),
         };
@@ -104,7 +104,7 @@ internal static class CatalogTable
         text switch
         {
             "low" => ConfigImportance.Low,
-            "mid" => ConfigImportance.Medium,
+            "medium" => ConfigImportance.Medium,
             "high" => ConfigImportance.High,
             _ => throw new InvariantException($"{text} is no importance of a config."),
         };
@@ -113,7 +113,7 @@ internal static class CatalogTable
     {
         switch (text)
         {
-            case "*":
+            case "any":
                 return AllowedValues.Anything;
             case "nonempty":
                 return new NonEmpty();
