@@ -27,8 +27,8 @@ internal sealed record DamageEvent(DamageEventKind Kind, TopicPartition Partitio
 /// Logs and counts damage in a broker's logs: records that are corrupt or missing on the local disk. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It also carries two signals for background work. A segment becomes "suspect" when something hints at damage, such as
-/// a failed read; the scrubbers, which verify segments, then check it. A repair request makes the broker fetch
+/// It also carries two signals for background work. A scrub request follows any hint of damage, such as a failed read;
+/// the scrubbers, which verify segments, then check the affected ones. A repair request makes the broker fetch
 /// confirmed damaged ranges from other replicas.
 /// </remarks>
 internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
@@ -38,14 +38,14 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
 
     private readonly Queue<DamageEvent> _recent = new();
     private readonly Dictionary<DamageEventKind, long> _counts = [];
-    private int _suspicions;
+    private int _scrubRequestCount;
     private bool _isRepairDue;
 
     /// <summary>Whether another broker may have the partition's records. It must not wait.</summary>
     public Func<TopicPartition, bool> HasOtherReplicas { get; set; } = static _ => false;
 
-    /// <summary>Changes whenever a segment or a log becomes suspect.</summary>
-    public int Suspicions => Volatile.Read(ref _suspicions);
+    /// <summary>Increases with each scrub request. The scrubbers poll it to learn that they have new work.</summary>
+    public int Suspicions => Volatile.Read(ref _scrubRequestCount);
 
     public DamageEvent[] Recent
     {
@@ -62,7 +62,7 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
             return _counts.GetValueOrDefault(kind);
     }
 
-    public void NoteSuspicion() => Interlocked.Increment(ref _suspicions);
+    public void NoteSuspicion() => Interlocked.Increment(ref _scrubRequestCount);
 
     public void RequestRepair() => Volatile.Write(ref _isRepairDue, true);
 

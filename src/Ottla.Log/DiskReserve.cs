@@ -28,12 +28,12 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
 
     private readonly string _path = Path.Combine(directory, "ottla-reserve");
     private readonly Lock _lock = new();
-    private volatile bool _isShort;
+    private volatile bool _isBelowFullSize;
     private long? _fullSize;
     private int _activeLoanCount;
 
     /// <summary>Whether the reserve is below its full size, because borrowed space could not be restored yet.</summary>
-    public bool IsShort => _isShort;
+    public bool IsShort => _isBelowFullSize;
 
     private long FullSize => _fullSize ??= ComputeSize();
 
@@ -48,7 +48,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
 
             // Single blocks may still fit when a whole chunk does not.
             var isRestored = TryGrow(ChunkBytes) || TryGrow(BlockBytes);
-            _isShort = !isRestored;
+            _isBelowFullSize = !isRestored;
         }
     }
 
@@ -58,9 +58,9 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     /// </summary>
     public bool TryRestore()
     {
-        if (_isShort)
+        if (_isBelowFullSize)
             Fill();
-        return !_isShort;
+        return !_isBelowFullSize;
     }
 
     /// <summary>Runs an operation that is safe to repeat, with borrowed space if the disk is full.</summary>
@@ -124,10 +124,12 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
         if (!files.FileExists(_path))
             return false;
         using var file = files.Open(_path, OpenFor.Writing);
+
+        // Half of the reserve is kept for the vital metadata writes, without which no data can be deleted.
         var floor = isVital ? 0 : FullSize / 2;
         if (file.Length <= floor)
             return false;
-        _isShort = true;
+        _isBelowFullSize = true;
         file.SetLength(Math.Max(floor, file.Length - bytes));
         return true;
     }

@@ -15,16 +15,19 @@ namespace Ottla.Log;
 /// One partition's log on the disk: segments with their indexes, producers, leader epochs, in Apache Kafka's files.
 /// </summary>
 /// <remarks>
-/// This is the entry point to <see cref="LogState"/> and the classes that operate on it. The owning partition
+/// <para>This is the entry point to <see cref="LogState"/> and the classes that operate on it. The owning partition
 /// serializes all changes with the writer lock. Reads (<see cref="Read(Offset, int, HighWatermark, bool)"/>, the
 /// offsets, lookups by time and epoch) and <see cref="Flush()"/> may run on any thread, concurrently with the writer.
+/// </para>
+/// <para>
 /// An unused log costs a few hundred bytes and no file handle: files are opened through <see cref="FileCache"/>, epochs
 /// and indexes are loaded on first use, and an empty log that starts at 0 needs only `partition.metadata`. Indexes are
 /// not memory-mapped as in Kafka, where 10 MiB of address space and two mappings per partition make 10,000 partitions
 /// expensive.
-/// Every <see cref="IOException"/> propagates to the caller, which decides whether the directory has failed
+/// </para>
+/// <para>Every <see cref="IOException"/> propagates to the caller, which decides whether the directory has failed
 /// (<see cref="Ottla.Runtime.Platform.DiskFault"/>). The log's state stays consistent, and a failed append leaves
-/// nothing behind.
+/// nothing behind.</para>
 /// </remarks>
 public sealed class PartitionLog
 {

@@ -41,9 +41,9 @@ internal sealed class DuplicateBatchSearch
     private const int FirstWindowOffsets = 64;
 
     private readonly Segment[] _segments;
-    private readonly ProducerEntry _entry;
-    private readonly BatchHeader _retry;
-    private readonly int _headersMax;
+    private readonly ProducerEntry _producer;
+    private readonly BatchHeader _retriedBatch;
+    private readonly int _headerBudget;
     private int _headersRead;
 
     /// <summary>
@@ -55,9 +55,9 @@ internal sealed class DuplicateBatchSearch
     private DuplicateBatchSearch(Segment[] segments, ProducerEntry entry, in BatchHeader retry)
     {
         _segments = segments;
-        _entry = entry;
-        _retry = retry;
-        _headersMax = Math.Min(HeadersPerSearchMax, HeadersPerProducerMax - entry.DuplicateSearchHeadersRead);
+        _producer = entry;
+        _retriedBatch = retry;
+        _headerBudget = Math.Min(HeadersPerSearchMax, HeadersPerProducerMax - entry.DuplicateSearchHeadersRead);
     }
 
     /// <summary>
@@ -71,7 +71,7 @@ internal sealed class DuplicateBatchSearch
         if (isNextInSequence)
             return null;
         // The entry has all batches from the oldest known one on, so only an older batch needs a search.
-        if (!IsBefore(incoming.LastSequence, oldestKnown.FirstSequence))
+        if (!IsSequenceBefore(incoming.LastSequence, oldestKnown.FirstSequence))
             return null;
         // The producer's budget starts over in each new leader epoch.
         if (entry.DuplicateSearchLeaderEpoch != log.Epochs.Latest)
@@ -81,7 +81,7 @@ internal sealed class DuplicateBatchSearch
         }
 
         var search = new DuplicateBatchSearch(log.Segments, entry, incoming);
-        search.ReadEpochs(log, Math.Min(oldestKnown.FirstOffset, log.LogEndOffset));
+        search.SearchLeaderEpochs(log, Math.Min(oldestKnown.FirstOffset, log.LogEndOffset));
         entry.DuplicateSearchHeadersRead += search._headersRead;
         var isSame =
             search._candidate?.FirstSequence == incoming.BaseSequence
@@ -90,7 +90,7 @@ internal sealed class DuplicateBatchSearch
     }
 
     /// <summary>Whether a sequence precedes another. Sequences wrap around, so the shorter distance decides.</summary>
-    private static bool IsBefore(int sequence, int other)
+    private static bool IsSequenceBefore(int sequence, int other)
     {
         var forwardDistance = (other - sequence) & int.MaxValue;
         return forwardDistance is > 0 and <= int.MaxValue / 2;
@@ -99,7 +99,7 @@ internal sealed class DuplicateBatchSearch
     /// <summary>
     /// Searches the leader epochs, newest first, below the oldest batch that the producer's entry has.
     /// </summary>
-    private void ReadEpochs(LogState log, long searchEndOffset)
+    private void SearchLeaderEpochs(LogState log, long searchEndOffset)
     {
         var epochs = log.Epochs.Entries;
         var logStart = _segments[0].BaseOffset;
@@ -107,14 +107,14 @@ internal sealed class DuplicateBatchSearch
         var epochEnd = long.MaxValue;
         for (var i = epochs.Length - 1; epochEnd > logStart; i--)
         {
-            if (_candidate is not null || _headersRead >= _headersMax)
+            if (_candidate is not null || _headersRead >= _headerBudget)
                 return;
             // The oldest epoch extends down to the log start, which ends the loop. A log without epochs (i is -1) is
             // one range.
             var epochStart = i > 0 ? Math.Max(logStart, epochs[i].StartOffset.Value) : logStart;
             // Batches that the entry has count toward the five that can be retried from this epoch.
-            var batchesLeft = ProducerEntry.BatchesMax - _entry.CountBatchesIn(epochStart, epochEnd);
-            ReadBackwards(epochStart, Math.Min(epochEnd, searchEndOffset), batchesLeft);
+            var batchesLeft = ProducerEntry.BatchesMax - _producer.CountBatchesIn(epochStart, epochEnd);
+            SearchRangeBackwards(epochStart, Math.Min(epochEnd, searchEndOffset), batchesLeft);
             epochEnd = epochStart;
         }
     }
@@ -123,10 +123,13 @@ internal sealed class DuplicateBatchSearch
     /// Looks at up to <paramref name="batchesLeft"/> of the producer's batches in the offset range, newest first, and
     /// sets <see cref="_candidate"/> to the first that is not newer than the retry.
     /// </summary>
-    private void ReadBackwards(long start, long end, int batchesLeft)
+    private void SearchRangeBackwards(long start, long end, int batchesLeft)
     {
-        var remainingBudget = _headersMax - _headersRead;
+        // Use at most half of the remaining budget, so that older leader epochs can still be searched.
+        var remainingBudget = _headerBudget - _headersRead;
         var headersReadLimit = _headersRead + (remainingBudget + 1) / 2;
+
+        // A segment can only be scanned forwards, so the range is read in windows that move towards its start.
         var window = FirstWindowOffsets;
         while (end > start && batchesLeft > 0 && _headersRead < headersReadLimit)
         {
@@ -135,7 +138,7 @@ internal sealed class DuplicateBatchSearch
             var batches = ReadWindow(segment, from, end);
             while (batchesLeft > 0 && batches.TryPop(out var batch))
             {
-                var isNewerThanRetry = IsBefore(_retry.BaseSequence, batch.FirstSequence);
+                var isNewerThanRetry = IsSequenceBefore(_retriedBatch.BaseSequence, batch.FirstSequence);
                 if (!isNewerThanRetry)
                 {
                     _candidate = batch;
@@ -167,7 +170,7 @@ internal sealed class DuplicateBatchSearch
             segment.Bytes,
             stackalloc byte[HeaderScanner.BufferBytes]
         );
-        while (_headersRead < _headersMax && scanner.Next())
+        while (_headersRead < _headerBudget && scanner.Next())
         {
             var header = scanner.Header;
             if (header.LastOffset.Value >= end)
@@ -175,8 +178,8 @@ internal sealed class DuplicateBatchSearch
 
             _headersRead++;
             var isFromProducer =
-                header.ProducerId.Value == _entry.ProducerId
-                && header.ProducerEpoch == _entry.Epoch
+                header.ProducerId.Value == _producer.ProducerId
+                && header.ProducerEpoch == _producer.Epoch
                 && !header.IsControl;
             if (isFromProducer && header.LastOffset.Value >= from)
                 batches.Push(

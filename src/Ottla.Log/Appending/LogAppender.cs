@@ -10,13 +10,20 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Log.Appending;
 
-/// <summary>Appends many batches with one write. The caller must hold the writer lock.</summary>
+/// <summary>Appends many batches with one write. The caller must hold the log's writer lock.</summary>
 /// <remarks>
-/// A batch is a slice of the request's frame and is patched in place. No reference to it is kept after the append.
-/// The bytes, the index entries and the leader epoch checkpoint are written first. Only then do readers see the batches
-/// and the log end offset advance, so a batch that gets an error is never in the log.
+/// <para>
+/// First, each batch is staged: it is validated, gets its offsets and is applied to the producer state. A batch is a
+/// slice of the request's buffer and is patched in place. No reference to it is kept after the append.
+/// </para>
+/// <para>
+/// Then the staged bytes, their index entries and the leader epoch checkpoint are written. Only after that do readers
+/// see the batches, so a batch that gets an error is never in the log.
+/// </para>
+/// <para>
 /// A failed write is rolled back in the file, the indexes, the epochs and the producer state. Batches of the same call
 /// that went into an earlier segment stay, and get no error.
+/// </para>
 /// </remarks>
 internal static class LogAppender
 {
@@ -67,11 +74,17 @@ internal static class LogAppender
             staged.Begin(log.LogEndOffset, log.Epochs.Latest);
             // A follower cannot refuse new producers, so it evicts old ones to bound memory. The roll then stores a
             // producer snapshot without them.
-            if (origin == AppendOrigin.Replication && ProducerShedding.EvictIfOverThreshold(log))
-                SegmentRolling.Roll(log, log.LogEndOffset);
+            if (origin == AppendOrigin.Replication)
+            {
+                var hasEvictedProducers = ProducerShedding.EvictIfOverThreshold(log);
+                if (hasEvictedProducers)
+                    SegmentRolling.Roll(log, log.LogEndOffset);
+            }
             for (; processed < batches.Length; processed++)
             {
                 StageBatch(log, batches, processed, epoch, origin, staged);
+
+                // A follower must not skip a batch of its leader, so one error rejects all later batches too.
                 if (origin == AppendOrigin.Replication && batches[processed].Error != ErrorCode.None)
                 {
                     RejectFrom(batches, processed + 1, batches[processed].Error);
@@ -164,7 +177,7 @@ internal static class LogAppender
         // An import copies batches from another cluster (a mirror) or from a backup (a restore).
         var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
         if (isFollower)
-            batch.Error = CheckAsFollower(log, batch, staged, epoch);
+            batch.Error = CheckAsFollowerAndAlignEmptyLog(log, batch, staged, epoch);
         else if (!isImport)
             batch.Error = CheckAsLeader(log, batch);
         if (batch.Error != ErrorCode.None)
@@ -226,7 +239,7 @@ internal static class LogAppender
     /// Validates a fetched batch. It may also change an empty log: if DeleteRecords has moved the log start offset into
     /// the middle of that batch, the base offset is lowered so that the whole batch fits. The log start offset stays.
     /// </summary>
-    private static ErrorCode CheckAsFollower(
+    private static ErrorCode CheckAsFollowerAndAlignEmptyLog(
         LogState log,
         in PendingBatch batch,
         StagedAppend staged,

@@ -30,11 +30,11 @@ internal static class SegmentRolling
             return true;
         // As in Kafka, the age is measured in record time. A negative timestamp means that there is none.
         var firstTimestamp = active.FirstTimestamp();
-        long ageMs;
+        var ageMs = 0L;
         if (firstTimestamp < 0)
             ageMs = log.Context.NowMs - active.CreatedMs;
-        else
-            ageMs = header.MaxTimestamp >= 0 ? header.MaxTimestamp - firstTimestamp : 0;
+        else if (header.MaxTimestamp >= 0)
+            ageMs = header.MaxTimestamp - firstTimestamp;
         var rollAfterMs = settings.MaxSegmentMs - Math.Min(log.RollJitterMs, settings.MaxSegmentMs);
         return ageMs > rollAfterMs;
     }
@@ -52,6 +52,19 @@ internal static class SegmentRolling
         if (active.BaseOffset == baseOffset && active.Bytes == 0)
             return;
         Invariant.That(baseOffset >= log.LogEndOffset && baseOffset > active.BaseOffset);
+        SealActiveSegment(log, active, baseOffset);
+        var next = CreateNextSegment(log, baseOffset);
+
+        // The old segment covers all offsets below the new one, including any gap after its last batch.
+        active.PublishEnd(active.End with { NextOffset = baseOffset });
+        log.AddActiveSegment(next);
+        log.Durability.OnSegmentRolled(log);
+        log.Context.Rolled?.Invoke(log.Owner);
+    }
+
+    /// <summary>Completes the active segment's files, and writes what recovery needs to verify that segment.</summary>
+    private static void SealActiveSegment(LogState log, Segment active, long nextBaseOffset)
+    {
         log.EnsureDirectory();
         log.Durability.MarkDirectoryDirty();
         var hasLogFile = (active.Parts & SegmentParts.Log) != 0;
@@ -63,7 +76,7 @@ internal static class SegmentRolling
         active.Seal();
         // After a truncation, the checkpointed recovery point can be beyond this segment. Crash recovery would then
         // skip it, so in that case it is flushed now.
-        log.Durability.FlushIfCoveredByCheckpoint(log, baseOffset);
+        log.Durability.FlushIfCoveredByCheckpoint(log, nextBaseOffset);
         // Mark the directory as changed again, because a flush clears that mark.
         log.Durability.MarkDirectoryDirty();
         // If a power loss cuts off an unflushed segment, recovery normally notices the offset gap before the next
@@ -72,6 +85,11 @@ internal static class SegmentRolling
         var mayHaveOffsetGaps = log.Settings.Compact || log.Settings.IsImporting;
         if (mayHaveOffsetGaps && log.Durability.RecoveryPoint < log.LogEndOffset)
             active.WriteLengthMarker();
+    }
+
+    /// <summary>Creates the new segment's files, and the producer snapshot at its base offset.</summary>
+    private static Segment CreateNextSegment(LogState log, long baseOffset)
+    {
         var emptyEnd = new SegmentEnd(baseOffset, 0);
         var next = new Segment(log.Context, log.Folder, baseOffset, emptyEnd, SegmentParts.None);
         try
@@ -89,9 +107,6 @@ internal static class SegmentRolling
             throw;
         }
 
-        active.PublishEnd(active.End with { NextOffset = baseOffset });
-        log.AddActiveSegment(next);
-        log.Durability.OnSegmentRolled(log);
-        log.Context.Rolled?.Invoke(log.Owner);
+        return next;
     }
 }

@@ -16,6 +16,9 @@ internal sealed class StagedAppend
 
     public List<AcceptedBatch> Batches { get; } = [];
 
+    /// <summary>
+    /// Restores the producer state if the write fails. The accepted batches have already been applied to that state.
+    /// </summary>
     public ProducerUndo Undo { get; } = new();
 
     public int Bytes { get; private set; }
@@ -68,6 +71,9 @@ internal sealed class StagedAppend
         return isAdjacent;
     }
 
+    /// <summary>What is needed to index a batch once it is written.</summary>
+    /// <param name="Index">The batch's position among all batches of the append, including rejected ones.</param>
+    /// <param name="Completed">The transaction that the batch ends, if it is a commit or abort marker.</param>
     internal readonly record struct AcceptedBatch(
         int Index,
         long BaseOffset,

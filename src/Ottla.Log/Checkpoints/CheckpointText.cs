@@ -41,7 +41,7 @@ internal ref struct CheckpointText
         problem = null;
         if (file.IsEmpty)
             return true;
-        if (!text.NextLine() || !text.TryReadNumber(out var version) || version != 0 || !text.IsAtLineEnd)
+        if (!text.TryReadNumberLine(out var version) || version != 0)
         {
             problem = "the first line is not the version 0";
             return false;
@@ -49,13 +49,8 @@ internal ref struct CheckpointText
 
         // Reject a count that the file cannot hold, before anything is allocated for it. Every entry has more than
         // three bytes.
-        if (
-            !text.NextLine()
-            || !text.TryReadNumber(out var count)
-            || count < 0
-            || count > file.Length / 3
-            || !text.IsAtLineEnd
-        )
+        var countMax = file.Length / 3;
+        if (!text.TryReadNumberLine(out var count) || count < 0 || count > countMax)
         {
             problem = "the second line is not the number of entries";
             return false;
@@ -133,6 +128,13 @@ internal ref struct CheckpointText
     {
         var written = Encoding.UTF8.GetBytes(text, output.GetSpan(Encoding.UTF8.GetMaxByteCount(text.Length)));
         output.Advance(written);
+    }
+
+    /// <summary>Reads the next line, which must hold one number and nothing else.</summary>
+    private bool TryReadNumberLine(out long number)
+    {
+        number = 0;
+        return NextLine() && TryReadNumber(out number) && IsAtLineEnd;
     }
 
     /// <summary>Moves to the next line. Returns false at the end of the file, or if the line is torn.</summary>

@@ -37,7 +37,7 @@ internal sealed class BatchFilter(
     private LeaderEpoch _lastLeaderEpoch = LeaderEpoch.None;
 
     /// <summary>Whether the current batch is the first of its leader epoch.</summary>
-    private bool _beginsEpoch;
+    private bool _isFirstBatchOfEpoch;
 
     /// <summary>Appends what is left of the batch to <paramref name="target"/>.</summary>
     /// <exception cref="MalformedMessageException">The batch can't be opened.</exception>
@@ -45,13 +45,13 @@ internal sealed class BatchFilter(
     {
         if (header.Magic < BatchHeader.MagicLatest)
             return LegacyFilter.Filter(header, batch, ShouldRetain, removals.HorizonMs, decompressedBytesMax, target);
-        _beginsEpoch = header.PartitionLeaderEpoch != _lastLeaderEpoch;
+        _isFirstBatchOfEpoch = header.PartitionLeaderEpoch != _lastLeaderEpoch;
         _lastLeaderEpoch = header.PartitionLeaderEpoch;
         if (header.IsControl)
             return FilterMarker(header, batch, target);
         var isAborted = transactions.OnBatchRead(header);
         if (isAborted)
-            return DropRecords(header, target);
+            return DropBatchOrKeepHeader(header, target);
         using var records = BatchRecords.Open(batch, decompressedBytesMax);
         return FilterRecords(header, batch, records, target);
     }
@@ -67,10 +67,10 @@ internal sealed class BatchFilter(
             return RetainUnchanged(header, batch, target) with { Aborted = aborted };
         // An earlier compaction has already removed the marker's record and left only the header.
         if (header.RecordCount == 0)
-            return DropRecords(header, target);
+            return DropBatchOrKeepHeader(header, target);
         // TryRemove refuses while a replica is out of sync, and otherwise records the removal.
         if (removals.HasExpired(header) && removals.TryRemove(header.LastOffset.Value))
-            return DropRecords(header, target);
+            return DropBatchOrKeepHeader(header, target);
         // The marker stays for now. The batch is rewritten only if it gets a new delete horizon.
         if (removals.Keep(header) is not { } newDeleteHorizon)
             return RetainUnchanged(header, batch, target);
@@ -113,8 +113,8 @@ internal sealed class BatchFilter(
         }
 
         if (retainedCount == 0)
-            return DropRecords(header, target);
-        // Keep returns a delete horizon only if the batch needs a new one.
+            return DropBatchOrKeepHeader(header, target);
+        // Null means that the batch needs no new delete horizon.
         var newDeleteHorizon = hasTombstones ? removals.Keep(header) : null;
         if (retainedCount == header.RecordCount && newDeleteHorizon is null)
             return RetainUnchanged(header, batch, target);
@@ -146,12 +146,12 @@ internal sealed class BatchFilter(
     /// Handles a batch with no retained records. Its header is kept if it carries a producer's last sequence or epoch,
     /// or lets readers advance to the end of the compacted range.
     /// </summary>
-    private FilteredOutcome DropRecords(in BatchHeader header, PooledBytes target)
+    private FilteredOutcome DropBatchOrKeepHeader(in BatchHeader header, PooledBytes target)
     {
-        // The first batch of each leader epoch keeps its header while some replica is out of sync (removals.IsAllowed
-        // is false then). That way, a new replica that fetches this log learns where each epoch begins. If it becomes
-        // leader, the out-of-sync replica needs those offsets to truncate correctly.
-        var marksEpoch = _beginsEpoch && !removals.IsAllowed;
+        // The first batch of each leader epoch keeps its header while some replica is out of sync. That way, a new
+        // replica that fetches this log learns where each epoch begins. If it becomes leader, the out-of-sync replica
+        // needs those offsets to truncate correctly.
+        var marksEpoch = _isFirstBatchOfEpoch && !removals.IsAllowed;
         var keepsHeader =
             marksEpoch || lastRecords.IsLastOfProducer(header) || header.LastOffset.Value == mapLatestOffset;
         if (!keepsHeader)

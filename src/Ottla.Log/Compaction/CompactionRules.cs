@@ -32,7 +32,9 @@ internal static class CompactionRules
     )
     {
         // A checkpoint outside the log belongs to another log, or to records that were truncated.
-        var firstDirty = cleanedUpTo is { } cleaned && cleaned >= logStart && cleaned <= logEnd ? cleaned : logStart;
+        var firstDirty = cleanedUpTo ?? logStart;
+        if (firstDirty < logStart || firstDirty > logEnd)
+            firstDirty = logStart;
         var firstUncleanableIndex = Math.Min(
             LogState.FloorSegmentIndex(segments, lastStableOffset),
             segments.Length - 1
@@ -81,10 +83,10 @@ internal static class CompactionRules
     }
 
     /// <summary>
-    /// How many milliseconds the oldest first record of these segments is before <paramref name="untilMs"/>; 0 if none
+    /// How many milliseconds the oldest first record of these segments is before <paramref name="cutoffMs"/>; 0 if none
     /// is.
     /// </summary>
-    public static long OverdueMs(ReadOnlySpan<Segment> dirty, long untilMs)
+    public static long OverdueMs(ReadOnlySpan<Segment> dirty, long cutoffMs)
     {
         long longest = 0;
         foreach (var segment in dirty)
@@ -93,7 +95,7 @@ internal static class CompactionRules
                 continue;
             var firstTimestamp = segment.FirstTimestamp();
             var oldestMs = firstTimestamp > 0 ? firstTimestamp : segment.LastWriteMs;
-            longest = Math.Max(longest, untilMs - oldestMs);
+            longest = Math.Max(longest, cutoffMs - oldestMs);
         }
 
         return longest;

@@ -33,10 +33,10 @@ internal sealed class CompactionRun : IDisposable
     private readonly LogState _log;
     private readonly Segment[] _segments;
     private readonly CleanableRange _range;
-    private readonly LastRecords _lastRecords;
+    private readonly LastRecords _lastRecordsOfProducers;
     private readonly CompactionLimits _limits;
-    private readonly LogSettings _settings;
-    private readonly RemovalRules _removals;
+    private readonly LogSettings _settingsAtStart;
+    private readonly RemovalRules _tombstoneRules;
 
     /// <summary>
     /// The log's truncation count when it was chosen. Another value means that it was truncated since.
@@ -46,10 +46,10 @@ internal sealed class CompactionRun : IDisposable
     private readonly OffsetMap _map;
     private OffsetMapBuilder? _mapBuilder;
     private BatchFilter? _filter;
-    private GroupCleaning? _group;
+    private GroupCleaning? _groupCleaner;
 
     /// <summary>The size of each segment that this run compacts. Set once the offset map is complete.</summary>
-    private SegmentSize[] _sizes = [];
+    private SegmentSize[] _segmentSizes = [];
     private int _groupStartIndex;
     private long _bytesRead;
     private long _bytesWritten;
@@ -61,13 +61,18 @@ internal sealed class CompactionRun : IDisposable
     public CompactionRun(CompactionCandidate candidate, KeyHash hash, CompactionLimits limits)
     {
         _log = candidate.Log;
-        _settings = candidate.Settings;
+        _settingsAtStart = candidate.Settings;
         _segments = candidate.Segments;
         _range = candidate.Range;
         _truncationGeneration = candidate.Generation;
         _limits = limits;
-        _removals = new(candidate.MayRemove, _range.FirstDirty, _log.Context.NowMs, _settings.DeleteRetentionMs);
-        _lastRecords = LastRecords.Of(_log.Producers.StateOrNull);
+        _tombstoneRules = new(
+            candidate.MayRemove,
+            _range.FirstDirty,
+            _log.Context.NowMs,
+            _settingsAtStart.DeleteRetentionMs
+        );
+        _lastRecordsOfProducers = LastRecords.Of(_log.Producers.StateOrNull);
         _map = new OffsetMap(limits.DedupeBytes, limits.LoadFactor, hash);
         _mapBuilder = new OffsetMapBuilder(_log, _segments, _range, _map, limits.BufferBytes);
     }
@@ -90,7 +95,7 @@ internal sealed class CompactionRun : IDisposable
     public bool HasDeletedSegments => Array.FindIndex(_segments, _groupStartIndex, segment => segment.IsDeleted) >= 0;
 
     /// <summary>Whether this run has removed tombstones or markers from the current group of segments.</summary>
-    public bool RemovesTombstonesOrMarkers => _removals.RemovedUpTo > _segments[_groupStartIndex].BaseOffset;
+    public bool RemovesTombstonesOrMarkers => _tombstoneRules.RemovedUpTo > _segments[_groupStartIndex].BaseOffset;
 
     /// <summary>The bytes read for building the offset map and for filtering.</summary>
     public long BytesRead => _bytesRead;
@@ -109,8 +114,8 @@ internal sealed class CompactionRun : IDisposable
     /// </summary>
     private bool HasStricterConfig =>
         !_log.Settings.Compact
-        || _log.Settings.MinCompactionLagMs > _settings.MinCompactionLagMs
-        || _log.Settings.DeleteRetentionMs > _settings.DeleteRetentionMs;
+        || _log.Settings.MinCompactionLagMs > _settingsAtStart.MinCompactionLagMs
+        || _log.Settings.DeleteRetentionMs > _settingsAtStart.DeleteRetentionMs;
 
     /// <summary>Processes about one buffer. Returns the number of bytes read and written.</summary>
     /// <exception cref="CorruptBatchException">The log contains corrupt data.</exception>
@@ -126,7 +131,7 @@ internal sealed class CompactionRun : IDisposable
             if (!hasMoreToMap)
                 FinishOffsetMap(mapBuilder);
         }
-        else if (_group is { } group)
+        else if (_groupCleaner is { } group)
         {
             var hasMoreToFilter = group.Step(_limits.BufferBytes, ref _bytesRead, ref _bytesWritten);
             if (!hasMoreToFilter)
@@ -150,8 +155,8 @@ internal sealed class CompactionRun : IDisposable
     public bool Replace()
     {
         Invariant.That(Stage == CompactionStage.Replacing);
-        var group = _group!;
-        _group = null;
+        var group = _groupCleaner!;
+        _groupCleaner = null;
         group.Dispose();
         if (IsStale || !TryReplace(group))
         {
@@ -169,7 +174,7 @@ internal sealed class CompactionRun : IDisposable
         _log.Integrity.SegmentListStore?.EndReplacement();
         _mapBuilder?.Dispose();
         _filter?.Dispose();
-        if (_group is not { } group)
+        if (_groupCleaner is not { } group)
             return;
         group.Dispose();
 
@@ -179,12 +184,14 @@ internal sealed class CompactionRun : IDisposable
 
     private void PrepareReplacement()
     {
+        // Store how far tombstones and markers are removed before they disappear, so that a replica that has missed
+        // them can be detected even after a crash.
         if (RemovesTombstonesOrMarkers)
-            _log.Removals.RecordRemoval(_removals.RemovedUpTo, _truncationGeneration);
+            _log.Removals.RecordRemoval(_tombstoneRules.RemovedUpTo, _truncationGeneration);
         _log.Integrity.HasOffsetGaps = true;
         // The log stores a list of its segments and their lengths to detect lost or truncated files at startup. Take
         // the originals off that list, so that their replacement is not reported as damage.
-        _log.Integrity.SegmentListStore?.BeginReplacement(_group!.Originals);
+        _log.Integrity.SegmentListStore?.BeginReplacement(_groupCleaner!.Originals);
         Stage = CompactionStage.Replacing;
     }
 
@@ -218,15 +225,15 @@ internal sealed class CompactionRun : IDisposable
         var segmentsToCompact = Math.Min(mappedSegments, cleanableSegments);
         // A flushed record must not be removed in favor of a newer one that a power failure could still lose.
         _log.Durability.Flush(_log, _segments[segmentsToCompact].BaseOffset);
-        _sizes = new SegmentSize[segmentsToCompact];
+        _segmentSizes = new SegmentSize[segmentsToCompact];
         for (var i = 0; i < segmentsToCompact; i++)
-            _sizes[i] = SegmentGroups.SizeOf(_segments[i], _segments[i + 1].BaseOffset);
+            _segmentSizes[i] = SegmentGroups.SizeOf(_segments[i], _segments[i + 1].BaseOffset);
         _filter = new BatchFilter(
             _map,
             NextDirtyOffset - 1,
             _transactions,
-            _lastRecords,
-            _removals,
+            _lastRecordsOfProducers,
+            _tombstoneRules,
             _log.Settings.DecompressedBytesMax
         );
     }
@@ -236,12 +243,12 @@ internal sealed class CompactionRun : IDisposable
         // Make each replacement durable before the next one, and before the checkpoint is updated.
         if (_groupStartIndex > 0)
             _log.Context.Files.FlushDirectory(_log.Folder.Path);
-        if (_groupStartIndex == _sizes.Length)
+        if (_groupStartIndex == _segmentSizes.Length)
         {
             // All groups are done. Tombstones and markers that could not be removed yet, for example because a replica
             // is out of sync, are "deferred". Record their delete horizons, so that the log is compacted again then.
             var deferred = _log.RemovalsOrNull?.Deferred;
-            var remaining = _removals.Remaining(deferred);
+            var remaining = _tombstoneRules.Remaining(deferred);
             if (remaining != deferred)
                 _log.Removals.Defer(remaining);
             Stage = CompactionStage.Done;
@@ -250,7 +257,7 @@ internal sealed class CompactionRun : IDisposable
 
         var settings = _log.Settings;
         var segmentsInGroup = SegmentGroups.Length(
-            _sizes,
+            _segmentSizes,
             _groupStartIndex,
             settings.SegmentBytes,
             settings.SegmentIndexBytes
@@ -258,7 +265,7 @@ internal sealed class CompactionRun : IDisposable
         // A length marker is a file that records the size of a rolled segment until that segment is flushed.
         foreach (var original in _segments.AsSpan(_groupStartIndex, segmentsInGroup))
             original.FlushIfHasLengthMarker();
-        _group = new GroupCleaning(
+        _groupCleaner = new GroupCleaning(
             _log,
             _segments.AsMemory(_groupStartIndex, segmentsInGroup),
             _segments[_groupStartIndex + segmentsInGroup].BaseOffset,

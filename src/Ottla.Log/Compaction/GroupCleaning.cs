@@ -45,14 +45,12 @@ internal sealed class GroupCleaning : IDisposable
         int bufferBytes
     )
     {
-        (_log, _originals, _nextSegmentBaseOffset, _transactions, _filter, _bufferBytes) = (
-            log,
-            originals,
-            nextSegmentBaseOffset,
-            transactions,
-            filter,
-            bufferBytes
-        );
+        _log = log;
+        _originals = originals;
+        _nextSegmentBaseOffset = nextSegmentBaseOffset;
+        _transactions = transactions;
+        _filter = filter;
+        _bufferBytes = bufferBytes;
         _nextOffset = originals.Span[0].BaseOffset;
         Cleaned = new Segment(
             log.Context,
@@ -166,7 +164,9 @@ internal sealed class GroupCleaning : IDisposable
         if (bytes == 0)
             return 0;
         Cleaned.Write([_output.WrittenMemory], bytes);
-        for (var batches = new BatchReader(_output.WrittenMemory.Span); batches.Next(); )
+        // The digest is a checksum of the batch headers, against which the segment is verified later.
+        var batches = new BatchReader(_output.WrittenMemory.Span);
+        while (batches.Next())
             Cleaned.Digest = Cleaned.Digest.With(batches.Header);
         Cleaned.PublishEnd(new(_nextOffset, Cleaned.Bytes + bytes));
         _output.Clear();

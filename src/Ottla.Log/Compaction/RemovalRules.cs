@@ -14,9 +14,9 @@ namespace Ottla.Log.Compaction;
 /// keep the deleted value forever. The removal is then "deferred": its horizon is remembered, so that the log is
 /// compacted again later even without new records. No I/O.
 /// </remarks>
-/// <param name="isAllowed">False while a replica is out of sync.</param>
-/// <param name="firstDirty">The first offset that this replica has not compacted yet.</param>
-internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, long deleteRetentionMs)
+/// <param name="areAllReplicasInSync">If false, all removals are deferred.</param>
+/// <param name="firstDirtyOffset">The first offset that this replica has not compacted yet.</param>
+internal sealed class RemovalRules(bool areAllReplicasInSync, long firstDirtyOffset, long nowMs, long deleteRetentionMs)
 {
     /// <summary>
     /// The earliest and the latest delete horizon of the removals that this compaction has deferred; null if there are
@@ -24,9 +24,9 @@ internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, 
     /// </summary>
     private DeferredRemoval? _deferred;
 
-    public bool IsAllowed => isAllowed;
+    public bool IsAllowed => areAllReplicasInSync;
 
-    /// <summary>The delete horizon that this pass sets.</summary>
+    /// <summary>The delete horizon that this compaction gives to batches that need one.</summary>
     public long HorizonMs { get; } =
         deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
@@ -45,7 +45,7 @@ internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, 
     /// </summary>
     public bool TryRemove(long offset)
     {
-        if (!isAllowed)
+        if (!areAllReplicasInSync)
             return false;
         RemovedUpTo = Math.Max(RemovedUpTo, offset + 1);
         return true;
@@ -62,7 +62,7 @@ internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, 
         long? newHorizonMs = needsNewHorizon ? HorizonMs : null;
 
         // Renewing another replica's horizon postpones the removal, so it counts as deferred too.
-        var isRemovalDeferred = !isAllowed || isHorizonFromOtherReplica;
+        var isRemovalDeferred = !areAllReplicasInSync || isHorizonFromOtherReplica;
         if (isRemovalDeferred)
             _deferred = DeferredRemoval.Including(_deferred, newHorizonMs ?? header.BaseTimestamp);
         return newHorizonMs;
@@ -82,5 +82,5 @@ internal sealed class RemovalRules(bool isAllowed, long firstDirty, long nowMs, 
     /// key's older values, so its consumers need the full `delete.retention.ms` to reach the tombstone.
     /// </summary>
     private bool HasReplicatedHorizon(in BatchHeader header) =>
-        header.HasDeleteHorizon && header.LastOffset.Value >= firstDirty;
+        header.HasDeleteHorizon && header.LastOffset.Value >= firstDirtyOffset;
 }

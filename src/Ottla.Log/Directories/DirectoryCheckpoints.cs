@@ -10,7 +10,9 @@ namespace Ottla.Log.Directories;
 /// cleaner offsets), and flushes its directory entries.
 /// </summary>
 /// <remarks>
-/// Any thread that may block. Each directory has its own lock. A file is replaced as a whole, and only if it changes.
+/// The methods do disk I/O and can be called on any thread that may block. Those named Try... report an I/O error to
+/// the directory, which may take it offline; the others throw. Each directory has its own lock. A file is replaced as a
+/// whole, and only if it changes.
 /// </remarks>
 internal sealed class DirectoryCheckpoints(HostedDirectories directories)
 {
@@ -97,7 +99,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
 
             logStarts.Add(new(hostedLog.Partition, log.LogStartOffset));
             if (log.State.HasUnflushedStart)
-                FlushEpochs(log.State);
+                FlushLeaderEpochCheckpoint(log.State);
         }
 
         directory.WriteCheckpoint(OffsetCheckpoint.RecoveryPointFile, recoveryPoints);
@@ -118,7 +120,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     /// start offset if the leader epochs begin earlier, so with a stale epoch file, deleted records could return after
     /// a power loss.
     /// </summary>
-    private static void FlushEpochs(LogState log)
+    private static void FlushLeaderEpochCheckpoint(LogState log)
     {
         log.HasUnflushedStart = false;
         try
@@ -179,7 +181,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
             if (createdPaths.Count > FlushedOneByOneMax && directories.Context.Files.TryFlushVolume(directory.Path))
                 return;
             foreach (var path in createdPaths)
-                FlushCreated(path);
+                FlushNewPartitionFolder(path);
             directories.Context.Files.FlushDirectory(directory.Path);
         }
         catch (IOException)
@@ -192,7 +194,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         }
     }
 
-    private void FlushCreated(string path)
+    private void FlushNewPartitionFolder(string path)
     {
         try
         {

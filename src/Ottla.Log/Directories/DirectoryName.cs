@@ -89,11 +89,17 @@ public readonly record struct DirectoryName(TopicPartition Partition, DirectoryK
         return true;
     }
 
-    private static DirectoryKind KindOf(string name) =>
-        name.EndsWith(DeletedSuffix, StringComparison.Ordinal) ? DirectoryKind.Deleted
-        : name.EndsWith(FutureSuffix, StringComparison.Ordinal) ? DirectoryKind.Future
-        : name.EndsWith(StraySuffix, StringComparison.Ordinal) ? DirectoryKind.Stray
-        : DirectoryKind.Current;
+    private static DirectoryKind KindOf(string name)
+    {
+        if (name.EndsWith(DeletedSuffix, StringComparison.Ordinal))
+            return DirectoryKind.Deleted;
+        if (name.EndsWith(FutureSuffix, StringComparison.Ordinal))
+            return DirectoryKind.Future;
+        if (name.EndsWith(StraySuffix, StringComparison.Ordinal))
+            return DirectoryKind.Stray;
+
+        return DirectoryKind.Current;
+    }
 
     private static string Suffix(DirectoryKind kind) =>
         kind switch

@@ -25,14 +25,14 @@ internal sealed class FreeSpace(IFileSystem files, string directory, DiskReserve
     private const int VolumeDivisor = 64;
     private const int ProbeBytes = 16 << 10;
 
-    private volatile bool _hasFailedWrite;
+    private volatile bool _isFull;
 
-    public bool IsFull => _hasFailedWrite;
+    public bool IsFull => _isFull;
 
     public void NoteFailedWrite(IOException fault)
     {
         if (DiskFault.IsFull(fault))
-            _hasFailedWrite = true;
+            _isFull = true;
     }
 
     /// <summary>
@@ -42,9 +42,9 @@ internal sealed class FreeSpace(IFileSystem files, string directory, DiskReserve
     public void Check()
     {
         if (reserve?.TryRestore() == false)
-            _hasFailedWrite = true;
-        else if (_hasFailedWrite && HasEnoughSpace())
-            _hasFailedWrite = false;
+            _isFull = true;
+        else if (_isFull && HasEnoughSpace())
+            _isFull = false;
     }
 
     private bool HasEnoughSpace()

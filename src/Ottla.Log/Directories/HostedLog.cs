@@ -85,9 +85,11 @@ public sealed class HostedLog
     internal void DetectLostEnd(Offset highWatermark, Offset flushedEnd)
     {
         var end = Log.LogEndOffset;
-        if (end >= highWatermark && end >= flushedEnd)
+        var expectedEnd = Offset.Max(highWatermark, flushedEnd);
+        if (end >= expectedEnd)
             return;
-        _lostEnd = new(end, Offset.Max(highWatermark, flushedEnd), highWatermark, IsReported: false);
+
+        _lostEnd = new LostEnd(end, expectedEnd, highWatermark, IsReported: false);
         Directory.HasNewHighWatermarks = true;
         if (!Log.Integrity.HasOtherReplicas)
         {

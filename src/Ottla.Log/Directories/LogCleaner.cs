@@ -61,7 +61,7 @@ public sealed class LogCleaner
                 return
                 [
                     .. _uncleanable
-                        .Where(entry => entry.Value.Blocks(_directories.Logs.Find(entry.Key)?.Log))
+                        .Where(entry => entry.Value.StillAppliesTo(_directories.Logs.Find(entry.Key)?.Log))
                         .Select(entry => entry.Key),
                 ];
         }
@@ -109,6 +109,7 @@ public sealed class LogCleaner
         if (ReserveMostUrgentLog(stalledDirectories) is not { } chosen)
             return null;
 
+        // The run copies each producer's last offsets from the producer state, which the writer lock guards.
         lock (chosen.Hosted.Writer)
         {
             var run = new CompactionRun(chosen.Candidate, _hash, _options.Limits());
@@ -255,7 +256,7 @@ public sealed class LogCleaner
             return null;
         if (_inProgress.Contains(log) || log.Integrity.IsDamaged)
             return null;
-        if (_uncleanable.TryGetValue(log.Partition, out var uncleanable) && uncleanable.Blocks(log))
+        if (_uncleanable.TryGetValue(log.Partition, out var uncleanable) && uncleanable.StillAppliesTo(log))
             return null;
         try
         {
@@ -291,7 +292,7 @@ public sealed class LogCleaner
         /// Whether this failure still makes the partition's current log uncleanable. The cleaner tries again once the
         /// first segment has been deleted, because that segment may have held the corrupt batch.
         /// </summary>
-        public bool Blocks(PartitionLog? current) =>
+        public bool StillAppliesTo(PartitionLog? current) =>
             current == Log && Log.Settings.Compact && Log.State.Segments[0].BaseOffset == FirstSegmentOffset;
     }
 }

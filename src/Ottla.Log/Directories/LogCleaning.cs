@@ -4,7 +4,10 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Log.Compaction;
 
-/// <summary>A log that is being compacted.</summary>
+/// <summary>
+/// Drives one <see cref="CompactionRun"/>, which does the actual compaction. This class adds throttling, locking, error
+/// handling and the final report.
+/// </summary>
 /// <remarks>
 /// Owned by one loop, which calls <see cref="Step"/> until <see cref="IsDone"/> and then disposes it. Disposing it
 /// earlier is safe, because the log is consistent at all times.
@@ -21,7 +24,11 @@ public sealed class LogCleaning : IDisposable
 
     internal LogCleaning(LogCleaner cleaner, HostedLog hosted, PartitionLog log, CompactionRun run)
     {
-        (_cleaner, _hosted, _log, _directory, _run) = (cleaner, hosted, log, hosted.Directory, run);
+        _cleaner = cleaner;
+        _hosted = hosted;
+        _log = log;
+        _directory = hosted.Directory;
+        _run = run;
         _startTimestamp = log.State.Context.Time.GetTimestamp();
         _bytesBefore = log.SizeInBytes;
     }
@@ -50,7 +57,7 @@ public sealed class LogCleaning : IDisposable
         {
             // Time the disk calls, so that a hung disk is detected.
             using (_directory.MaintenanceIo.Begin())
-                return Advance();
+                return RunCurrentStage();
         }
         catch (IOException fault)
         {
@@ -79,7 +86,7 @@ public sealed class LogCleaning : IDisposable
     }
 
     /// <summary>Runs the compaction's next stage, and returns how many milliseconds to wait afterwards.</summary>
-    private long Advance()
+    private long RunCurrentStage()
     {
         switch (_run.Stage)
         {

@@ -12,7 +12,7 @@ namespace Ottla.Log.Directories;
 internal sealed class LogDeletion(HostedDirectories directories, LogMoving moving)
 {
     /// <summary>The logs that are out of service, but whose folders are not renamed yet.</summary>
-    private readonly HashSet<HostedLog> _pending = [];
+    private readonly HashSet<HostedLog> _awaitingRename = [];
 
     /// <summary>
     /// Takes a log out of service at once. If its disk is stalled or its writer lock cannot be taken, the call still
@@ -20,13 +20,14 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
     /// </summary>
     public ErrorCode Delete(HostedLog log)
     {
+        // The caller has just found the log, so it can only be gone because its directory has failed meanwhile.
         if (!directories.Logs.TryRemove(log))
             return ErrorCode.KafkaStorageError;
-        lock (_pending)
-            _pending.Add(log);
+        lock (_awaitingRename)
+            _awaitingRename.Add(log);
         var error = ErrorCode.None;
         if (!IsOnStalledDisk(log))
-            log.TryRunUnderWriterLock(() => error = Complete(log));
+            log.TryRunUnderWriterLock(() => error = CloseAndRenameIfPending(log));
         return error;
     }
 
@@ -34,7 +35,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
     public void Retry(LogDirectory directory)
     {
         foreach (var log in PendingIn(directory).Where(log => !IsOnStalledDisk(log)))
-            log.TryRunUnderWriterLock(() => Complete(log));
+            log.TryRunUnderWriterLock(() => CloseAndRenameIfPending(log));
     }
 
     /// <summary>
@@ -48,7 +49,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
             if (log.Partition != partition)
                 continue;
 
-            var gotWriterLock = log.TryRunUnderWriterLock(() => Complete(log));
+            var gotWriterLock = log.TryRunUnderWriterLock(() => CloseAndRenameIfPending(log));
             if (!gotWriterLock)
                 return false;
         }
@@ -62,7 +63,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
         foreach (var log in directories.All.SelectMany(PendingIn))
         {
             lock (log.Writer)
-                Complete(log);
+                CloseAndRenameIfPending(log);
         }
     }
 
@@ -71,28 +72,28 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
 
     private HostedLog[] PendingIn(LogDirectory directory)
     {
-        lock (_pending)
-            return [.. _pending.Where(log => log.Future?.Directory == directory || log.Directory == directory)];
+        lock (_awaitingRename)
+            return [.. _awaitingRename.Where(log => log.Future?.Directory == directory || log.Directory == directory)];
     }
 
     /// <summary>
     /// Closes a log, cancels any move to another directory, and renames its folder for deletion. Does nothing if
     /// another caller has already done so.
     /// </summary>
-    private ErrorCode Complete(HostedLog log)
+    private ErrorCode CloseAndRenameIfPending(HostedLog log)
     {
         Invariant.That(log.Writer.IsHeldByCurrentThread);
-        lock (_pending)
+        lock (_awaitingRename)
         {
-            if (!_pending.Contains(log))
+            if (!_awaitingRename.Contains(log))
                 return ErrorCode.None;
         }
 
         HostedLogs.Release(log);
         moving.Cancel(log);
         var error = directories.CloseAndRename(log.Place, DirectoryKind.Deleted);
-        lock (_pending)
-            _pending.Remove(log);
+        lock (_awaitingRename)
+            _awaitingRename.Remove(log);
         return error;
     }
 }

@@ -26,7 +26,7 @@ public sealed class LogDirectories
     /// this. Operators and scripts expect that segment, but its three files make a large topic several times slower to
     /// create.
     /// </summary>
-    private const int EmptySegmentsMax = 128;
+    private const int PartitionsWithInitialSegmentMax = 128;
 
     /// <summary>
     /// Bounds <see cref="_preferredDirectories"/> at the partition count of a large node. Some entries are never used,
@@ -37,7 +37,7 @@ public sealed class LogDirectories
     /// <summary>
     /// One tick spends at most this long copying logs between directories, so that a shutdown need not wait.
     /// </summary>
-    private const long CopyingMsMax = 500;
+    private const long MoveMsPerTickMax = 500;
 
     private readonly HostedDirectories _directories;
     private readonly DirectoryCheckpoints _checkpoints;
@@ -103,7 +103,7 @@ public sealed class LogDirectories
         var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
         var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
         var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
-        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.CopySome(CopyingMsMax);
+        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.CopySome(MoveMsPerTickMax);
         MaintenanceTasks = [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
         Cleaner = new(_directories, _checkpoints, random);
         _diskLoop = new("log-directories", options.Fault, options.Loops);
@@ -289,8 +289,11 @@ public sealed class LogDirectories
         foreach (var directory in CandidateDirectories(partition, wanted, isNew))
         {
             var isHung = All.Count > 1 && directory.MostOverdueDiskCall.IsHung;
-            // TryFreeName fails while a deleted log of the same name still occupies the directory name.
-            if (isHung || !_deletion.TryFreeName(directory, partition))
+            if (isHung)
+                continue;
+
+            // A deleted log of the same name may still be waiting for its folder to be renamed.
+            if (!_deletion.TryFreeName(directory, partition))
                 continue;
             try
             {
@@ -301,7 +304,7 @@ public sealed class LogDirectories
                     continue;
                 }
 
-                var hosted = CreateHosted(directory, partition, topicId, settings);
+                var hosted = CreateHostedLog(directory, partition, topicId, settings);
                 CheckForLostRecords(hosted, directory, partition, isNew);
                 _directories.Logs.Register(hosted);
                 return directory.IsOnline ? (hosted, ErrorCode.None) : (null, ErrorCode.KafkaStorageError);
@@ -482,7 +485,12 @@ public sealed class LogDirectories
         return [.. _directories.All.Select(d => new DirectoryDescription(d, d.Space(), logs[d]))];
     }
 
-    private HostedLog CreateHosted(LogDirectory directory, TopicPartition partition, Uuid topicId, LogSettings settings)
+    private HostedLog CreateHostedLog(
+        LogDirectory directory,
+        TopicPartition partition,
+        Uuid topicId,
+        LogSettings settings
+    )
     {
         // The new log must not inherit the checkpoint entries of an earlier log with the same name.
         if (directory.MayHaveStaleCheckpoints(partition))
@@ -569,7 +577,7 @@ public sealed class LogDirectories
                 partition,
                 topicId,
                 settings,
-                withSegment: directory.PartitionCount < EmptySegmentsMax
+                withSegment: directory.PartitionCount < PartitionsWithInitialSegmentMax
             );
         }
         catch (IOException full) when (DiskFault.IsFull(full))

@@ -42,6 +42,10 @@ public sealed class LogDirectory
 
     /// <summary>Guards <see cref="_removedSinceCheckpoint"/> and <see cref="_unflushedPartitionPaths"/>.</summary>
     private readonly Lock _pendingLock = new();
+
+    /// <summary>
+    /// The hash of what was last written to each checkpoint, by file name. Guarded by <see cref="CheckpointLock"/>.
+    /// </summary>
     private readonly Dictionary<string, ulong> _checkpointHashes = new(StringComparer.Ordinal);
     private readonly HashSet<TopicPartition> _removedSinceCheckpoint = [];
     private readonly HashSet<string> _unflushedPartitionPaths = new(StringComparer.Ordinal);
@@ -49,7 +53,7 @@ public sealed class LogDirectory
     private volatile bool _hasLoweredRecoveryPoints;
     private readonly (string Write, string Read, string Other) _diskCallDescriptions;
     private VolumeSpace _lastSpace = new(TotalBytes: -1, UsableBytes: -1);
-    private IOException? _cause;
+    private IOException? _offlineCause;
     private int _partitionCount;
     private bool _hasReportedNoWriteback;
 
@@ -76,6 +80,9 @@ public sealed class LogDirectory
             Rolled = LogsAwaitingFlush.Add,
             EpochBegan = LogsWithUnsavedEpochs.Add,
         };
+
+        // A single stuck maintenance operation counts as a stall. One operation can include many fsyncs, so its timer
+        // restarts at each.
         MaintenanceIo = new(context.Time, stalledMax: 1) { RestartsAtEachFsync = true };
         FreeSpace = new(context.Files, path, context.Reserve);
         _diskCallDescriptions = (
@@ -151,10 +158,10 @@ public sealed class LogDirectory
     /// <summary>Logs whose `leader-epoch-checkpoint` lacks an epoch.</summary>
     internal PendingLogSet LogsWithUnsavedEpochs { get; } = new();
 
-    public bool IsOnline => Volatile.Read(ref _cause) is null;
+    public bool IsOnline => Volatile.Read(ref _offlineCause) is null;
 
     /// <summary>Why it is offline.</summary>
-    public IOException? Cause => Volatile.Read(ref _cause);
+    public IOException? Cause => Volatile.Read(ref _offlineCause);
 
     /// <summary>
     /// The number of logs, including future replicas. New partitions go to the directory with the fewest.
@@ -256,7 +263,7 @@ public sealed class LogDirectory
     /// <summary>Takes the directory offline without changing its files. Only the first cause is kept.</summary>
     public void Fail(IOException cause)
     {
-        if (Interlocked.CompareExchange(ref _cause, cause, null) is null)
+        if (Interlocked.CompareExchange(ref _offlineCause, cause, null) is null)
             _onFailed(this);
     }
 

@@ -8,10 +8,14 @@ namespace Ottla.Log.Directories;
 
 /// <summary>Opens all partition logs in the log directories at startup, in parallel.</summary>
 /// <remarks>
-/// Startup also detects lost data. Each log has a segment list, a file that records which segments should exist. The
-/// lists of a directory are trusted only if its "owner file" exists: Apache Kafka deletes that marker when it runs on
-/// the same data, and may then have deleted or compacted segments. A log has a "lost end" if it ends below its
-/// checkpointed high watermark or flushed offset.
+/// <para>
+/// Startup also detects lost data. A log has lost its end if it ends below its checkpointed high watermark or flushed
+/// offset. Missing segments are found with each log's segment list, a file that records which segments should exist.
+/// </para>
+/// <para>
+/// Apache Kafka can run on the same data, but does not update the segment lists. So each log directory has an owner
+/// marker, an empty file that Kafka deletes at startup. The lists are trusted only if that marker still exists.
+/// </para>
 /// </remarks>
 internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpoints checkpoints)
 {
@@ -93,7 +97,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         {
             if (directory.WasClean)
                 continue;
-            // A killed process may have left data only in the page cache. MarkCreated schedules a flush of the
+            // A killed process may have left data only in the page cache. Schedule a flush of the
             // folder and its topic id. Records that flush.messages requires on disk are flushed now.
             directory.MarkCreated(log.Directory);
             if (log.IsFlushDue)
@@ -103,7 +107,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
 
     private void PrepareDirectoriesForWrites()
     {
-        // An outdated directory, such as a restored backup, is recognized only by the old epoch in its clean
+        // A directory that was restored from an old copy is recognized only by the old epoch in its clean
         // shutdown marker. So before the marker is removed, write the high watermark checkpoint, which now marks
         // its logs as possibly lacking records.
         foreach (var directory in directories.All.Where(directory => directory.IsOutdated))
@@ -114,16 +118,16 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             );
         foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "reserving space", d => d.Context.Reserve?.Fill());
-        // The owner file marks a directory's segment lists as current for the next startup.
+        // The owner marker declares a directory's segment lists as current for the next startup.
         foreach (var directory in directories.All.Except(_directoriesWithCurrentSegmentLists))
-            HostedDirectories.TryRun(directory, "claiming it", CreateOwnerFile);
+            HostedDirectories.TryRun(directory, "claiming it", CreateOwnerMarker);
     }
 
     /// <summary>
     /// Marks the directory's segment lists as trustworthy. Opening the logs has deleted the stale lists, so all lists
     /// that exist from now on are current.
     /// </summary>
-    private void CreateOwnerFile(LogDirectory directory)
+    private void CreateOwnerMarker(LogDirectory directory)
     {
         var path = directories.OwnerFileOf(directory);
         var files = directories.Context.Files;
@@ -165,6 +169,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         var logsToOpen = new List<LogToOpen>();
         foreach (var entry in directories.Context.Files.List(directory.Path))
         {
+            // Apache Kafka's tiered storage keeps its index cache next to the partition folders.
             if (!entry.IsDirectory || entry.Name == "remote-log-index-cache")
                 continue;
             var path = directory.PathOf(entry.Name);
@@ -175,6 +180,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             }
 
             var name = parsed.Value;
+
+            // The KRaft quorum opens the metadata log itself.
             if (name.Partition.Topic == MetadataTopic)
                 continue;
             switch (name.Kind)
@@ -228,7 +235,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         // These record each folder's state at the last clean shutdown, so that an unchanged folder need not be read.
         var closedFolders = directory.ClosedFolders;
         directory.ClosedFolders = [];
-        // Without the owner file, the segment lists may be stale, so every partition's folder is listed again.
+        // Without the owner marker, the segment lists may be stale, so every partition's folder is listed again.
         if (directories.Context.Files.FileExists(directories.OwnerFileOf(directory)))
             _directoriesWithCurrentSegmentLists.Add(directory);
         else
@@ -356,27 +363,27 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
 
         // A crash during a move, or a manual copy, left two logs. Use the longer one, and keep the other for the
         // operator.
-        var loser = opened.Place;
+        var duplicate = opened.Place;
         if (opened.Place.Log.LogEndOffset > other.Log.LogEndOffset)
         {
-            loser = other.Place;
+            duplicate = other.Place;
             directories.Logs.Unregister(other);
             Register(opened);
         }
 
-        var winner = directories.Logs.Find(partition)!.Log;
-        var (loserLog, _) = loser;
-        var originalPath = loserLog.Directory;
-        if (directories.CloseAndRename(loser, DirectoryKind.Stray) != ErrorCode.None)
+        var keptLog = directories.Logs.Find(partition)!.Log;
+        var (duplicateLog, _) = duplicate;
+        var originalPath = duplicateLog.Directory;
+        if (directories.CloseAndRename(duplicate, DirectoryKind.Stray) != ErrorCode.None)
             return;
         DirectoryMessages.Duplicate(
             directories.Context.Logger,
             partition.ToString(),
-            winner.Directory,
-            winner.LogEndOffset.Value,
+            keptLog.Directory,
+            keptLog.LogEndOffset.Value,
             originalPath,
-            loserLog.LogEndOffset.Value,
-            loserLog.Directory
+            duplicateLog.LogEndOffset.Value,
+            duplicateLog.Directory
         );
     }
 
@@ -385,7 +392,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         var (log, directory) = opened.Place;
         var hostedLog = new HostedLog(log, directory, opened.HighWatermark);
 
-        // The checkpoint of an outdated directory, such as a restored backup, does not show how far the log had got.
+        // The checkpoint of a directory that was restored from an old copy does not show how far the log had got.
         var formerHighWatermark = directory.IsOutdated
             ? LostEnd.Unknown
             : new Offset(opened.Checkpointed.HighWatermark);
@@ -404,36 +411,36 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     private void AttachFutureReplica(OpenedLog opened)
     {
         if (
-            TryFindOriginal(opened, out var original)
-            && original.Future is null
-            && original.Directory != opened.Place.Directory
+            TryFindCurrentLog(opened, out var currentLog)
+            && currentLog.Future is null
+            && currentLog.Directory != opened.Place.Directory
         )
         {
             // The copy must not keep records that the log lost in a crash, because their offsets will be reused.
             var isTruncated = HostedDirectories.TryRun(
                 opened.Place.Directory,
                 $"cutting {opened.Place.Log.Directory}",
-                _ => opened.Place.Log.TruncateTo(original.Log.LogEndOffset)
+                _ => opened.Place.Log.TruncateTo(currentLog.Log.LogEndOffset)
             );
             if (!isTruncated)
                 return;
-            original.Future = opened.Place;
-            LogsBeingMoved.Add(original);
+            currentLog.Future = opened.Place;
+            LogsBeingMoved.Add(currentLog);
             opened.Place.Directory.AdjustPartitionCount(+1);
             return;
         }
 
         // The move cannot resume. Keep the copy only if its current log was not found and may be in an offline
         // directory.
-        if (original is not null || directories.All.TrueForAll(d => d.IsOnline))
+        if (currentLog is not null || directories.All.TrueForAll(d => d.IsOnline))
             directories.CloseAndRename(opened.Place, DirectoryKind.Deleted);
     }
 
-    private bool TryFindOriginal(OpenedLog opened, [NotNullWhen(true)] out HostedLog? original)
+    private bool TryFindCurrentLog(OpenedLog opened, [NotNullWhen(true)] out HostedLog? currentLog)
     {
         // A long topic name is truncated in the directory name, so look the log up by topic id.
         var (topic, partition) = opened.Name.Partition;
-        original = directories.Logs.Find(opened.Place.Log.TopicId, partition);
-        return original is not null && original.Partition.Topic.StartsWith(topic, StringComparison.Ordinal);
+        currentLog = directories.Logs.Find(opened.Place.Log.TopicId, partition);
+        return currentLog is not null && currentLog.Partition.Topic.StartsWith(topic, StringComparison.Ordinal);
     }
 }

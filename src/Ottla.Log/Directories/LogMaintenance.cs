@@ -10,7 +10,7 @@ internal sealed class LogMaintenance
     /// The interval between writes of leader epoch checkpoints. They are written in the background, so that a broker
     /// that becomes the leader of thousands of partitions can append without first rewriting thousands of files.
     /// </summary>
-    private const long EpochsIntervalMs = 2_000;
+    private const long EpochCheckpointIntervalMs = 2_000;
 
     private readonly HostedDirectories _directories;
     private readonly DirectoryCheckpoints _checkpoints;
@@ -45,7 +45,7 @@ internal sealed class LogMaintenance
         _recoveryPointSchedule = new(options.RecoveryPointIntervalMs, firstRunMs);
         _logStartSchedule = new(options.LogStartIntervalMs, firstRunMs);
         _highWatermarkSchedule = new(options.HighWatermarkIntervalMs, now + options.HighWatermarkIntervalMs);
-        _epochCheckpointSchedule = new(EpochsIntervalMs, now + EpochsIntervalMs);
+        _epochCheckpointSchedule = new(EpochCheckpointIntervalMs, now + EpochCheckpointIntervalMs);
         _producerExpirySchedule = new(options.ProducerExpirationIntervalMs, now + options.ProducerExpirationIntervalMs);
     }
 
@@ -75,7 +75,7 @@ internal sealed class LogMaintenance
         // IsDue advances its schedule, so both are always called.
         var areRecoveryPointsDue = _recoveryPointSchedule.IsDue(now);
         var areLogStartsDue = _logStartSchedule.IsDue(now);
-        // Between intervals, TryWriteUrgent writes only after DeleteRecords or a truncation.
+        // DeleteRecords and truncations are checkpointed without waiting for the interval.
         if (areRecoveryPointsDue || areLogStartsDue)
             _checkpoints.TryWrite(_directory);
         else
@@ -92,7 +92,7 @@ internal sealed class LogMaintenance
         foreach (var hosted in Logs)
         {
             var log = hosted.Log;
-            TryRun(hosted, log, "retention of", () =>
+            TryRunOnLog(hosted, log, "retention of", () =>
             {
                 // Most logs have nothing to delete, which can be checked without the writer lock.
                 if (log.DeletableSegments(hosted.HighWatermark) == 0)
@@ -118,7 +118,7 @@ internal sealed class LogMaintenance
             // Skip a log that was deleted or moved since it was queued.
             if (_directories.Logs.Find(log.Partition) is not { } hosted || hosted.Log != log)
                 continue;
-            var isFlushed = TryRun(hosted, log, "flushing", () =>
+            var isFlushed = TryRunOnLog(hosted, log, "flushing", () =>
             {
                 log.Flush(log.ActiveSegmentBaseOffset);
                 log.Integrity.SegmentListStore?.Save();
@@ -135,7 +135,7 @@ internal sealed class LogMaintenance
             if (_directories.Logs.Find(log.Partition) is not { } hosted || hosted.Log != log)
                 continue;
 
-            var isWritten = TryRun(hosted, log, "writing the leader epochs of", log.WriteEpochs);
+            var isWritten = TryRunOnLog(hosted, log, "writing the leader epochs of", log.WriteEpochs);
             if (!isWritten)
                 _directory.LogsWithUnsavedEpochs.Add(log);
         }
@@ -146,7 +146,7 @@ internal sealed class LogMaintenance
         foreach (var hosted in Logs)
         {
             var log = hosted.Log;
-            TryRun(hosted, log, "flushing", () => log.FlushIfDue());
+            TryRunOnLog(hosted, log, "flushing", () => log.FlushIfDue());
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed class LogMaintenance
     /// Runs an action on a log without its writer lock. If the log is deleted or moved meanwhile, its files are
     /// renamed, and the resulting error is not reported as a disk failure.
     /// </summary>
-    private bool TryRun(HostedLog hosted, PartitionLog log, string operation, Action action)
+    private bool TryRunOnLog(HostedLog hosted, PartitionLog log, string operation, Action action)
     {
         var directory = hosted.Directory;
         if (!directory.IsOnline)

@@ -20,7 +20,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
     private const int ChunkBytes = 1 << 20;
 
     /// <summary>The maximum lag in bytes at which the rest is copied under the writer lock.</summary>
-    private const int LastCopyBytesMax = 4 * ChunkBytes;
+    private const int SwapLagBytesMax = 4 * ChunkBytes;
 
     private readonly SharedTable<TopicPartition, HostedLog> _moving = new(new StablePartitionHash());
     private readonly ByteBudget _throttle = new(directories.Context.Time, directories.Options.MoveWindow);
@@ -76,7 +76,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
         if (mustRestart)
         {
             var hasRestarted = HostedDirectories.TryRun(targetDirectory, $"copying {movingLog.Partition}", _ =>
-                RestartCopy(movingLog, copy)
+                RestartFutureReplica(movingLog, copy)
             );
             if (!hasRestarted)
             {
@@ -106,7 +106,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
             );
             var future = PartitionLog.Create(targetDirectory.Context, path, log.Partition, log.TopicId, log.Settings);
             if (log.LocalLogStartOffset > Offset.Zero)
-                RestartCopy(movingLog, future);
+                RestartFutureReplica(movingLog, future);
             targetDirectory.MarkCreated(path);
             targetDirectory.AdjustPartitionCount(+1);
             lock (movingLog.Writer)
@@ -174,20 +174,20 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
         if (movingLog.Directory.IsStalled || future.Directory.IsStalled)
             return false;
         var offsetLag = movingLog.Log.LogEndOffset - future.Log.LogEndOffset;
-        var isFarBehind = offsetLag > 0 && movingLog.Log.SizeInBytes - future.Log.SizeInBytes > LastCopyBytesMax;
+        var isFarBehind = offsetLag > 0 && movingLog.Log.SizeInBytes - future.Log.SizeInBytes > SwapLagBytesMax;
         if (isFarBehind)
             return CopyChunk(movingLog, future) > 0;
 
         // Flush most of the copy before taking the writer lock.
         TryStep(movingLog, future, future.Directory, () => future.Log.Flush());
-        Swap(movingLog, future);
+        CatchUpAndSwap(movingLog, future);
         return false;
     }
 
     /// <summary>
     /// Blocks appends with the writer lock, copies the remaining records, and replaces the log with the copy.
     /// </summary>
-    private void Swap(HostedLog movingLog, LogPlace future)
+    private void CatchUpAndSwap(HostedLog movingLog, LogPlace future)
     {
         lock (movingLog.Writer)
         {
@@ -195,7 +195,11 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
             if (movingLog.Future != future || directories.Logs.Find(movingLog.Partition) != movingLog)
                 return;
             // Copy until the future replica has caught up or an error occurs.
-            while (CopyChunk(movingLog, future) > 0) { }
+            int copiedBytes;
+            do
+            {
+                copiedBytes = CopyChunk(movingLog, future);
+            } while (copiedBytes > 0);
 
             if (future.Log.LogEndOffset != old.Log.LogEndOffset)
                 return;
@@ -226,6 +230,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
     private bool PromoteFutureReplica(HostedLog movingLog, LogPlace future) =>
         HostedDirectories.TryRun(future.Directory, $"moving {movingLog.Partition}", targetDirectory =>
         {
+            // A leader epoch that has no records yet was not copied with the batches.
             if (future.Log.LatestEpoch < movingLog.Log.LatestEpoch)
                 future.Log.AssignEpoch(movingLog.Log.LatestEpoch);
             future.Log.Configure(movingLog.Log.Settings);
@@ -254,7 +259,7 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
     {
         var source = movingLog.Place;
         LogSlice slice = default;
-        if (!TryStep(movingLog, future, future.Directory, () => AlignCopyWithLog(movingLog, future.Log)))
+        if (!TryStep(movingLog, future, future.Directory, () => AlignFutureReplica(movingLog, future.Log)))
             return 0;
         void Read() => slice = source.Log.ReadToEnd(future.Log.LogEndOffset, ChunkBytes, atLeastOneBatch: true);
         if (!TryStep(movingLog, future, source.Directory, Read))
@@ -334,16 +339,16 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
     }
 
     /// <summary>Applies truncations of the log, and increases of its start offset, to the copy.</summary>
-    private static void AlignCopyWithLog(HostedLog movingLog, PartitionLog copy)
+    private static void AlignFutureReplica(HostedLog movingLog, PartitionLog copy)
     {
         var log = movingLog.Log;
 
-        // Removals.Copies counts how often the log was discarded and fetched again from its leader. Afterwards it can
+        // The log may have been discarded and fetched again from its leader. Afterwards it can
         // have the same epochs and offsets as before but different records, which the epoch comparison below would
         // miss.
         if (log.State.RemovalsOrNull?.Copies is { } refetchCount && refetchCount != copy.State.Removals.Copies)
         {
-            RestartCopy(movingLog, copy);
+            RestartFutureReplica(movingLog, copy);
             copy.State.Removals.Copies = refetchCount;
         }
 
@@ -365,13 +370,13 @@ internal sealed class LogMoving(HostedDirectories directories, DirectoryCheckpoi
         if (copy.LogEndOffset > log.LogEndOffset)
             copy.TruncateTo(log.LogEndOffset);
         if (copy.LogEndOffset < log.LocalLogStartOffset)
-            RestartCopy(movingLog, copy);
+            RestartFutureReplica(movingLog, copy);
         else if (copy.LogStartOffset < log.LogStartOffset)
             copy.DeleteRecords(log.LogStartOffset);
     }
 
     /// <summary>Empties the copy and continues it where the log's local records begin.</summary>
-    private static void RestartCopy(HostedLog movingLog, PartitionLog copy)
+    private static void RestartFutureReplica(HostedLog movingLog, PartitionLog copy)
     {
         var log = movingLog.Log;
         Tiering.RemotePrefix? prefix;

@@ -14,10 +14,10 @@ internal static class MissingLogs
     /// Reads the state recorded at the clean shutdown, and returns true if a log's last segment is now missing or
     /// shorter.
     /// </summary>
-    public static bool HasLostEnds(HostedDirectories hosted)
+    public static bool HasLostEnds(HostedDirectories directories)
     {
         var hasLostEnds = false;
-        foreach (var directory in hosted.All)
+        foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "checking its logs", Check);
         return hasLostEnds;
 
@@ -29,18 +29,19 @@ internal static class MissingLogs
             if (folders.Count == 0)
                 return;
             // Check the folders in parallel, and wait for all of them.
-            hosted.Options.Loops.Share(folders.Count, hosted.Options.Workers, index =>
+            directories.Options.Loops.Share(folders.Count, directories.Options.Workers, index =>
             {
                 var (name, folder) = folders[index];
-                var files = hosted.Context.Files;
+                var files = directories.Context.Files;
                 var path = directory.PathOf(name);
 
                 // The result is kept in the folder's state, for when the log is opened.
-                folder.IsConfirmed = folder.IsUnchanged(files, path);
-                if (folder.IsConfirmed)
+                var isUnchanged = folder.IsUnchanged(files, path);
+                folder.IsConfirmed = isUnchanged;
+                if (isUnchanged)
                     return;
 
-                // A folder that is missing entirely is found by Report.
+                // A folder that is missing entirely is reported as a missing partition instead.
                 if (files.DirectoryExists(path) && folder.HasLostEnd(files, path))
                     hasLostEnds = true;
             });
@@ -51,10 +52,10 @@ internal static class MissingLogs
     /// Logs a message for each partition that had records at the clean shutdown and is now in none of the log
     /// directories. Returns true if there is any.
     /// </summary>
-    public static bool Report(HostedDirectories hosted)
+    public static bool Report(HostedDirectories directories)
     {
         HashSet<string> expected = new(StringComparer.Ordinal);
-        foreach (var directory in hosted.All)
+        foreach (var directory in directories.All)
         {
             if (directory.WasClean)
                 HostedDirectories.TryRun(directory, "reading its checkpoint", clean => AddExpected(clean, expected));
@@ -62,10 +63,10 @@ internal static class MissingLogs
 
         if (expected.Count == 0)
             return false;
-        foreach (var directory in hosted.All)
+        foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "listing it", online => RemovePresent(online, expected));
         foreach (var name in expected)
-            DirectoryMessages.Missing(hosted.Context.Logger, name);
+            DirectoryMessages.Missing(directories.Context.Logger, name);
         return expected.Count > 0;
     }
 

@@ -10,16 +10,21 @@ namespace Ottla.Log.Directories;
 /// partitions, this evicts the producers that have been idle longest. Runs on a log maintenance thread.
 /// </summary>
 /// <remarks>
+/// <para>
 /// An unknown producer is accepted at any sequence, so evicting a producer that can still retry would admit a
 /// duplicate. Idle time is therefore measured by the broker's monotonic clock, and not by record timestamps. A
 /// producer's idle timer starts at the first periodic check after its last batch, so appends need not read the clock.
-/// A "replayed" producer is an entry that was rebuilt from old batches, during a follower's catch-up, a move between
-/// log directories or a restart.
+/// </para>
+/// <para>
+/// Entries are also created when old batches are replayed: during a follower's catch-up, a move between log directories
+/// or a restart. Their idle timers start from zero, even if those producers are long gone. They cannot be evicted yet,
+/// so they are exempted from the limit instead.
+/// </para>
 /// </remarks>
 internal sealed class ProducerEviction(HostedDirectories directories)
 {
     /// <summary>How many checks run within the time after which a producer counts as idle.</summary>
-    private const int ChecksPerIdleTime = 30;
+    private const int ChecksPerIdleTimeout = 30;
 
     /// <summary>Idle timers start once this percentage of the producer limit is used.</summary>
     private const int TrackIdlePercent = 50;
@@ -37,7 +42,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     private const int RecountPercent = 5;
 
     private readonly Schedule _checkSchedule = new(
-        Math.Max(1, directories.Context.ProducerIdleMs / ChecksPerIdleTime),
+        Math.Max(1, directories.Context.ProducerIdleMs / ChecksPerIdleTimeout),
         directories.Context.NowMs
     );
     private long _usedAtLastRecount;
@@ -48,7 +53,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         if (isDue)
         {
             Evict();
-            RollToBoundRecovery();
+            RollLogsWithManyRemovedProducers();
             RemoveExpiredFences();
         }
 
@@ -56,7 +61,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
             return;
         var changeSinceRecount = Math.Abs(limit.UsedItems - _usedAtLastRecount);
         if (isDue || changeSinceRecount * 100 >= limit.MaxItems * RecountPercent)
-            ExemptReplayed(limit);
+            ExemptOldReplayedProducers(limit);
     }
 
     private void Evict()
@@ -85,17 +90,17 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// <remarks>
     /// Record timestamps decide only which producers are exempt. Their eviction still follows the broker's clock.
     /// </remarks>
-    private void ExemptReplayed(StateLimit limit)
+    private void ExemptOldReplayedProducers(StateLimit limit)
     {
         _usedAtLastRecount = limit.UsedItems;
         var idleCutoffMs = directories.Context.NowMs - directories.Context.ProducerIdleMs;
         var replayed = 0L;
         if (HasReached(limit, TrackIdlePercent))
-            ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsReplayed) ?? 0);
+            ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsOldAndReplayed) ?? 0);
         // The limit is accounted in bytes, with a fixed size for each producer.
         limit.ExemptBytes = Math.Min(replayed, ProducerShedding.Threshold(limit)) * limit.Kind.ItemBytes;
 
-        bool IsReplayed(ProducerEntry entry) => !entry.WasAdmittedAsLeader && entry.LastTimestamp <= idleCutoffMs;
+        bool IsOldAndReplayed(ProducerEntry entry) => !entry.WasAdmittedAsLeader && entry.LastTimestamp <= idleCutoffMs;
     }
 
     /// <summary>
@@ -112,7 +117,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// back producers that were evicted or expired since. If those number more than half of the limit, the logs with
     /// the most are rolled, which writes a new snapshot.
     /// </summary>
-    private void RollToBoundRecovery()
+    private void RollLogsWithManyRemovedProducers()
     {
         if (directories.Context.ProducerLimit is not { } limit)
             return;

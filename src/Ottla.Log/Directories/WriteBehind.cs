@@ -64,7 +64,12 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
     /// <summary>
     /// Calls the action with the file, position and length of each segment's part between two cursors.
     /// </summary>
-    private static void ForEachRange(Segment[] segments, Cursor from, Cursor to, Action<IStorageFile, int, int> action)
+    private static void ForEachFileRange(
+        Segment[] segments,
+        Cursor from,
+        Cursor to,
+        Action<IStorageFile, int, int> action
+    )
     {
         foreach (var segment in segments.AsSpan(Math.Max(0, LogState.FloorSegmentIndex(segments, from.BaseOffset))))
         {
@@ -87,7 +92,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         try
         {
             using (place.Directory.MaintenanceIo.Begin())
-                Advance(place.Log.State.Segments);
+                WriteBackAndEvict(place.Log.State.Segments);
             if (!_isWritebackSupported)
                 place.Directory.ReportNoWriteback();
         }
@@ -106,10 +111,10 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
     /// Starts writeback of the new data, and evicts older data that no reader needs. After a truncation, the cursors
     /// move back to the new end.
     /// </summary>
-    private void Advance(Segment[] segments)
+    private void WriteBackAndEvict(Segment[] segments)
     {
         var end = Cursor.RoundedDown(segments[^1], segments[^1].Bytes);
-        ForEachRange(segments, _writebackStartedUpTo, end, StartWriteback);
+        ForEachFileRange(segments, _writebackStartedUpTo, end, StartWriteback);
 
         // Only the ranges of earlier steps are evicted, because their writes have had time to complete.
         var evictUpTo = Cursor.Min(_writebackStartedUpTo, end);
@@ -136,7 +141,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         var segmentIndexLimit = LogState.FloorSegmentIndex(segments, _evictedUpTo.BaseOffset) + EvictedSegmentsMax;
         if (segmentIndexLimit < segments.Length)
             evictUpTo = Cursor.Min(evictUpTo, Cursor.AtStartOf(segments[segmentIndexLimit]));
-        ForEachRange(segments, _evictedUpTo, evictUpTo, static (file, position, length) =>
+        ForEachFileRange(segments, _evictedUpTo, evictUpTo, static (file, position, length) =>
             file.Evict(position, length)
         );
         _evictedUpTo = evictUpTo;

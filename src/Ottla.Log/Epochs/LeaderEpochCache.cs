@@ -113,8 +113,9 @@ internal sealed class LeaderEpochCache
                 // The CRC does not cover the epoch. If a single batch has a higher epoch than both its neighbors, as in
                 // 3, 900, 3, that epoch is corrupt, and its entry is removed again.
                 var epoch = scanner.Header.PartitionLeaderEpoch;
-                var isBackAtEarlier = epoch < Latest && (_entries.Length < 2 || epoch >= _entries[^2].Epoch);
-                if (lastBatchStartedEpoch && epoch.Value >= 0 && isBackAtEarlier)
+                var isAtLeastPreviousEpoch = _entries.Length < 2 || epoch >= _entries[^2].Epoch;
+                var contradictsOnlyLatestEntry = epoch.Value >= 0 && epoch < Latest && isAtLeastPreviousEpoch;
+                if (lastBatchStartedEpoch && contradictsOnlyLatestEntry)
                     ReplaceEntries(_entries[..^1]);
                 lastBatchStartedEpoch = epoch > Latest;
                 if (lastBatchStartedEpoch)

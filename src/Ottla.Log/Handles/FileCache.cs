@@ -85,12 +85,13 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     /// </summary>
     internal FileLease Acquire(FileSlot slot, OpenFor mode = OpenFor.Writing)
     {
-        if (Volatile.Read(ref slot.Open)?.TryLease() is { IsHeld: true } held)
+        var cachedLease = Volatile.Read(ref slot.Open)?.TryLease() ?? default;
+        if (cachedLease.IsHeld)
         {
             // Write the flag only if it changes, because many threads read this slot.
             if (!slot.WasUsed)
                 slot.WasUsed = true;
-            return held;
+            return cachedLease;
         }
 
         var opened = Open(slot, mode);
@@ -141,6 +142,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         var isBusy = slot.OpenCount >= BusyOpenCount;
         var limit = isBusy ? handlesMax : Math.Min(handlesMax, IdleHandlesMax);
         var evicted = _count >= Math.Max(1, limit) ? Unlink(SelectEvictionCandidate()) : null;
+
+        // The count is a byte, so it stops at the threshold instead of overflowing.
         if (!isBusy)
             slot.OpenCount++;
         Volatile.Write(ref slot.Open, opened);

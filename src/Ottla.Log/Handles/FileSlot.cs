@@ -36,7 +36,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     internal bool WasUsed;
     internal byte OpenCount;
     private volatile bool _isDeleted;
-    private volatile bool _isNameReleased;
+    private volatile bool _mayNameBeReused;
 
     public string Suffix { get; set; } = suffix;
 
@@ -59,8 +59,8 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     /// </summary>
     public bool IsNameReleased
     {
-        get => _isNameReleased;
-        set => _isNameReleased = value;
+        get => _mayNameBeReused;
+        set => _mayNameBeReused = value;
     }
 
     /// <summary>Opens the file under the folder's lock, so that the folder is not renamed meanwhile.</summary>

@@ -25,7 +25,7 @@ internal sealed class ProducerState
     private readonly Lock _transactionsLock = new();
 
     /// <summary>The open transactions: producer ids by first offset.</summary>
-    private readonly SortedDictionary<long, long> _ongoingTransactions = [];
+    private readonly SortedDictionary<long, long> _openTransactions = [];
 
     /// <summary>Completed transactions whose markers are not below the high watermark yet.</summary>
     private readonly List<CompletedTransaction> _unreplicatedTransactions = [];
@@ -129,7 +129,10 @@ internal sealed class ProducerState
         _entries.TryGetValue(id, out var entry);
         var isNew = entry is null;
         if (entry is null)
-            _entries.Add(id, entry = new ProducerEntry(id));
+        {
+            entry = new ProducerEntry(id);
+            _entries.Add(id, entry);
+        }
         undo?.Save(entry, isNew);
         entry.IdleSinceMs = null;
         entry.AppendedMs = nowMs;
@@ -146,7 +149,7 @@ internal sealed class ProducerState
             lock (_transactionsLock)
             {
                 _sawTransactions = true;
-                _ongoingTransactions[baseOffset] = id;
+                _openTransactions[baseOffset] = id;
             }
         }
 
@@ -165,11 +168,11 @@ internal sealed class ProducerState
 
         lock (_transactionsLock)
         {
-            _ongoingTransactions.Clear();
+            _openTransactions.Clear();
             foreach (var entry in _entries.Values)
             {
                 if (entry.HasOpenTransaction)
-                    _ongoingTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
+                    _openTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
             }
 
             _unreplicatedTransactions.RemoveAll(completed => completed.MarkerOffset >= undo.FromOffset);
@@ -237,7 +240,7 @@ internal sealed class ProducerState
         lock (_transactionsLock)
         {
             _sawTransactions = true;
-            _ongoingTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
+            _openTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
         }
     }
 
@@ -251,6 +254,7 @@ internal sealed class ProducerState
                 _entries.Remove(entry.ProducerId);
         }
 
+        // A dictionary never shrinks by itself, so release its memory once it is mostly empty.
         if (Count < _entries.Capacity / 4)
             _entries.TrimExcess();
         RemovedSinceRoll += countBefore - Count;
@@ -297,9 +301,9 @@ internal sealed class ProducerState
             return null;
         lock (_transactionsLock)
         {
-            _ongoingTransactions.Remove(firstOffset);
+            _openTransactions.Remove(firstOffset);
             // The transaction index stores the last stable offset as it will be once this marker is replicated.
-            var lastStableOffset = FirstOngoingOffsetLocked() ?? (markerOffset + 1);
+            var lastStableOffset = FirstOpenTransactionOffsetLocked() ?? (markerOffset + 1);
             var completed = new CompletedTransaction(
                 entry.ProducerId,
                 firstOffset,
@@ -313,10 +317,10 @@ internal sealed class ProducerState
     }
 
     /// <summary>The first offset of the earliest open transaction; null if none is open.</summary>
-    private long? FirstOngoingOffsetLocked()
+    private long? FirstOpenTransactionOffsetLocked()
     {
         // The keys are sorted, so the first is the lowest.
-        foreach (var offset in _ongoingTransactions.Keys)
+        foreach (var offset in _openTransactions.Keys)
             return offset;
         return null;
     }
@@ -327,7 +331,7 @@ internal sealed class ProducerState
     /// </summary>
     private long FirstUnstableLocked()
     {
-        var firstOffset = FirstOngoingOffsetLocked() ?? long.MaxValue;
+        var firstOffset = FirstOpenTransactionOffsetLocked() ?? long.MaxValue;
 
         foreach (var completed in _unreplicatedTransactions)
             firstOffset = Math.Min(firstOffset, completed.FirstOffset);

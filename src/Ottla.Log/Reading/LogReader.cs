@@ -19,7 +19,7 @@ namespace Ottla.Log.Reading;
 /// through the offset index.
 /// </para>
 /// <para>
-/// The log's "hints" are a cache of the file positions of recently used offsets. A hint saves the index lookup.
+/// The log caches the file positions of recently used offsets, which saves the index lookup.
 /// </para>
 /// <para>
 /// A segment's damaged ranges are offsets that are known to be corrupt or missing on this disk, and are repaired from
@@ -78,15 +78,15 @@ internal static class LogReader
     )
     {
         aborted = [];
-        // UnknownAborts is the offset range for which the transaction indexes are incomplete, so that aborted records
+        // After disk damage, the transaction indexes can be incomplete for an offset range, in which aborted records
         // would look committed. A read may only go up to that range.
-        if (log.Integrity.UnknownAborts is { } unknownAborts && from.Value < unknownAborts.To)
+        if (log.Integrity.UnknownAborts is { } unindexedRange && from.Value < unindexedRange.To)
         {
             // Fail if the read starts inside the range, or if the range begins in remote storage and so affects all
             // reads from there.
-            if (from.Value >= unknownAborts.From || unknownAborts.From < log.LocalLogStartOffset)
+            if (from.Value >= unindexedRange.From || unindexedRange.From < log.LocalLogStartOffset)
                 return LogSlice.Failed(ErrorCode.KafkaStorageError);
-            upTo = Offset.Min(upTo, new(unknownAborts.From));
+            upTo = Offset.Min(upTo, new(unindexedRange.From));
         }
 
         while (true)
@@ -170,7 +170,7 @@ internal static class LogReader
     {
         if (segment.DamagedRanges.Length > 0)
             return ReadAroundDamage(log, segment, request);
-        return isClosed ? ReadClosed(log, segment, request) : ReadSegment(log, segment, segment.End, request);
+        return isClosed ? ReadClosedSegment(log, segment, request) : ReadSegment(log, segment, segment.End, request);
     }
 
     /// <summary>The result for a requested range that has no records. The reader continues after it.</summary>
@@ -181,7 +181,7 @@ internal static class LogReader
     /// Reads a closed segment. It fails if the file was shortened, or if offsets are missing before the next segment
     /// and another replica can supply them.
     /// </summary>
-    private static LogSlice? ReadClosed(LogState log, Segment segment, in Request request)
+    private static LogSlice? ReadClosedSegment(LogState log, Segment segment, in Request request)
     {
         // A log without a damage monitor, such as the metadata log, is not scrubbed or repaired.
         if (segment.Bytes > 0 && log.Context.DamageMonitor is not null)
@@ -320,8 +320,8 @@ internal static class LogReader
     {
         if (upTo >= end.NextOffset)
             return (end.Bytes, end.NextOffset);
-        if (log.Hints.TryFind(segment, upTo, out var hintedPosition))
-            return (hintedPosition, upTo);
+        if (log.Hints.TryFind(segment, upTo, out var cachedPosition))
+            return (cachedPosition, upTo);
         try
         {
             return segment.TryLocate(file, upTo, end, out var position, out _)

@@ -32,7 +32,7 @@ internal static class TimeLookup
         foreach (var segment in log.Segments)
         {
             ThrowIfDamaged(log, segment, timestampMs);
-            var found = SearchSegment(segment, current =>
+            var found = SearchUnlessDeleted(segment, current =>
                 FindInSegment(current, timestampMs, log.LocalLogStartOffset, log.Settings.DecompressedBytesMax)
             );
             if (found is not null)
@@ -54,7 +54,7 @@ internal static class TimeLookup
                 continue;
             if (segmentWithMax is null)
                 return null;
-            var found = SearchSegment(segmentWithMax, current =>
+            var found = SearchUnlessDeleted(segmentWithMax, current =>
                 FindMaxTimestampRecord(
                     current,
                     Math.Max(maxTimestamp.Offset, current.BaseOffset),
@@ -83,7 +83,7 @@ internal static class TimeLookup
                 continue;
 
             // This is null if the segment was deleted meanwhile.
-            var segmentMax = SearchSegment<LatestTimestamp>(segment, static current => current.MaxTimestamp);
+            var segmentMax = SearchUnlessDeleted<LatestTimestamp>(segment, static current => current.MaxTimestamp);
             if (segmentMax is null)
                 continue;
 
@@ -119,7 +119,7 @@ internal static class TimeLookup
     /// <summary>
     /// Runs a search on a segment, and reports corruption. Returns null if the segment was deleted meanwhile.
     /// </summary>
-    private static T? SearchSegment<T>(Segment segment, Func<Segment, T?> search)
+    private static T? SearchUnlessDeleted<T>(Segment segment, Func<Segment, T?> search)
         where T : struct
     {
         try

@@ -19,36 +19,36 @@ internal static class AbortIndexRebuild
     public static bool TryRun(LogState log, Lock writerLock)
     {
         Segment[] segments;
-        UnknownAborts? unknownAborts;
+        UnknownAborts? unindexedRange;
         int truncationGeneration;
         lock (writerLock)
         {
             segments = log.Segments;
-            unknownAborts = log.Integrity.UnknownAborts;
+            unindexedRange = log.Integrity.UnknownAborts;
             truncationGeneration = log.Durability.TruncationGeneration;
-            if (unknownAborts is null)
+            if (unindexedRange is null)
                 return true;
             // The range includes the active segment, so appends must stay blocked while it is read.
-            if (unknownAborts.To > log.ActiveSegment.BaseOffset)
-                return Rebuild();
+            if (unindexedRange.To > log.ActiveSegment.BaseOffset)
+                return BuildAndInstall();
         }
 
         // Only closed segments are affected, so they are read without the lock.
-        return Rebuild();
+        return BuildAndInstall();
 
-        bool Rebuild()
+        bool BuildAndInstall()
         {
-            if (Build(log, segments, unknownAborts) is not { } indexes)
+            if (BuildIndexes(log, segments, unindexedRange) is not { } indexes)
                 return false;
             lock (writerLock)
             {
                 var hasLogChanged =
                     log.Folder.IsClosed
                     || truncationGeneration != log.Durability.TruncationGeneration
-                    || unknownAborts != log.Integrity.UnknownAborts;
+                    || unindexedRange != log.Integrity.UnknownAborts;
                 if (hasLogChanged)
                     return false;
-                Install(log, unknownAborts, indexes);
+                Install(log, unindexedRange, indexes);
                 return true;
             }
         }
@@ -57,16 +57,22 @@ internal static class AbortIndexRebuild
     /// <summary>
     /// Returns the new transaction index of each affected segment, or null if records must be repaired first.
     /// </summary>
-    private static Dictionary<Segment, byte[]>? Build(LogState log, Segment[] segments, UnknownAborts unknownAborts)
+    private static Dictionary<Segment, byte[]>? BuildIndexes(
+        LogState log,
+        Segment[] segments,
+        UnknownAborts unindexedRange
+    )
     {
-        var firstAffected = LogState.FloorSegmentIndex(segments, unknownAborts.SegmentBase);
+        // The range names the first segment whose index is incomplete. Its From offset can be earlier, because an index
+        // entry is stored with the abort marker, and the transaction may have begun in an earlier segment.
+        var firstAffected = LogState.FloorSegmentIndex(segments, unindexedRange.SegmentBase);
         // Replay from the nearest segment that has a producer snapshot.
         var replayStart = firstAffected;
         while (replayStart > 0 && !HasProducerSnapshot(log, segments[replayStart]))
             replayStart--;
         var segmentsToReplay = segments
             .Skip(replayStart)
-            .TakeWhile(segment => segment.BaseOffset < unknownAborts.To)
+            .TakeWhile(segment => segment.BaseOffset < unindexedRange.To)
             .ToList();
         if (segmentsToReplay.Exists(log.Integrity.AwaitsRepair))
             return null;
@@ -95,7 +101,7 @@ internal static class AbortIndexRebuild
     /// Replaces the segments' transaction indexes, and allows read_committed fetches again. The caller must hold the
     /// writer lock.
     /// </summary>
-    private static void Install(LogState log, UnknownAborts unknownAborts, Dictionary<Segment, byte[]> indexes)
+    private static void Install(LogState log, UnknownAborts unindexedRange, Dictionary<Segment, byte[]> indexes)
     {
         foreach (var (segment, entries) in indexes)
         {
@@ -105,10 +111,10 @@ internal static class AbortIndexRebuild
 
         // A range without an end means that the current producer state may be wrong too, so it is replayed. A clean
         // shutdown must then write a new snapshot.
-        var isProducerStateIncomplete = unknownAborts.To == long.MaxValue;
+        var isProducerStateIncomplete = unindexedRange.To == long.MaxValue;
         if (isProducerStateIncomplete)
         {
-            log.Producers.DeleteSnapshots(log, offset => offset > unknownAborts.SegmentBase);
+            log.Producers.DeleteSnapshots(log, offset => offset > unindexedRange.SegmentBase);
             log.Producers.RebuildState(log, log.LogEndOffset);
             log.NeedsSealOnClose = true;
         }
@@ -117,7 +123,7 @@ internal static class AbortIndexRebuild
         log.Integrity.SegmentListStore!.ScheduleSave();
         log.Integrity.Report(
             DamageEventKind.Repaired,
-            $"the transaction index was rebuilt from offset {unknownAborts.SegmentBase}"
+            $"the transaction index was rebuilt from offset {unindexedRange.SegmentBase}"
         );
     }
 }

@@ -23,23 +23,25 @@ internal static class CleanEnd
             latestSnapshotOffset == checkpointed.RecoveryPoint && latestSnapshotOffset > active.BaseOffset;
         // -1 is below every log end offset, so no loss is reported if there is no snapshot.
         var snapshotEnd = hasEndSnapshot ? latestSnapshotOffset : -1;
-        var hasRecordedSize = checkpointed.Closed?.ActiveBytes == active.Bytes;
-        if (hasEndSnapshot && hasRecordedSize)
+        var hasSameSizeAsAtShutdown = checkpointed.Closed?.ActiveBytes == active.Bytes;
+        if (hasEndSnapshot && hasSameSizeAsAtShutdown)
         {
             active.PublishEnd(active.End with { NextOffset = snapshotEnd });
             log.SetRecoveredEnd(log.Segments, snapshotEnd);
         }
-        else if (!TryScanAndSetEnd(log, active, out var scannedEnd) || (hasEndSnapshot && scannedEnd != snapshotEnd))
+        else
         {
-            // The segment ends in invalid bytes, or not at the snapshot's offset.
-            return Recover(log, snapshotEnd, checkpointed.RecoveryPoint);
+            var endsWithValidBatch = TryScanAndSetEnd(log, active, out var scannedEnd);
+            var contradictsSnapshot = hasEndSnapshot && scannedEnd != snapshotEnd;
+            if (!endsWithValidBatch || contradictsSnapshot)
+                return RecoverActiveSegment(log, snapshotEnd, checkpointed.RecoveryPoint);
         }
 
         log.Producers.RebuildState(log, log.LogEndOffset);
         return default;
     }
 
-    private static LogRecovery Recover(LogState log, long snapshotEnd, long flushedEnd)
+    private static LogRecovery RecoverActiveSegment(LogState log, long snapshotEnd, long flushedEnd)
     {
         // Only the active segment is recovered, and no offset gap counts as a loss.
         var recovery = CrashRecovery.Run(

@@ -39,10 +39,16 @@ internal sealed record ClosedFolder(long ChangedAt, Uuid TopicId, DirectoryConte
         var segments =
             from segment in log.Segments
             where segment.Parts.HasFlag(SegmentParts.Log)
-            let abortIndexBytes = segment.AbortIndexBytes ?? SegmentListStore.AbortIndexBytesOf(files, segment)
-            select new SegmentFile(segment.BaseOffset, segment.Parts, segment.Bytes, AbortIndexBytes: abortIndexBytes);
+            let transactionIndexBytes = segment.AbortIndexBytes ?? SegmentListStore.AbortIndexBytesOf(files, segment)
+            select new SegmentFile(
+                segment.BaseOffset,
+                segment.Parts,
+                segment.Bytes,
+                AbortIndexBytes: transactionIndexBytes
+            );
+        var needsListing = hasOtherFiles || log.Integrity.WasDamaged;
         return new(
-            hasOtherFiles || log.Integrity.WasDamaged ? MustBeListed : directory.ChangedAt,
+            needsListing ? MustBeListed : directory.ChangedAt,
             log.TopicId,
             new DirectoryContents
             {

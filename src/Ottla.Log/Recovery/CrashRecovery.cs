@@ -55,12 +55,12 @@ internal static class CrashRecovery
         // Invalid batches below this offset are marked for repair. With 0, the log is truncated at any invalid batch.
         var canRepairDamage = flushedEnd > log.LocalLogStartOffset && log.Context.DamageMonitor is not null;
         var repairableEnd = canRepairDamage ? flushedEnd : 0;
-        var recovery = RunFrom(log, Math.Max(recoveryPoint, segmentListEnd), cleanedUpTo, repairableEnd);
+        var recovery = RecoverSegmentsFrom(log, Math.Max(recoveryPoint, segmentListEnd), cleanedUpTo, repairableEnd);
 
         var isRecoveryPointStale = recoveryPoint > log.LogEndOffset && recoveryPoint > log.Segments[0].BaseOffset;
         if (isRecoveryPointStale)
         {
-            recovery = RunFrom(log, segmentListEnd, cleanedUpTo, repairableEnd);
+            recovery = RecoverSegmentsFrom(log, segmentListEnd, cleanedUpTo, repairableEnd);
             // Flush the rebuilt indexes: these segments stay below the recovery point, so the next recovery would not
             // check them.
             foreach (var segment in log.Segments.AsSpan(..^1))
@@ -95,7 +95,12 @@ internal static class CrashRecovery
     /// <summary>
     /// Recovers the segments from the one that contains the recovery point, until the log ends or must be truncated.
     /// </summary>
-    private static LogRecovery RunFrom(LogState log, long recoveryPoint, long cleanedUpTo, long flushedEnd)
+    private static LogRecovery RecoverSegmentsFrom(
+        LogState log,
+        long recoveryPoint,
+        long cleanedUpTo,
+        long repairableEnd
+    )
     {
         var segments = log.Segments;
         var firstToRecover = LogState.FloorSegmentIndex(segments, recoveryPoint);
@@ -110,7 +115,7 @@ internal static class CrashRecovery
         {
             var originalBytes = segments[i].Bytes;
             var nextBase = segments.ElementAtOrDefault(i + 1)?.BaseOffset;
-            var outcome = SegmentRecovery.Run(log, segments[i], nextBase, flushedEnd, scanner =>
+            var outcome = SegmentRecovery.Run(log, segments[i], nextBase, repairableEnd, scanner =>
                 ReplayBatch(log, scanner)
             );
             recovery = new(recovery.SegmentsRecovered + 1, recovery.BytesRecovered + originalBytes, BytesCut: 0);
@@ -125,10 +130,8 @@ internal static class CrashRecovery
                 continue;
             }
 
-            return recovery with
-            {
-                BytesCut = TruncateAfter(log, segments, i, originalBytes, outcome),
-            };
+            var truncatedBytes = TruncateAfter(log, segments, i, originalBytes, outcome);
+            return recovery with { BytesCut = truncatedBytes };
         }
 
         return recovery;

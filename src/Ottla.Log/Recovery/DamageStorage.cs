@@ -17,17 +17,17 @@ internal static class DamageStorage
     /// </summary>
     public static void Store(LogState log)
     {
-        var register = log.Integrity.SegmentListStore!;
+        var listStore = log.Integrity.SegmentListStore!;
         try
         {
             if (log.ActiveSegment.DamagedRanges.Length > 0)
                 SegmentRolling.Roll(log, log.LogEndOffset);
             log.Durability.Flush(log, log.ActiveSegment.BaseOffset);
-            register.Save();
+            listStore.Save();
         }
         catch (IOException fault) when (DiskFault.IsFull(fault))
         {
-            register.ScheduleSave();
+            listStore.ScheduleSave();
         }
     }
 }

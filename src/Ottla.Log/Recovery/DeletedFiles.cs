@@ -14,7 +14,7 @@ namespace Ottla.Log.Recovery;
 /// </summary>
 internal static class DeletedFiles
 {
-    private const int CopyBytes = 1 << 20;
+    private const int CopyBufferBytes = 1 << 20;
 
     public static bool IsAnyDeleted(LogState log, Segment segment) =>
         SegmentFiles.Parts.Any(file => IsDeleted(log, segment, file.Part));
@@ -96,6 +96,8 @@ internal static class DeletedFiles
     private static void RestoreFolder(LogState log)
     {
         var files = log.Context.Files;
+
+        // If the whole disk was unmounted, the folder must not be recreated on the empty mount point.
         if (!files.DirectoryExists(log.Folder.Path) && !log.Integrity.IsDiskMounted())
             throw new DirectoryNotFoundException($"{log.Folder.Path} is gone, together with its log directory");
         // With this flag cleared, storing the topic id creates the directory again.
@@ -116,12 +118,14 @@ internal static class DeletedFiles
         using (var target = files.Open(temporary, OpenFor.WritingOrCreating))
         {
             target.SetLength(0);
-            isCopied = TryCopy(segment, target);
+            isCopied = TryCopyFromOpenHandle(segment, target);
             target.Flush();
         }
 
         files.Rename(temporary, segment.Path);
         files.FlushDirectory(log.Folder.Path);
+
+        // The cached handle still refers to the deleted file.
         segment.CloseHandles();
         if (!isCopied)
         {
@@ -140,12 +144,12 @@ internal static class DeletedFiles
     /// Copies the segment from its cached handle. Returns false, with an empty target, if the file is no longer open or
     /// the disk is full.
     /// </summary>
-    private static bool TryCopy(Segment segment, IStorageFile target)
+    private static bool TryCopyFromOpenHandle(Segment segment, IStorageFile target)
     {
         try
         {
             using var lease = segment.LeaseLogFile();
-            var buffer = new byte[Math.Min(CopyBytes, segment.Bytes)];
+            var buffer = new byte[Math.Min(CopyBufferBytes, segment.Bytes)];
             var position = 0L;
             while (true)
             {

@@ -31,12 +31,13 @@ internal static class InterruptedSwap
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
 
         swaps.RemoveAll(entry => OffsetOf(entry.Name) >= firstCleaned);
-        foreach (
-            var swap in swaps.Where(entry =>
-                entry.Name.EndsWith(SegmentFiles.Log + SegmentFiles.Swap, StringComparison.Ordinal)
-            )
-        )
-            RemoveOriginals(context, directory, entries, swap);
+        // The remaining swap files are complete, so they replace their originals.
+        foreach (var swap in swaps)
+        {
+            var isLogFile = swap.Name.EndsWith(SegmentFiles.Log + SegmentFiles.Swap, StringComparison.Ordinal);
+            if (isLogFile)
+                RemoveOriginals(context, directory, entries, swap);
+        }
         foreach (var entry in swaps)
         {
             var path = Path.Combine(directory, entry.Name);
@@ -56,14 +57,14 @@ internal static class InterruptedSwap
         var nextOffset = baseOffset;
         using (var file = context.Files.Open(Path.Combine(directory, swap.Name), OpenFor.Reading))
         {
-            var walk = new HeaderScanner(
+            var scanner = new HeaderScanner(
                 file,
                 0,
                 (int)Math.Min(int.MaxValue, swap.Length),
                 stackalloc byte[HeaderScanner.BufferBytes]
             );
-            while (walk.Next())
-                nextOffset = walk.Header.NextOffset.Value;
+            while (scanner.Next())
+                nextOffset = scanner.Header.NextOffset.Value;
         }
 
         foreach (var entry in entries)

@@ -46,14 +46,14 @@ internal static class LogOpening
         log.EnsureDirectory();
         if (!topicId.IsZero)
             WriteNewTopicId(log, topicId);
-        log.StartEmptyAt(0, 0);
+        log.StartEmptyAt(offset: 0, start: 0);
     }
 
     public static LogRecovery Open(LogState log, Uuid? topicId, in LogCheckpointState checkpointed)
     {
         // A folder that is unchanged since the clean shutdown need not be listed.
-        var isUnchanged = checkpointed.Closed is { } closed && closed.IsUnchanged(log.Context.Files, log.Folder.Path);
-        if (!isUnchanged && !log.Context.Files.DirectoryExists(log.Folder.Path))
+        var unchangedFolder = GetShutdownRecordIfUnchanged(log, checkpointed);
+        if (unchangedFolder is null && !log.Context.Files.DirectoryExists(log.Folder.Path))
         {
             Create(log, topicId ?? Uuid.Zero);
             if (checkpointed.LogStart > 0)
@@ -61,14 +61,12 @@ internal static class LogOpening
             return default;
         }
 
-        var contents = isUnchanged
-            ? checkpointed.Closed!.Contents
-            : DirectoryContents.ListAndCleanUp(log.Context, log.Folder.Path);
+        var contents = unchangedFolder?.Contents ?? DirectoryContents.ListAndCleanUp(log.Context, log.Folder.Path);
         log.HasDirectory = true;
         log.HasEpochFile = contents.HasEpochFile;
         log.Durability.RecordCheckpointed(checkpointed.RecoveryPoint);
-        if (isUnchanged)
-            log.TopicId = checkpointed.Closed!.TopicId;
+        if (unchangedFolder is not null)
+            log.TopicId = unchangedFolder.TopicId;
         else
             LoadTopicId(log, contents, topicId);
 
@@ -100,6 +98,14 @@ internal static class LogOpening
         LogRestart.DiscardIncomplete(log);
         log.Durability.InitializeRecoveryPoint(checkpointed.LogStart);
         return default;
+    }
+
+    private static ClosedFolder? GetShutdownRecordIfUnchanged(LogState log, in LogCheckpointState checkpointed)
+    {
+        if (checkpointed.Closed is not { } shutdownRecord)
+            return null;
+
+        return shutdownRecord.IsUnchanged(log.Context.Files, log.Folder.Path) ? shutdownRecord : null;
     }
 
     private static void LoadTopicId(LogState log, DirectoryContents contents, Uuid? requested)

@@ -9,14 +9,17 @@ namespace Ottla.Log.Recovery;
 /// the log should have.
 /// </summary>
 /// <remarks>
-/// Three sources show what the log should have:
-/// - The clean shutdown record, which lists the folder's files at the last clean shutdown.
-/// - The segment list, a file in the log's folder with the offsets and sizes of the flushed, closed ("listed")
-/// segments.
-/// - The start file, an empty file whose name is the first segment's base offset.
+/// <para>Three sources show what the log should have:</para>
+/// <list type="bullet">
+/// <item>The clean shutdown record, which has the folder's files at the last clean shutdown.</item>
+/// <item>The segment list, a file with the offsets and sizes of the flushed, closed segments.</item>
+/// <item>The start file, an empty file whose name has the first segment's base offset.</item>
+/// </list>
+/// <para>
 /// A missing segment is replaced by an empty placeholder that is marked as damaged, so that its records are fetched
 /// from another replica and readers do not skip them silently. If the partition has no other replica, missing first
 /// segments are reported as lost at once. Segments that are missing at the end are left to ordinary replication.
+/// </para>
 /// </remarks>
 internal sealed class SegmentInventory
 {
@@ -26,7 +29,7 @@ internal sealed class SegmentInventory
     private readonly long _logStart;
 
     /// <summary>The active segment in the record of the clean shutdown; null if no such record applies.</summary>
-    private SegmentFile? _activeAtClose;
+    private SegmentFile? _activeSegmentAtShutdown;
 
     /// <summary>The base offset that the first segment should have; null if it is unknown.</summary>
     private long? _expectedStart;
@@ -63,7 +66,7 @@ internal sealed class SegmentInventory
     /// <param name="verifyFrom">Flushed segments that end after this offset are read too.</param>
     public Segment[] Reconcile(Segment[] found, long verifyFrom)
     {
-        if (_activeAtClose is { } active && active.BaseOffset == found[^1].BaseOffset)
+        if (_activeSegmentAtShutdown is { } active && active.BaseOffset == found[^1].BaseOffset)
             NoteIfTransactionIndexIsShort(found[^1], active.AbortIndexBytes);
         var hasNothingToCompare =
             _expectedStart is null || (_expectedByBaseOffset.Count == 0 && _expectedStart >= found[0].BaseOffset);
@@ -99,8 +102,8 @@ internal sealed class SegmentInventory
     {
         var integrity = _log.Integrity;
 
-        // "Unknown aborts" are the offsets whose transaction indexes are incomplete. They block read_committed fetches
-        // until the indexes are rebuilt.
+        // Aborted records would look committed in these segments, so block read_committed fetches until their
+        // transaction indexes are rebuilt.
         foreach (var segment in _withLostTransactionIndex.Where(segment => !segment.IsDeleted))
             integrity.MarkUnknownAborts(segment, segment.End.NextOffset);
         // The log is not shared yet, so a private lock serves as its writer lock.
@@ -149,7 +152,7 @@ internal sealed class SegmentInventory
             return;
 
         _expectedStart = segments[0].BaseOffset;
-        _activeAtClose = segments[^1];
+        _activeSegmentAtShutdown = segments[^1];
 
         // Each segment except the active one is expected to end where the next begins.
         for (var i = 0; i < segments.Count - 1; i++)
@@ -178,20 +181,23 @@ internal sealed class SegmentInventory
         // If the folder matches its own list but not the clean shutdown record, it was copied here from another
         // replica, and that record does not apply to it.
         var wasCopiedHere =
-            _activeAtClose is not null
+            _activeSegmentAtShutdown is not null
             && MatchesOwnSegmentList(segmentList, found)
             && !MatchesCleanShutdownRecord(found);
         if (wasCopiedHere)
         {
             _expectedByBaseOffset.Clear();
-            _activeAtClose = null;
+            _activeSegmentAtShutdown = null;
         }
 
         foreach (var listed in segmentList.Segments)
         {
             // The list can be older than the clean shutdown record. If there is such a record, only entries that agree
             // with it count.
-            if (_activeAtClose is null || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End)
+            if (
+                _activeSegmentAtShutdown is null
+                || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End
+            )
                 _expectedByBaseOffset[listed.BaseOffset] = listed;
         }
     }
@@ -272,6 +278,15 @@ internal sealed class SegmentInventory
         // example with another replica's. Nothing is expected then.
         if (expected.Exists(listed => HasBoundaryInside(found, listed) || IsLastLongerThanListed(found[^1], listed)))
             return [];
+        var unlisted = InferUnlistedSegments(found, expected, start);
+        return [.. expected.Concat(unlisted).OrderBy(listed => listed.BaseOffset)];
+    }
+
+    /// <summary>
+    /// Returns a segment for each hole that neither the segments on disk nor the expected ones cover.
+    /// </summary>
+    private static List<ListedSegment> InferUnlistedSegments(Segment[] found, List<ListedSegment> expected, long start)
+    {
         long[] knownBaseOffsets =
         [
             .. found.Select(segment => segment.BaseOffset).Union(expected.Select(listed => listed.BaseOffset)).Order(),
@@ -279,7 +294,7 @@ internal sealed class SegmentInventory
 
         // A segment must begin at the log's start and at the end of each listed segment. If none does, one was lost
         // before it was listed. Its size and its aborts are unknown, so it is assumed to have had a transaction index.
-        const int unknownAbortIndexBytes = int.MaxValue;
+        const int unknownTransactionIndexBytes = int.MaxValue;
         var requiredBaseOffsets = expected
             .Select(listed => listed.End.NextOffset)
             .Concat(start < knownBaseOffsets[0] ? [start] : []);
@@ -294,11 +309,11 @@ internal sealed class SegmentInventory
             var nextIndex = ~index;
             if (nextIndex < knownBaseOffsets.Length)
                 unlisted.Add(
-                    new ListedSegment(baseOffset, new(knownBaseOffsets[nextIndex], 0), unknownAbortIndexBytes)
+                    new ListedSegment(baseOffset, new(knownBaseOffsets[nextIndex], 0), unknownTransactionIndexBytes)
                 );
         }
 
-        return [.. expected.Concat(unlisted).OrderBy(listed => listed.BaseOffset)];
+        return unlisted;
     }
 
     private static bool IsLastLongerThanListed(Segment last, ListedSegment listed) =>
@@ -314,7 +329,7 @@ internal sealed class SegmentInventory
     private void CompareAndMarkDamage(Segment segment, ListedSegment listed, bool mustVerify)
     {
         // The file is longer than expected: a repair was interrupted before it stored the list, or the file was
-        // restored by hand or padded. Marking it as suspect makes the background scrubber verify it.
+        // restored by hand or padded. The background scrubber must verify it.
         if (segment.Bytes > listed.End.Bytes)
         {
             segment.MarkSuspect();

@@ -14,14 +14,17 @@ internal static class SegmentRecovery
     /// Recovers one segment. Returns <see cref="BatchesEnd.Whole"/> if nothing was cut, and otherwise the reason for
     /// the cut.
     /// </summary>
-    /// <param name="nextBase">The base offset of the next segment, if there is one.</param>
+    /// <param name="nextBaseOffset">The base offset of the next segment, if there is one.</param>
+    /// <param name="replayBatch">
+    /// Applies a valid batch to the log's state, and returns the transaction that the batch completes, if any.
+    /// </param>
     /// <param name="flushedEnd">
     /// Invalid batches below this offset are marked as damage, and the valid batches after them are kept.
     /// </param>
     public static BatchesEnd Run(
         LogState log,
         Segment segment,
-        long? nextBase,
+        long? nextBaseOffset,
         long flushedEnd,
         Func<BatchScanner, CompletedTransaction?> replayBatch
     )
@@ -29,8 +32,8 @@ internal static class SegmentRecovery
         ClearIndexes(segment);
 
         using var lease = segment.LeaseLogFile();
-        var isLastSegment = nextBase is null;
-        var end = new SegmentEnd(nextBase ?? VerifyingScanner.UnknownEndOffset, segment.Bytes);
+        var isLastSegment = nextBaseOffset is null;
+        var end = new SegmentEnd(nextBaseOffset ?? VerifyingScanner.UnknownEndOffset, segment.Bytes);
         using var scan = new VerifyingScanner(lease.File, segment.BaseOffset, end)
         {
             LogStart = log.LocalLogStartOffset,
@@ -41,7 +44,8 @@ internal static class SegmentRecovery
             while (scan.NextUntilDamage())
             {
                 IndexCurrentBatch(log, segment, scan.Batch);
-                if (replayBatch(scan.Batch) is { IsAborted: true } aborted)
+                var completedTransaction = replayBatch(scan.Batch);
+                if (completedTransaction is { IsAborted: true } aborted)
                     segment.AppendAborted(aborted);
             }
         } while (TrySkipFlushedDamage(scan, flushedEnd));

@@ -98,13 +98,8 @@ internal static class TransactionIndexRepair
         using var lease = segment.LeaseLogFile();
 
         // At startup, the end offset of the active segment is not known yet.
-        var end =
-            segment.End.NextOffset > segment.BaseOffset
-                ? segment.End
-                : segment.End with
-                {
-                    NextOffset = VerifyingScanner.UnknownEndOffset,
-                };
+        var isEndOffsetKnown = segment.End.NextOffset > segment.BaseOffset;
+        var end = isEndOffsetKnown ? segment.End : segment.End with { NextOffset = VerifyingScanner.UnknownEndOffset };
         using var verifier = new VerifyingScanner(lease.File, segment.BaseOffset, end);
         // The verifier moves this cursor to the next batch in each iteration.
         var batch = verifier.Batch;
@@ -126,8 +121,7 @@ internal static class TransactionIndexRepair
         }
 
         isIntact = verifier.Damage.Count == 0;
-        // DamagedRanges has the confirmed damage. A "suspect" segment still waits for the background scrubber to verify
-        // it.
+        // If the damage is new, have the background scrubber locate and record it.
         if (!isIntact && segment.DamagedRanges.Length == 0)
             segment.MarkSuspect();
         return entries.WrittenSpan.ToArray();

@@ -41,7 +41,7 @@ internal static class LogRetention
             return DeleteExpired(log, deletableCount, highWatermark);
         try
         {
-            WithReserve(log, () => SegmentRolling.Roll(log, log.LogEndOffset));
+            WriteUsingDiskReserve(log, () => SegmentRolling.Roll(log, log.LogEndOffset));
         }
         catch (IOException fault) when (DiskFault.IsFull(fault) && closedCount > 0)
         {
@@ -72,7 +72,7 @@ internal static class LogRetention
         if (areInRemoteStorage)
         {
             if (mustAdvanceStart)
-                WithReserve(log, () => AdvanceLocalStartToSegment(log, count));
+                WriteUsingDiskReserve(log, () => AdvanceLocalStartToSegment(log, count));
         }
         else if (mustAdvanceStart)
         {
@@ -84,7 +84,7 @@ internal static class LogRetention
         }
         // The start file records where the first segment should begin. Update it first, so that startup does not
         // mistake the deleted segments for lost ones.
-        WithReserve(log, () => log.Integrity.SegmentListStore?.UpdateStartFile(newFirstBaseOffset));
+        WriteUsingDiskReserve(log, () => log.Integrity.SegmentListStore?.UpdateStartFile(newFirstBaseOffset));
         log.RemoveOldestSegments(count);
         var bytes = 0L;
         foreach (var segment in deleted)
@@ -109,7 +109,7 @@ internal static class LogRetention
         else
             LogMessages.RetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.LocalLogStartOffset);
         // Save the epochs last, so that the deletions happen even if the disk is too full for this write.
-        WithReserve(log, () => log.Epochs.Save(log.Context, log.Folder, durable: false));
+        WriteUsingDiskReserve(log, () => log.Epochs.Save(log.Context, log.Folder, durable: false));
         return new(count, bytes);
     }
 
@@ -167,7 +167,7 @@ internal static class LogRetention
     /// <summary>
     /// Runs a write that may use the directory's reserved space, so that retention also works on a full disk.
     /// </summary>
-    private static void WithReserve(LogState log, Action write) =>
+    private static void WriteUsingDiskReserve(LogState log, Action write) =>
         DiskReserve.Run(log.Context.Reserve, log.Settings.UsesReserve, write);
 
     /// <summary>

@@ -150,13 +150,13 @@ internal static class RetentionRules
             var lastIndexedPosition = segment.GetOrLoadIndexes().Offsets.Last()?.Position ?? 0;
             var scanner = new HeaderScanner(lease.File, lastIndexedPosition, bytes, buffer);
             while (scanner.Next())
-                newest = Math.Max(newest, TimeOf(scanner.Header, segment));
+                newest = Math.Max(newest, TimestampOrLastWriteMs(scanner.Header, segment));
             if (scanner.End == BatchesEnd.Whole)
                 return newest;
             // The offset index is wrong, so scan the whole segment.
             scanner = new HeaderScanner(lease.File, 0, bytes, buffer);
             while (scanner.Next())
-                newest = Math.Max(newest, TimeOf(scanner.Header, segment));
+                newest = Math.Max(newest, TimestampOrLastWriteMs(scanner.Header, segment));
             return newest;
         }
         catch (IOException fault) when (segment.IsCausedByDeletion(fault))
@@ -165,7 +165,7 @@ internal static class RetentionRules
         }
     }
 
-    private static long TimeOf(in BatchHeader batch, Segment segment) =>
+    private static long TimestampOrLastWriteMs(in BatchHeader batch, Segment segment) =>
         batch.MaxTimestamp >= 0 ? batch.MaxTimestamp : segment.LastWriteMs;
 
     /// <summary>

@@ -5,18 +5,24 @@ using Ottla.Protocol.Batches;
 namespace Ottla.Log.Scrubbing;
 
 /// <summary>
-/// Checks a segment's transaction index against its batches: the entries must cover all records that its markers abort,
-/// and no committed ones.
+/// Validates a segment's transaction index against its batches, which must be passed in log order. The index entries
+/// must cover all records that the segment's markers abort, and no committed ones.
 /// </summary>
 /// <remarks>
-/// It does not compare with a rebuilt index, because compaction keeps the first offsets of records that it has removed.
+/// Rebuilding the index and comparing the two would not work. When compaction removes a transaction's first records,
+/// its index entry keeps the original first offset, whereas a rebuilt entry would start at the first surviving record.
 /// </remarks>
-internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
+/// <param name="indexFile">The contents of the segment's `.txnindex` file.</param>
+/// <param name="logStartOffset">Batches below this offset are deleted, so no entry has to cover them.</param>
+internal sealed class AbortCheck(ReadOnlyMemory<byte> indexFile, long logStartOffset)
 {
     private readonly Dictionary<long, long> _openTransactionStartByProducer = [];
     private readonly Dictionary<long, long> _lastCommitMarkerByProducer = [];
     private readonly SortedSet<long> _openTransactionStarts = [];
-    private bool _isWrong;
+
+    /// <summary>The index entries that no marker has matched yet. Each match removes the first one.</summary>
+    private ReadOnlyMemory<byte> _remainingEntries = indexFile;
+    private bool _hasFoundMismatch;
 
     /// <summary>
     /// Corrected versions of the entries whose last stable offset is too high. Apache Kafka's followers write such
@@ -29,12 +35,14 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
     public List<AbortedTransaction> Corrections { get; } = [];
 
     /// <summary>Whether every entry was correct and matched a marker. Read it after the last batch.</summary>
-    public bool IsValid => !_isWrong && entries.Length < TransactionIndex.EntryBytes;
+    public bool IsValid => !_hasFoundMismatch && !HasRemainingEntry;
+
+    private bool HasRemainingEntry => _remainingEntries.Length >= TransactionIndex.EntryBytes;
 
     /// <summary>Records a transaction's first offset, unless the producer already has an open transaction.</summary>
     public void BeginTransaction(long producer, long firstOffset)
     {
-        if (firstOffset >= logStart && _openTransactionStartByProducer.TryAdd(producer, firstOffset))
+        if (firstOffset >= logStartOffset && _openTransactionStartByProducer.TryAdd(producer, firstOffset))
             _openTransactionStarts.Add(firstOffset);
     }
 
@@ -61,7 +69,7 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
         if (TakeEntry(header) is not { } entry)
         {
             // An aborted transaction that still has records must have an entry.
-            _isWrong |= hasRecords && marker is { Commits: false };
+            _hasFoundMismatch |= hasRecords && marker is { Commits: false };
             return;
         }
 
@@ -69,7 +77,7 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
         // last commit marker hides committed records.
         var exposesAborted = hasRecords && entry.FirstOffset.Value > firstOffset;
         var hidesCommitted = entry.FirstOffset.Value <= _lastCommitMarkerByProducer.GetValueOrDefault(producer, -1);
-        _isWrong |= exposesAborted || hidesCommitted || entry.FirstOffset > entry.LastOffset;
+        _hasFoundMismatch |= exposesAborted || hidesCommitted || entry.FirstOffset > entry.LastOffset;
         var expectedLastStableOffset =
             _openTransactionStarts.Count > 0 ? _openTransactionStarts.Min : header.NextOffset.Value;
         if (entry.LastStableOffset.Value > expectedLastStableOffset)
@@ -81,12 +89,12 @@ internal sealed class AbortCheck(ReadOnlyMemory<byte> entries, long logStart)
     /// </summary>
     private AbortedTransaction? TakeEntry(in BatchHeader marker)
     {
-        if (entries.Length < TransactionIndex.EntryBytes)
+        if (!HasRemainingEntry)
             return null;
-        var entry = TransactionIndex.Read(entries.Span);
+        var entry = TransactionIndex.Read(_remainingEntries.Span);
         if (entry.LastOffset != marker.LastOffset || entry.ProducerId != marker.ProducerId)
             return null;
-        entries = entries[TransactionIndex.EntryBytes..];
+        _remainingEntries = _remainingEntries[TransactionIndex.EntryBytes..];
         return entry;
     }
 }

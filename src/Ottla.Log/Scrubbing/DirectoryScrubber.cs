@@ -37,11 +37,11 @@ internal sealed class DirectoryScrubber : IDisposable
     private readonly PeriodicScrub _periodic;
     private readonly long _bytesPerSecond;
     private ScrubPass? _suspectPass;
-    private ScrubPass? _requestedPass;
-    private List<ScrubTarget> _requestedTargets = [];
-    private bool _hasNewRequest;
+    private ScrubPass? _operatorPass;
+    private List<ScrubTarget> _operatorTargets = [];
+    private bool _hasNewOperatorRequest;
     private ScrubProgress _progress = ScrubProgress.None;
-    private int _lastSuspicionCount;
+    private int _lastScrubRequestCount;
     private long _budgetBytes;
 
     public DirectoryScrubber(LogDirectories directories, LogDirectory directory, long intervalMs, long bytesPerSecond)
@@ -67,7 +67,7 @@ internal sealed class DirectoryScrubber : IDisposable
     /// Whether damage was suspected since the suspect segments were last collected. The counter covers all directories
     /// of the node, so the new suspects may be elsewhere.
     /// </summary>
-    private bool HasNewSuspects => _lastSuspicionCount != _directories.DamageMonitor.Suspicions;
+    private bool HasNewSuspects => _lastScrubRequestCount != _directories.DamageMonitor.Suspicions;
 
     private IEnumerable<HostedLog> Logs => _directories.Logs.Where(hosted => hosted.Directory == Directory);
 
@@ -79,12 +79,12 @@ internal sealed class DirectoryScrubber : IDisposable
     {
         lock (_lock)
         {
-            var alreadyRequested = _requestedTargets.Select(target => target.Hosted).ToHashSet();
+            var alreadyRequested = _operatorTargets.Select(target => target.Hosted).ToHashSet();
             var logs = Logs.Where(log => alreadyRequested.Contains(log) || includesTopic(log.Partition.Topic));
-            _requestedTargets = [.. logs.Select(ScrubTarget.Whole)];
-            var totalBytes = _requestedTargets.Sum(target => target.Log.SizeInBytes);
+            _operatorTargets = [.. logs.Select(ScrubTarget.Whole)];
+            var totalBytes = _operatorTargets.Sum(target => target.Log.SizeInBytes);
             _progress = new ScrubProgress(IsRunning: true, BytesRead: 0, totalBytes, Skipped: 0);
-            _hasNewRequest = true;
+            _hasNewOperatorRequest = true;
         }
     }
 
@@ -92,6 +92,14 @@ internal sealed class DirectoryScrubber : IDisposable
     {
         // The budget is negative if the last step read too much. That debt carries over, but an unused budget does not.
         _budgetBytes = Math.Min(_budgetBytes, 0) + _bytesPerSecond;
+        ContinueSuspectPass();
+        ContinueOperatorPass();
+        _budgetBytes -= _periodic.Work(_budgetBytes);
+    }
+
+    private void ContinueSuspectPass()
+    {
+        // Suspect segments are read through the page cache, because that is where the reader saw the invalid data.
         if (_suspectPass is null && HasNewSuspects)
             _suspectPass = new(RestoreFilesAndTakeSuspects(), Directory, fromDisk: false);
         if (_suspectPass is not null)
@@ -102,41 +110,39 @@ internal sealed class DirectoryScrubber : IDisposable
             if (isComplete)
                 _suspectPass = null;
         }
-        WorkOnRequest();
-        _budgetBytes -= _periodic.Work(_budgetBytes);
     }
 
     public void Dispose()
     {
         _suspectPass?.Dispose();
-        _requestedPass?.Dispose();
+        _operatorPass?.Dispose();
         _periodic.Dispose();
     }
 
-    private void WorkOnRequest()
+    private void ContinueOperatorPass()
     {
         lock (_lock)
         {
-            if (_hasNewRequest)
+            if (_hasNewOperatorRequest)
             {
-                _requestedPass?.Dispose();
-                _requestedPass = new(_requestedTargets, Directory, fromDisk: true);
-                _hasNewRequest = false;
+                _operatorPass?.Dispose();
+                _operatorPass = new(_operatorTargets, Directory, fromDisk: true);
+                _hasNewOperatorRequest = false;
             }
         }
 
-        if (_requestedPass is not { } pass)
+        if (_operatorPass is not { } pass)
             return;
         _budgetBytes -= pass.Work(_budgetBytes);
         lock (_lock)
         {
             // A request that arrived during the work has reset the progress, which this pass must not overwrite.
-            if (_hasNewRequest)
+            if (_hasNewOperatorRequest)
                 return;
             var isRunning = pass.CurrentTarget is not null;
             _progress = new(isRunning, pass.BytesRead, Math.Max(pass.BytesRead, _progress.Bytes), pass.Skipped);
             if (!isRunning)
-                (_requestedPass, _requestedTargets) = (null, []);
+                (_operatorPass, _operatorTargets) = (null, []);
         }
     }
 
@@ -146,7 +152,7 @@ internal sealed class DirectoryScrubber : IDisposable
     /// </summary>
     private List<ScrubTarget> RestoreFilesAndTakeSuspects()
     {
-        _lastSuspicionCount = _directories.DamageMonitor.Suspicions;
+        _lastScrubRequestCount = _directories.DamageMonitor.Suspicions;
         List<ScrubTarget> targets = [];
         foreach (var hosted in Logs)
         {
@@ -171,7 +177,11 @@ internal sealed class DirectoryScrubber : IDisposable
     {
         using var locked = hosted.Writer.EnterScope();
         log.Integrity.MayLackFiles = false;
-        if (log.IsClosed || DeletedFiles.Restore(log.State))
+        if (log.IsClosed)
+            return;
+
+        var hasRestoredFiles = DeletedFiles.Restore(log.State);
+        if (hasRestoredFiles)
             return;
         foreach (var segment in log.State.Segments)
             segment.IsSuspect = true;

@@ -54,7 +54,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         Aborted,
         Unknown,
         Committed,
-        EndsLater,
+        EndsAfterGap,
     }
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         Invariant.That(gapStart < gapEnd);
         var ended = FindTransactionsEndedInGap(producers);
         var markerOffset = gapEnd - ended.Count;
-        WriteGap(markerOffset, output);
+        WriteEmptyBatches(markerOffset, output);
         foreach (var (producer, outcome) in ended)
         {
             var marker = ControlRecord.EndTransactionMarker(
@@ -88,12 +88,14 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// Writes empty batches from the gap's start up to <paramref name="end"/>. Each leader epoch gets its own batch, so
     /// that the epochs can still be rebuilt from the log.
     /// </summary>
-    private void WriteGap(long end, IBufferWriter<byte> output)
+    private void WriteEmptyBatches(long end, IBufferWriter<byte> output)
     {
         var epochStarts = log.Epochs.Entries.Select(entry => entry.StartOffset.Value).ToList();
         for (var first = gapStart; first < end; )
         {
             var nextEpoch = epochStarts.FirstOrDefault(offset => offset > first, long.MaxValue);
+
+            // A batch stores its last offset as a 32-bit delta, which limits how many offsets it can span.
             var next = Math.Min(Math.Min(end, nextEpoch), first + int.MaxValue);
             output.Write(GapBatch.Create(first, next, log.Epochs.EpochAt(new(first))));
             first = next;
@@ -111,7 +113,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         var ended =
             from producer in open
             let outcome = OutcomeOf(producer, snapshot)
-            where outcome != Outcome.EndsLater
+            where outcome != Outcome.EndsAfterGap
             orderby outcome, producer.TransactionFirstOffset
             select (producer, outcome);
         return [.. ended.Take((int)Math.Min(gapEnd - gapStart, int.MaxValue))];
@@ -123,7 +125,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         foreach (var aborted in AbortedLookup.Find(log, first, first + 1))
         {
             if (aborted.ProducerId.Value == producer.ProducerId)
-                return aborted.LastOffset.Value < gapEnd ? Outcome.Aborted : Outcome.EndsLater;
+                return aborted.LastOffset.Value < gapEnd ? Outcome.Aborted : Outcome.EndsAfterGap;
         }
 
         if (snapshot is null)
@@ -132,10 +134,10 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         var later = snapshot.Producers.Find(entry => entry.ProducerId == producer.ProducerId);
         var isStillOpenInSnapshot = later is { HasOpenTransaction: true } && later.TransactionFirstOffset <= first;
         if (isStillOpenInSnapshot)
-            return Outcome.EndsLater;
+            return Outcome.EndsAfterGap;
 
         // The transaction has ended, and no index lists it as aborted. So it was committed, unless the indexes between
-        // the gap and the snapshot are incomplete (UnknownAborts).
+        // the gap and the snapshot are incomplete.
         var hasLostIndexes =
             log.Integrity.UnknownAborts is { } unknown
             && unknown.To > gapStart

@@ -4,23 +4,27 @@ using Ottla.Protocol.Batches;
 
 namespace Ottla.Log.Scrubbing;
 
-/// <summary>Compares a segment's offset index and time index with its batches, which it is given in order.</summary>
-/// <remarks>
-/// Each check consumes the entries that belong to the batch, so `offsets` and `times` always begin with the next
-/// unchecked entry.
-/// </remarks>
-internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<byte> times, long baseOffset)
+/// <summary>
+/// Validates a segment's offset index and time index against its batches, which must be passed in log order.
+/// </summary>
+/// <param name="offsetIndex">The `.index` entries: a relative offset (int32) and a file position (int32) each.</param>
+/// <param name="timeIndex">The `.timeindex` entries: a timestamp (int64) and a relative offset (int32) each.</param>
+internal sealed class IndexCheck(ReadOnlyMemory<byte> offsetIndex, ReadOnlyMemory<byte> timeIndex, long baseOffset)
 {
+    // The entries that have not been checked yet. Each batch removes its own entries from the front.
+    private ReadOnlyMemory<byte> _remainingOffsetEntries = offsetIndex;
+    private ReadOnlyMemory<byte> _remainingTimeEntries = timeIndex;
     private long _lastEntryOffset = -1;
     private long _lastEntryTimestamp = BatchHeader.NoTimestamp;
     private long _maxBatchTimestamp = BatchHeader.NoTimestamp;
-    private bool _isWrong;
+    private bool _hasFoundMismatch;
 
-    private long NextEntryOffset => baseOffset + BinaryPrimitives.ReadInt32BigEndian(offsets.Span);
+    private long NextEntryOffset => baseOffset + BinaryPrimitives.ReadInt32BigEndian(_remainingOffsetEntries.Span);
 
-    private int NextEntryPosition => BinaryPrimitives.ReadInt32BigEndian(offsets.Span[sizeof(int)..]);
+    private int NextEntryPosition => BinaryPrimitives.ReadInt32BigEndian(_remainingOffsetEntries.Span[sizeof(int)..]);
 
-    private long NextTimeEntryOffset => baseOffset + BinaryPrimitives.ReadInt32BigEndian(times.Span[sizeof(long)..]);
+    private long NextTimeEntryOffset =>
+        baseOffset + BinaryPrimitives.ReadInt32BigEndian(_remainingTimeEntries.Span[sizeof(long)..]);
 
     public void CheckBatch(in BatchHeader batch, int position)
     {
@@ -35,14 +39,15 @@ internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<by
     public bool IsValid(long nextOffset, bool isClosed)
     {
         var lacksLargestTimestamp = isClosed && _maxBatchTimestamp > 0 && _lastEntryTimestamp != _maxBatchTimestamp;
-        var hasEntriesBeyondEnd = !offsets.IsEmpty || !times.IsEmpty || _lastEntryOffset >= nextOffset;
-        return !_isWrong && !lacksLargestTimestamp && !hasEntriesBeyondEnd;
+        var hasEntriesBeyondEnd =
+            !_remainingOffsetEntries.IsEmpty || !_remainingTimeEntries.IsEmpty || _lastEntryOffset >= nextOffset;
+        return !_hasFoundMismatch && !lacksLargestTimestamp && !hasEntriesBeyondEnd;
     }
 
     /// <summary>Checks and consumes the offset index entries up to the batch's file position.</summary>
     private void CheckOffsetEntries(in BatchHeader batch, int position)
     {
-        while (!offsets.IsEmpty && NextEntryPosition <= position)
+        while (!_remainingOffsetEntries.IsEmpty && NextEntryPosition <= position)
         {
             var pointsAtBatchStart = NextEntryPosition == position;
             var isAscending = NextEntryOffset > _lastEntryOffset;
@@ -51,10 +56,10 @@ internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<by
             // once, with the position of the first and the offset of the last.
             var coversBatch = NextEntryOffset >= batch.LastOffset.Value;
             if (!pointsAtBatchStart || !isAscending || !coversBatch)
-                _isWrong = true;
+                _hasFoundMismatch = true;
 
             _lastEntryOffset = NextEntryOffset;
-            offsets = offsets[OffsetIndex.EntryBytes..];
+            _remainingOffsetEntries = _remainingOffsetEntries[OffsetIndex.EntryBytes..];
         }
     }
 
@@ -65,13 +70,13 @@ internal sealed class IndexCheck(ReadOnlyMemory<byte> offsets, ReadOnlyMemory<by
     private void CheckTimeEntries(in BatchHeader batch)
     {
         _maxBatchTimestamp = Math.Max(_maxBatchTimestamp, batch.MaxTimestamp);
-        while (!times.IsEmpty && NextTimeEntryOffset <= batch.LastOffset.Value)
+        while (!_remainingTimeEntries.IsEmpty && NextTimeEntryOffset <= batch.LastOffset.Value)
         {
-            _lastEntryTimestamp = BinaryPrimitives.ReadInt64BigEndian(times.Span);
+            _lastEntryTimestamp = BinaryPrimitives.ReadInt64BigEndian(_remainingTimeEntries.Span);
             if (_lastEntryTimestamp != _maxBatchTimestamp)
-                _isWrong = true;
+                _hasFoundMismatch = true;
 
-            times = times[TimeIndex.EntryBytes..];
+            _remainingTimeEntries = _remainingTimeEntries[TimeIndex.EntryBytes..];
         }
     }
 }

@@ -38,7 +38,7 @@ internal sealed class LogRecopy : IDisposable
     private readonly LogState _log;
     private readonly Segment[] _originals;
     private readonly List<StagedSegment> _staged = [];
-    private readonly ArrayBufferWriter<byte> _unwritten = new();
+    private readonly ArrayBufferWriter<byte> _writeBuffer = new();
     private readonly int _truncationGeneration;
     private readonly long _startOffset;
 
@@ -93,7 +93,7 @@ internal sealed class LogRecopy : IDisposable
                 break;
         }
 
-        WriteBatches();
+        WriteBufferedBatches();
         return NextOffset > before;
     }
 
@@ -197,13 +197,13 @@ internal sealed class LogRecopy : IDisposable
     private void BufferBatch(ReadOnlySpan<byte> batch, long baseOffset)
     {
         var segment = _staged[^1].Segment;
-        var bytes = (long)segment.Bytes + _unwritten.WrittenCount;
+        var bytes = (long)segment.Bytes + _writeBuffer.WrittenCount;
         var bytesMax = Math.Max(_log.Settings.SegmentBytes, CurrentOriginal.Bytes);
         var isFull = bytes > 0 && bytes + batch.Length > bytesMax;
         var overflowsRelativeOffset = NextOffset - 1 - segment.BaseOffset > int.MaxValue;
         if (isFull || overflowsRelativeOffset)
             BeginSegment(baseOffset);
-        _unwritten.Write(batch);
+        _writeBuffer.Write(batch);
     }
 
     private void BeginSegment(long baseOffset)
@@ -215,20 +215,20 @@ internal sealed class LogRecopy : IDisposable
 
     private void CompleteLastSegment(long nextOffset)
     {
-        WriteBatches();
+        WriteBufferedBatches();
         var staged = _staged[^1];
         if (!staged.TryComplete(nextOffset, CurrentOriginal.LastWriteMs))
             throw new InvalidDataException($"{staged.Segment.Path} is invalid after it was copied");
         staged.Segment.CloseHandles();
     }
 
-    private void WriteBatches()
+    private void WriteBufferedBatches()
     {
-        if (_unwritten.WrittenCount == 0)
+        if (_writeBuffer.WrittenCount == 0)
             return;
 
-        _staged[^1].Append(_unwritten.WrittenMemory);
-        _unwritten.ResetWrittenCount();
+        _staged[^1].Append(_writeBuffer.WrittenMemory);
+        _writeBuffer.ResetWrittenCount();
     }
 
     private bool TrySwap(long removedUpTo)
@@ -255,7 +255,7 @@ internal sealed class LogRecopy : IDisposable
         _log.Integrity.SegmentListStore!.Save();
         var removals = _log.Removals;
         removals.RecordRemoval(Math.Min(removedUpTo, End), _truncationGeneration);
-        // This counts how often the log was replaced by a copy from another replica.
+
         removals.Copies++;
         removals.BeginRemoval();
         try

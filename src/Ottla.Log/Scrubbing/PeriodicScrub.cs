@@ -25,7 +25,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
     /// </summary>
     private volatile ScrubPosition? _position;
     private ScrubPass? _pass;
-    private long _savedMs;
+    private long _positionSavedMs;
 
     /// <summary>When the last pass that skipped nothing ended, in Unix milliseconds; null if none is known.</summary>
     public long? CompletedMs => _position is { CompletedMs: > 0 } position ? position.CompletedMs : null;
@@ -43,7 +43,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
 
             // The stored position still has to be loaded, or a pass is in progress.
             var position = _position;
-            if (position is null || position.Partition != "")
+            if (position is null || IsInsidePass(position))
                 return true;
 
             // A clock that was set back by more than an interval must not postpone the pass.
@@ -57,7 +57,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         if (!IsDue)
             return 0;
         if (_position is null)
-            Load();
+            LoadPosition();
         // The loaded position may show that the last pass was recent.
         if (!IsDue)
             return 0;
@@ -70,8 +70,8 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
                 Partition = NameOf(current.Hosted),
                 Offset = Math.Max(current.From, _pass.NextOffset),
             };
-            if (directory.Context.ElapsedMs - _savedMs >= SaveIntervalMs)
-                Save();
+            if (directory.Context.ElapsedMs - _positionSavedMs >= SaveIntervalMs)
+                SavePosition();
             return used;
         }
 
@@ -80,7 +80,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         var completedMs = _pass.Skipped == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
         _position = new(lastPosition.StartedMs, completedMs);
         _pass = null;
-        Save();
+        SavePosition();
         return used;
     }
 
@@ -89,12 +89,14 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         if (_pass is null)
             return;
         _pass.Dispose();
-        Save();
+        SavePosition();
     }
+
+    private static bool IsInsidePass(ScrubPosition position) => position.Partition != "";
 
     private static string NameOf(HostedLog hosted) => DirectoryName.Current(hosted.Partition);
 
-    private void Load()
+    private void LoadPosition()
     {
         ScrubPosition? stored = null;
         HostedDirectories.TryRun(directory, "reading the scrubber's position", _ =>
@@ -106,7 +108,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
 
     private ScrubPass BeginOrResumePass(ScrubPosition position)
     {
-        var isNewPass = position.Partition == "";
+        var isNewPass = !IsInsidePass(position);
         if (isNewPass)
             _position = position with { StartedMs = directory.Context.NowMs };
         // Logs are checked in name order, so a resumed pass skips those before the stored name.
@@ -123,9 +125,9 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         }
     }
 
-    private void Save()
+    private void SavePosition()
     {
-        _savedMs = directory.Context.ElapsedMs;
+        _positionSavedMs = directory.Context.ElapsedMs;
         HostedDirectories.TryRun(directory, "writing the scrubber's position", _position!.Write);
     }
 }

@@ -34,12 +34,12 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     private bool _matchesLocalHeaders = true;
 
     /// <summary>The offset after the last batch or gap that was processed; -1 before the first.</summary>
-    private long _nextOffset = -1;
+    private long _processedEndOffset = -1;
 
     public DamagedRange Range => range;
 
     /// <summary>The offset to fetch next. Records below the log start are not copied.</summary>
-    public long NextOffset => Math.Max(_nextOffset, Math.Max(range.From, logStart));
+    public long NextOffset => Math.Max(_processedEndOffset, Math.Max(range.From, logStart));
 
     public long Bytes { get; private set; }
 
@@ -120,7 +120,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     public void RecordGapUpTo(long to, int fillerBytes)
     {
         Invariant.That(to > NextOffset && to <= range.To);
-        _nextOffset = to;
+        _processedEndOffset = to;
         Bytes += fillerBytes;
         HasGap = true;
     }
@@ -130,8 +130,8 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         var wasCompactedByDonor = VerifyingScanner.LacksRecords(header) || SkipsOffsets(header);
         if (wasCompactedByDonor)
             _isCopyUncompacted = false;
-        _nextOffset = header.NextOffset.Value;
-        var localHeader = LocalHeader();
+        _processedEndOffset = header.NextOffset.Value;
+        var localHeader = ReadLocalHeader();
         // If the local header at this position belongs to a later batch, local compaction had removed the donor's
         // batch, so it is not copied.
         var wasCompactedLocally =
@@ -168,7 +168,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// </summary>
     private bool ContinuesCopy(in BatchHeader header)
     {
-        var overlapsCopied = _nextOffset >= 0 && header.BaseOffset.Value < _nextOffset;
+        var overlapsCopied = _processedEndOffset >= 0 && header.BaseOffset.Value < _processedEndOffset;
         if (header.LastOffset.Value < NextOffset || overlapsCopied)
             return false;
         return log.Integrity.MayHaveOffsetGaps || (!SkipsOffsets(header) && header.LastOffset.Value < range.To);
@@ -178,7 +178,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// Reads the header at the copy's current position in the damaged file; null if it is unreadable or the positions
     /// no longer correspond.
     /// </summary>
-    private BatchHeader? LocalHeader()
+    private BatchHeader? ReadLocalHeader()
     {
         if (!CanCompareSizes || !_matchesLocalHeaders)
             return null;

@@ -23,10 +23,10 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
     /// Opening a segment is charged as this many bytes, so that the rate also bounds the disk calls for many small
     /// segments.
     /// </summary>
-    private const int BytesPerSegment = 64 << 10;
+    private const int SegmentOpenCostBytes = 64 << 10;
 
     private readonly Queue<ScrubTarget> _targets = new(targets);
-    private SegmentCheck? _check;
+    private SegmentCheck? _segmentVerifier;
     private long _segmentEndOffset;
 
     /// <summary>The log in progress; null once the pass is complete.</summary>
@@ -48,19 +48,20 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
         {
             try
             {
-                usedBytes += _check is null
+                usedBytes += _segmentVerifier is null
                     ? BeginSegmentCheck(target)
-                    : ContinueSegmentCheck(_check, budgetBytes - usedBytes);
+                    : ContinueSegmentCheck(_segmentVerifier, budgetBytes - usedBytes);
             }
             catch (IOException fault)
             {
+                // A missing file is handled as damage to the log by the report below, so it does not count as skipped.
                 if (!target.Log.IsClosed && fault is not FileNotFoundException)
                     Skipped++;
 
                 // A closed log was deleted or moved meanwhile, so its error is no fault of the disk.
                 if (!target.Log.IsClosed)
                     directory.Report(fault, $"scrubbing {target.Log.Partition}", target.Log);
-                usedBytes += BytesPerSegment;
+                usedBytes += SegmentOpenCostBytes;
                 EndSegmentCheck();
             }
         }
@@ -68,7 +69,7 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
         return usedBytes;
     }
 
-    public void Dispose() => _check?.Dispose();
+    public void Dispose() => _segmentVerifier?.Dispose();
 
     /// <summary>
     /// Opens the target's next segment, or dequeues the target if it has none left. Returns the budget used.
@@ -87,8 +88,8 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
             return 0;
         }
 
-        _check = new(target.Hosted, log, segment, fromDisk);
-        return BytesPerSegment;
+        _segmentVerifier = new(target.Hosted, log, segment, fromDisk);
+        return SegmentOpenCostBytes;
     }
 
     private int ContinueSegmentCheck(SegmentCheck check, long budgetBytes)
@@ -105,8 +106,8 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
     private void EndSegmentCheck()
     {
         Invariant.That(_segmentEndOffset > NextOffset);
-        _check?.Dispose();
-        _check = null;
+        _segmentVerifier?.Dispose();
+        _segmentVerifier = null;
         NextOffset = _segmentEndOffset;
     }
 }

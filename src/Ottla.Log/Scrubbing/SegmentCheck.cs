@@ -13,7 +13,7 @@ namespace Ottla.Log.Scrubbing;
 /// <summary>
 /// Verifies one segment's batches and indexes in steps, up to the end that the segment had when the check began.
 /// Corrupt or missing batches are recorded as damaged ranges, which are later repaired from another replica. A wrong
-/// offset or time index is rebuilt at once. A wrong transaction index is marked ("unknown aborts"), which blocks
+/// offset or time index is rebuilt at once. A wrong transaction index is marked as incomplete, which blocks
 /// read_committed fetches until it is rebuilt.
 /// </summary>
 /// <remarks>
@@ -32,11 +32,11 @@ internal sealed class SegmentCheck : IDisposable
     private readonly SegmentEnd _end;
     private readonly int _truncationGeneration;
     private readonly bool _isSegmentClosed;
-    private readonly bool _areAbortsKnown;
+    private readonly bool _wereTransactionIndexesComplete;
 
     // Each of these is null if its index files cannot be read, which counts as a wrong index.
-    private IndexCheck? _indexCheck;
-    private AbortCheck? _transactionIndexCheck;
+    private IndexCheck? _indexValidator;
+    private AbortCheck? _transactionIndexValidator;
 
     /// <summary>
     /// A checksum over the offsets and CRCs of the batches read so far. If it differs from the segment's stored digest,
@@ -63,7 +63,7 @@ internal sealed class SegmentCheck : IDisposable
                 DeletedFiles.Restore(log);
             _end = segment.End;
             _isSegmentClosed = segment != log.ActiveSegment;
-            _areAbortsKnown = log.Integrity.UnknownAborts is null;
+            _wereTransactionIndexesComplete = log.Integrity.UnknownAborts is null;
             epochs = log.Epochs.Entries;
             // The active segment's indexes are read under the lock, so that they match its end.
             if (!_isSegmentClosed)
@@ -72,7 +72,8 @@ internal sealed class SegmentCheck : IDisposable
 
         if (_isSegmentClosed)
             ReadIndexes();
-        _file = new(log, segment, fromDisk || segment.DamagedRanges.Length > 0);
+        var bypassesPageCache = fromDisk || segment.DamagedRanges.Length > 0;
+        _file = new TolerantFile(log, segment, bypassesPageCache);
         _scanner = new(_file, segment.BaseOffset, _end, BufferBytes)
         {
             Epochs = epochs,
@@ -95,8 +96,8 @@ internal sealed class SegmentCheck : IDisposable
         {
             ref readonly var header = ref _scanner.Batch.Header;
             _digest = _digest.With(header);
-            _indexCheck?.CheckBatch(header, _scanner.Batch.Position);
-            _transactionIndexCheck?.CheckBatch(_scanner.Batch);
+            _indexValidator?.CheckBatch(header, _scanner.Batch.Position);
+            _transactionIndexValidator?.CheckBatch(_scanner.Batch);
             if (_scanner.Position - start >= bytes && !_scanner.IsAtEnd)
                 return false;
         }
@@ -130,7 +131,7 @@ internal sealed class SegmentCheck : IDisposable
 
     private void ReadIndexes()
     {
-        _indexCheck = ReadOrNull(() =>
+        _indexValidator = ReadOrNull(() =>
             new IndexCheck(
                 _segment.GetOrLoadIndexes().Offsets.File.ReadAll(),
                 _segment.GetOrLoadIndexes().Times.File.ReadAll(),
@@ -138,7 +139,7 @@ internal sealed class SegmentCheck : IDisposable
             )
         );
         var hasAborts = _segment.Parts.HasFlag(SegmentParts.TransactionIndex);
-        _transactionIndexCheck = ReadOrNull(() =>
+        _transactionIndexValidator = ReadOrNull(() =>
             new AbortCheck(hasAborts ? Read(SegmentFiles.TransactionIndex) : default, _log.LocalLogStartOffset)
         );
 
@@ -151,7 +152,7 @@ internal sealed class SegmentCheck : IDisposable
             return;
 
         foreach (var producer in producers)
-            _transactionIndexCheck?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset);
+            _transactionIndexValidator?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset);
 
         byte[] Read(string suffix) => _log.Context.Files.ReadAll(_segment.PathOf(suffix), Array.MaxLength);
     }
@@ -177,7 +178,7 @@ internal sealed class SegmentCheck : IDisposable
             }
 
             UpdateMetadataOfIntactSegment();
-            var areIndexesValid = _indexCheck?.IsValid(_end.NextOffset, _isSegmentClosed) == true;
+            var areIndexesValid = _indexValidator?.IsValid(_end.NextOffset, _isSegmentClosed) == true;
             if (areIndexesValid)
                 return;
             _log.Integrity.Report(DamageEventKind.Found, $"an index of {_segment.Path} is wrong");
@@ -260,13 +261,13 @@ internal sealed class SegmentCheck : IDisposable
             EpochRepair.ReverifyAllEpochs(_log);
 
         // Incomplete transaction indexes are already awaiting a rebuild.
-        if (!_areAbortsKnown)
+        if (!_wereTransactionIndexesComplete)
             return;
 
-        if (_transactionIndexCheck is { IsValid: true })
+        if (_transactionIndexValidator is { IsValid: true })
         {
-            if (_transactionIndexCheck.Corrections.Count > 0)
-                TransactionIndexRepair.ReplaceEntries(_log, _segment, _transactionIndexCheck.Corrections);
+            if (_transactionIndexValidator.Corrections.Count > 0)
+                TransactionIndexRepair.ReplaceEntries(_log, _segment, _transactionIndexValidator.Corrections);
             return;
         }
         _log.Integrity.MarkUnknownAborts(_segment, _end.NextOffset);

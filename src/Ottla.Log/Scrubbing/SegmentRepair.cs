@@ -30,8 +30,8 @@ internal enum RepairOutcome
 /// <para>
 /// For example, the offsets 40 to 59 of a segment with 0 to 99 are corrupt. The caller fetches them from a donor and
 /// passes them to <see cref="AppendFromDonor"/>. If no replica has them, it calls <see cref="FillWithGap"/>, which
-/// writes batches without records in their place (a gap). <see cref="Finish"/> then joins the local 0 to 39, the new 40
-/// to 59 and the local 60 to 99.
+/// writes batches without records in their place (filler batches). <see cref="Finish"/> then joins the local 0 to 39,
+/// the new 40 to 59 and the local 60 to 99.
 /// </para>
 /// <para>
 /// The fetched batches go to a temporary file (the spool) first, so a repair that cannot complete writes little, and
@@ -46,16 +46,16 @@ internal enum RepairOutcome
 /// </remarks>
 internal sealed class SegmentRepair : IDisposable
 {
-    private const int CopyBytes = 1 << 20;
+    private const int AssemblyBufferBytes = 1 << 20;
 
     private readonly HostedLog _hosted;
     private readonly LogState _log;
-    private readonly Segment _damaged;
+    private readonly Segment _damagedSegment;
     private readonly DamagedRange[] _ranges;
-    private readonly RangeCopy[] _copies;
+    private readonly RangeCopy[] _rangeCopies;
     private readonly List<SettledLoss> _losses = [];
     private readonly TolerantFile _damagedFile;
-    private readonly bool _needsProof;
+    private readonly bool _mustProveEquality;
     private readonly int _truncationGeneration;
     private readonly long _logStart;
 
@@ -65,7 +65,7 @@ internal sealed class SegmentRepair : IDisposable
     private IStorageFile? _spool;
 
     // The producer state after the first _replayedBytes of the new segment. It is built only when lost offsets are
-    // filled with a gap.
+    // replaced with filler batches.
     private ProducerState? _producers;
     private long _replayedBytes;
 
@@ -76,7 +76,7 @@ internal sealed class SegmentRepair : IDisposable
     /// </param>
     public SegmentRepair(HostedLog hosted, LogState log, Segment damaged, bool needsProof = true)
     {
-        (_hosted, _log, _damaged) = (hosted, log, damaged);
+        (_hosted, _log, _damagedSegment) = (hosted, log, damaged);
         lock (hosted.Writer)
         {
             // Only a closed segment can be repaired. Storing the damage rolls a damaged active segment.
@@ -87,9 +87,9 @@ internal sealed class SegmentRepair : IDisposable
             _ranges = damaged.DamagedRanges;
         }
 
-        _needsProof = needsProof;
+        _mustProveEquality = needsProof;
         _damagedFile = new(log, damaged, fromDisk: false);
-        _copies = Array.ConvertAll(_ranges, range => new RangeCopy(
+        _rangeCopies = Array.ConvertAll(_ranges, range => new RangeCopy(
             log,
             range,
             needsProof ? _damagedFile : null,
@@ -98,20 +98,20 @@ internal sealed class SegmentRepair : IDisposable
     }
 
     /// <summary>The first damaged range that is not completely copied yet; null if all are.</summary>
-    public RangeCopy? PendingCopy => Array.Find(_copies, copy => !copy.IsComplete);
+    public RangeCopy? PendingCopy => Array.Find(_rangeCopies, copy => !copy.IsComplete);
 
-    public long CopiedBytes => _copies.Sum(copy => copy.Bytes);
+    public long CopiedBytes => _rangeCopies.Sum(copy => copy.Bytes);
 
     /// <summary>Whether the log has changed in a way that invalidates this repair.</summary>
     public bool IsStale
     {
         get
         {
-            if (_log.Folder.IsClosed || _damaged.IsDeleted)
+            if (_log.Folder.IsClosed || _damagedSegment.IsDeleted)
                 return true;
 
             var wasTruncated = _log.Durability.TruncationGeneration != _truncationGeneration;
-            var hasDamageChanged = _ranges.Length == 0 || !_damaged.DamagedRanges.SequenceEqual(_ranges);
+            var hasDamageChanged = _ranges.Length == 0 || !_damagedSegment.DamagedRanges.SequenceEqual(_ranges);
             if (wasTruncated || hasDamageChanged)
                 return true;
 
@@ -120,9 +120,9 @@ internal sealed class SegmentRepair : IDisposable
         }
     }
 
-    private long IntactBytes => _damaged.Bytes - _ranges.Sum(range => (long)range.Bytes);
+    private long IntactBytes => _damagedSegment.Bytes - _ranges.Sum(range => (long)range.Bytes);
 
-    private string SpoolPath => _log.Folder.File($"ottla-repair-{_damaged.BaseOffset}.tmp");
+    private string SpoolPath => _log.Folder.File($"ottla-repair-{_damagedSegment.BaseOffset}.tmp");
 
     /// <summary>Appends a donor's batches to the pending range, and returns whether that made progress.</summary>
     public bool AppendFromDonor(DonorRecords records)
@@ -146,7 +146,9 @@ internal sealed class SegmentRepair : IDisposable
             heldBytes: CopiedBytes
         );
 
-    /// <summary>Fills the pending range up to an offset with a gap, because no replica has those records.</summary>
+    /// <summary>
+    /// Fills the pending range up to an offset with filler batches, because no replica has those records.
+    /// </summary>
     /// <param name="offlineBrokers">For the message.</param>
     public void FillWithGap(long to, params IReadOnlyList<int> offlineBrokers)
     {
@@ -167,29 +169,29 @@ internal sealed class SegmentRepair : IDisposable
             return RepairOutcome.Changed;
 
         // After a loss, no replica has the whole segment to compare with.
-        var needsProof = _needsProof && _losses.Count == 0;
-        var canCompareDigest = needsProof && _damaged.Digest.IsKnown && _copies.All(HasSizeOfOriginal);
+        var needsProof = _mustProveEquality && _losses.Count == 0;
+        var canCompareDigest = needsProof && _damagedSegment.Digest.IsKnown && _rangeCopies.All(HasSizeOfOriginal);
 
         // A digest that can be compared counts as proof for now. The comparison follows once the segment is assembled.
-        var isProven = canCompareDigest || _copies.All(IsCopyProven);
+        var isProven = canCompareDigest || _rangeCopies.All(IsCopyProven);
         if ((needsProof && !isProven) || !FitsIntoSegment())
             return RepairOutcome.Unproven;
 
-        using var staged = new StagedSegment(_hosted, _log, _damaged.BaseOffset);
+        using var staged = new StagedSegment(_hosted, _log, _damagedSegment.BaseOffset);
         Assemble(staged);
-        if (!staged.TryComplete(_damaged.End.NextOffset, LastWriteMsForReplacement()))
+        if (!staged.TryComplete(_damagedSegment.End.NextOffset, LastWriteMsForReplacement()))
         {
             // The parts that seemed intact may have further damage, so have the scrubber check the old segment again.
-            _damaged.MarkSuspect();
+            _damagedSegment.MarkSuspect();
             return RepairOutcome.Unproven;
         }
 
-        if (canCompareDigest && staged.Segment.Digest != _damaged.Digest)
+        if (canCompareDigest && staged.Segment.Digest != _damagedSegment.Digest)
             return RepairOutcome.Unproven;
         // An unproven copy may bring back superseded records, so compaction must start over.
         if (!isProven)
             cleaner.ResetCheckpoint(_hosted);
-        return Swap(staged, donors, isExact: isProven && !_copies.Any(copy => copy.HasGap));
+        return Swap(staged, donors, isExact: isProven && !_rangeCopies.Any(copy => copy.HasGap));
     }
 
     public void Dispose()
@@ -205,38 +207,38 @@ internal sealed class SegmentRepair : IDisposable
 
     private bool IsCopyProven(RangeCopy copy)
     {
-        var hasGapInCompactedLog = copy.HasGap && _log.Integrity.MayHaveOffsetGaps;
-        return copy.IsProvenEqual && !hasGapInCompactedLog;
+        var hasFillerInCompactedLog = copy.HasGap && _log.Integrity.MayHaveOffsetGaps;
+        return copy.IsProvenEqual && !hasFillerInCompactedLog;
     }
 
     private bool HasSizeOfOriginal(RangeCopy copy) =>
         copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasGap;
 
     private bool FitsIntoSegment() =>
-        IntactBytes + CopiedBytes <= int.MaxValue && !_copies.Any(OverflowsRelativeOffset);
+        IntactBytes + CopiedBytes <= int.MaxValue && !_rangeCopies.Any(OverflowsRelativeOffset);
 
     /// <summary>The indexes store offsets relative to the segment's base offset, in 32 bits.</summary>
     private bool OverflowsRelativeOffset(RangeCopy copy)
     {
         var lastCopiedOffset = Math.Min(copy.NextOffset, copy.Range.To) - 1;
-        return copy.Bytes > 0 && lastCopiedOffset - _damaged.BaseOffset > int.MaxValue;
+        return copy.Bytes > 0 && lastCopiedOffset - _damagedSegment.BaseOffset > int.MaxValue;
     }
 
     /// <summary>
-    /// The last write time for the new segment. Gap batches have no timestamp, so retention may go by this time. With a
-    /// gap, it is capped at the next intact segment's first timestamp, or this segment would look new and block the
-    /// deletion of later ones.
+    /// The last write time for the new segment. Filler batches have no timestamp, so retention may go by this time. If
+    /// there are any, the time is capped at the next intact segment's first timestamp, or this segment would look new
+    /// and block the deletion of later ones.
     /// </summary>
     private long LastWriteMsForReplacement()
     {
         var next = Array.Find(_log.Segments, later =>
-            later.BaseOffset > _damaged.BaseOffset && later is { DamagedRanges: [], Bytes: > 0 }
+            later.BaseOffset > _damagedSegment.BaseOffset && later is { DamagedRanges: [], Bytes: > 0 }
         );
-        if (next is null || !_copies.Any(copy => copy.HasGap))
-            return _damaged.LastWriteMs;
+        if (next is null || !_rangeCopies.Any(copy => copy.HasGap))
+            return _damagedSegment.LastWriteMs;
 
         var nextTimestamp = next.FirstTimestamp();
-        return nextTimestamp >= 0 ? Math.Min(nextTimestamp, _damaged.LastWriteMs) : _damaged.LastWriteMs;
+        return nextTimestamp >= 0 ? Math.Min(nextTimestamp, _damagedSegment.LastWriteMs) : _damagedSegment.LastWriteMs;
     }
 
     private void WriteToSpool(long position, ReadOnlySpan<byte> batches)
@@ -256,7 +258,7 @@ internal sealed class SegmentRepair : IDisposable
     {
         var position = 0;
         var spooled = 0L;
-        foreach (var copy in _copies)
+        foreach (var copy in _rangeCopies)
         {
             yield return new(_damagedFile, position, copy.Range.Position);
             if (copy.Bytes > 0)
@@ -268,12 +270,12 @@ internal sealed class SegmentRepair : IDisposable
             position = copy.Range.EndPosition;
         }
 
-        yield return new(_damagedFile, position, _damaged.Bytes);
+        yield return new(_damagedFile, position, _damagedSegment.Bytes);
     }
 
     /// <summary>
-    /// Returns the producer state at the next missing offset. A gap needs it, because it must replace the lost markers
-    /// of open transactions. Each call replays only the bytes that earlier calls have not.
+    /// Returns the producer state at the next missing offset. Filling lost offsets needs that state, in order to
+    /// replace the lost markers of open transactions. Each call replays only the bytes that earlier calls have not.
     /// </summary>
     private ProducerState ReplayProducersUpToMissingOffset()
     {
@@ -281,7 +283,7 @@ internal sealed class SegmentRepair : IDisposable
         _producers ??= TransactionIndexRepair.ProducersBefore(
             _log,
             segments,
-            LogState.FloorSegmentIndex(segments, _damaged.BaseOffset)
+            LogState.FloorSegmentIndex(segments, _damagedSegment.BaseOffset)
         );
         var bytesToSkip = _replayedBytes;
         foreach (var piece in Pieces())
@@ -303,7 +305,7 @@ internal sealed class SegmentRepair : IDisposable
 
     private void Assemble(StagedSegment staged)
     {
-        var buffer = new byte[Math.Min(CopyBytes, IntactBytes + CopiedBytes)];
+        var buffer = new byte[Math.Min(AssemblyBufferBytes, IntactBytes + CopiedBytes)];
         foreach (var piece in Pieces())
         {
             for (var position = piece.From; position < piece.To; position += buffer.Length)
@@ -316,9 +318,12 @@ internal sealed class SegmentRepair : IDisposable
             }
         }
 
-        if (_damaged.Parts.HasFlag(SegmentParts.TransactionIndex))
+        if (_damagedSegment.Parts.HasFlag(SegmentParts.TransactionIndex))
         {
-            var entries = _log.Context.Files.ReadAll(_damaged.PathOf(SegmentFiles.TransactionIndex), Array.MaxLength);
+            var entries = _log.Context.Files.ReadAll(
+                _damagedSegment.PathOf(SegmentFiles.TransactionIndex),
+                Array.MaxLength
+            );
             TransactionIndexRepair.Install(_log, staged.Segment, entries);
         }
     }
@@ -335,18 +340,18 @@ internal sealed class SegmentRepair : IDisposable
             return RepairOutcome.Changed;
 
         // The old transaction index may not fit. Block read_committed fetches until it is rebuilt.
-        if (!isExact && (staged.HasTransactions || _damaged.Parts.HasFlag(SegmentParts.TransactionIndex)))
+        if (!isExact && (staged.HasTransactions || _damagedSegment.Parts.HasFlag(SegmentParts.TransactionIndex)))
         {
-            _log.Integrity.MarkUnknownAborts(_damaged, _damaged.End.NextOffset);
+            _log.Integrity.MarkUnknownAborts(_damagedSegment, _damagedSegment.End.NextOffset);
             _log.Integrity.SegmentListStore!.Save();
         }
 
-        if (!StagedSegment.TrySwap(_hosted, _log, [_damaged], [staged]))
+        if (!StagedSegment.TrySwap(_hosted, _log, [_damagedSegment], [staged]))
             return RepairOutcome.Changed;
 
         foreach (var loss in _losses)
             _log.Integrity.Report(DamageEventKind.Lost, loss.Description);
-        foreach (var copy in _copies)
+        foreach (var copy in _rangeCopies)
             ReportCopy(copy, donors);
         // Have the scrubber verify the new segment.
         staged.Segment.MarkSuspect();
@@ -365,7 +370,8 @@ internal sealed class SegmentRepair : IDisposable
 
         string text;
         if (to <= from)
-            text = $"{copy.Range.Bytes} bytes after the last batch of {_damaged.PathOf(SegmentFiles.Log)} were removed";
+            text =
+                $"{copy.Range.Bytes} bytes after the last batch of {_damagedSegment.PathOf(SegmentFiles.Log)} were removed";
         else if (to <= _logStart)
             text = $"offsets {from} to {to - 1} are below the log start offset, and were dropped";
         else

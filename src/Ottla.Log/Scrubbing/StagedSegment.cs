@@ -14,7 +14,7 @@ namespace Ottla.Log.Scrubbing;
 /// </summary>
 internal sealed class StagedSegment : IDisposable
 {
-    private const int ScanBytes = 1 << 20;
+    private const int ScanBufferBytes = 1 << 20;
 
     /// <summary>A repair leaves as much space free as it needs itself, up to this amount.</summary>
     private const long HeadroomBytesMax = 1L << 30;
@@ -39,8 +39,11 @@ internal sealed class StagedSegment : IDisposable
 
     /// <summary>Whether a repair may write more. It must never be what fills a disk.</summary>
     /// <param name="heldBytes">What the repair has written already.</param>
-    public static bool HasSpace(HostedLog hosted, long neededBytes, long heldBytes) =>
-        hosted.Directory.Space().UsableBytes > neededBytes + Math.Min(heldBytes + neededBytes, HeadroomBytesMax);
+    public static bool HasSpace(HostedLog hosted, long neededBytes, long heldBytes)
+    {
+        var headroomBytes = Math.Min(heldBytes + neededBytes, HeadroomBytesMax);
+        return hosted.Directory.Space().UsableBytes > neededBytes + headroomBytes;
+    }
 
     /// <summary>
     /// Puts complete segments in the place of the originals, all or none. The caller must hold the writer lock.
@@ -64,6 +67,7 @@ internal sealed class StagedSegment : IDisposable
             throw;
         }
 
+        // Store that the originals' damage is gone, and check the leader epoch checkpoint against the new batches.
         DamageStorage.Store(log);
         EpochRepair.ReverifyAllEpochs(log);
         return true;
@@ -86,7 +90,7 @@ internal sealed class StagedSegment : IDisposable
     {
         Segment.PublishEnd(Segment.End with { NextOffset = nextOffset });
         using (var lease = Segment.LeaseLogFile())
-        using (var scan = new VerifyingScanner(lease.File, Segment.BaseOffset, Segment.End, ScanBytes))
+        using (var scan = new VerifyingScanner(lease.File, Segment.BaseOffset, Segment.End, ScanBufferBytes))
         {
             while (scan.NextUntilDamage())
             {

@@ -15,8 +15,8 @@ internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span
     public const int BufferBytes = 2048;
 
     private readonly Span<byte> _buffer = buffer;
-    private int _bufferStart;
-    private int _bufferBytes;
+    private int _bufferFilePosition;
+    private int _bufferedBytes;
     private BatchHeader _header;
 
     public readonly BatchHeader Header => _header;
@@ -27,10 +27,15 @@ internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span
     /// <summary>Where the next one begins.</summary>
     public int NextPosition { get; private set; } = position;
 
+    /// <summary>
+    /// Why <see cref="Next"/> returned false. <see cref="BatchesEnd.Whole"/> means that it reached the end without an
+    /// error.
+    /// </summary>
     public BatchesEnd End { get; private set; }
 
     public bool Next()
     {
+        // The start position can come from a corrupt index entry.
         if (NextPosition < 0)
             return Stop(BatchesEnd.Malformed);
         var remaining = end - NextPosition;
@@ -52,15 +57,15 @@ internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span
 
     private ReadOnlySpan<byte> ReadAhead(int length)
     {
-        var index = NextPosition - _bufferStart;
-        if (index < 0 || index + length > _bufferBytes)
+        var index = NextPosition - _bufferFilePosition;
+        if (index < 0 || index + length > _bufferedBytes)
         {
-            _bufferStart = NextPosition;
-            _bufferBytes = file.ReadFully(NextPosition, _buffer[..Math.Min(_buffer.Length, end - NextPosition)]);
+            _bufferFilePosition = NextPosition;
+            _bufferedBytes = file.ReadFully(NextPosition, _buffer[..Math.Min(_buffer.Length, end - NextPosition)]);
             index = 0;
         }
 
-        return _buffer[index..Math.Min(_bufferBytes, index + length)];
+        return _buffer[index..Math.Min(_bufferedBytes, index + length)];
     }
 
     private bool Stop(BatchesEnd reason)

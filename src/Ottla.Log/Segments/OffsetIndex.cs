@@ -34,9 +34,8 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     public int PositionBefore(long offset)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        // Floor searches one field, given by its position and size in an entry, for the last entry at or below a value.
-        // It returns that entry's index, or a negative number if there is none.
-        return file.Floor(offset - baseOffset, 0, sizeof(int), entry) < 0 ? 0 : Position(entry);
+        var entryIndex = file.Floor(offset - baseOffset, keyPosition: 0, keyBytes: sizeof(int), entry);
+        return entryIndex < 0 ? 0 : Position(entry);
     }
 
     /// <summary>
@@ -51,7 +50,12 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     /// <summary>Drops entries of batches that end at <paramref name="offset"/> or after.</summary>
     public void TruncateTo(long offset)
     {
-        var lastKeptIndex = file.Floor(offset - 1 - baseOffset, 0, sizeof(int), stackalloc byte[EntryBytes]);
+        var lastKeptIndex = file.Floor(
+            offset - 1 - baseOffset,
+            keyPosition: 0,
+            keyBytes: sizeof(int),
+            stackalloc byte[EntryBytes]
+        );
         file.Truncate(lastKeptIndex + 1);
     }
 

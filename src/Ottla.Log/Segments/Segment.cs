@@ -57,7 +57,7 @@ internal sealed class Segment
     private int _hasReportedBadIndex;
     private int _lengthMarkerBytes;
     private volatile bool _hasDurableIndexes;
-    private volatile DamagedRange[] _damage = [];
+    private volatile DamagedRange[] _damagedRanges = [];
 
     /// <param name="context">The services that all logs share.</param>
     /// <param name="folder">The partition's directory.</param>
@@ -129,6 +129,11 @@ internal sealed class Segment
     /// <summary>Which of its files exist.</summary>
     public SegmentParts Parts { get; set; }
 
+    /// <summary>False for a new, empty segment whose files have not been created yet.</summary>
+    private bool HasLogFile => (Parts & SegmentParts.Log) != 0;
+
+    private bool HasTransactionIndexFile => (Parts & SegmentParts.TransactionIndex) != 0;
+
     public string Path => _logSlot.Path;
 
     /// <summary>The extra suffix of its files during a compaction (`.cleaned` or `.swap`); otherwise empty.</summary>
@@ -165,8 +170,8 @@ internal sealed class Segment
     /// </summary>
     public DamagedRange[] DamagedRanges
     {
-        get => _damage;
-        set => _damage = value;
+        get => _damagedRanges;
+        set => _damagedRanges = value;
     }
 
     /// <summary>
@@ -264,7 +269,7 @@ internal sealed class Segment
     /// <summary>Appends the buffers to the file. Readers do not see them before <see cref="PublishEnd"/>.</summary>
     public void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, int bytes)
     {
-        if ((Parts & SegmentParts.Log) == 0)
+        if (!HasLogFile)
             CreateFiles();
         using var lease = LeaseLogFile();
         if (buffers.Count == 1)
@@ -299,7 +304,7 @@ internal sealed class Segment
     /// <summary>Removes any bytes after the published end from the file.</summary>
     public void TrimFileToEnd()
     {
-        if ((Parts & SegmentParts.Log) == 0)
+        if (!HasLogFile)
             return;
         using var lease = LeaseLogFile();
         if (lease.File.Length > _end.Bytes)
@@ -312,7 +317,7 @@ internal sealed class Segment
         TrimFileToEnd();
         if (_indexes is { } indexes)
             indexes.TruncateTo(_end.NextOffset);
-        if ((Parts & SegmentParts.TransactionIndex) != 0)
+        if (HasTransactionIndexFile)
             Transactions.TruncateTo(_end.NextOffset);
         _bytesSinceIndexEntry = 0;
     }
@@ -391,7 +396,7 @@ internal sealed class Segment
     /// <exception cref="CorruptBatchException">The search hit corrupt data.</exception>
     public bool TryLocate(IStorageFile file, long offset, SegmentEnd end, out int position, out BatchHeader header)
     {
-        var scanner = ScanFromBefore(
+        var scanner = StartScanAtOrBefore(
             file,
             offset,
             end.Bytes,
@@ -422,7 +427,7 @@ internal sealed class Segment
         if (Bytes == 0)
             return 0;
         using var lease = LeaseLogFile();
-        return ScanFromBefore(lease.File, offset, Bytes, stackalloc byte[BatchHeader.Size], out _).Position;
+        return StartScanAtOrBefore(lease.File, offset, Bytes, stackalloc byte[BatchHeader.Size], out _).Position;
     }
 
     /// <summary>
@@ -430,7 +435,7 @@ internal sealed class Segment
     /// entry does not point to a plausible batch, it requests a check of the segment and starts at the beginning (or
     /// after known damage), because a corrupt entry could skip records.
     /// </summary>
-    private HeaderScanner ScanFromBefore(
+    private HeaderScanner StartScanAtOrBefore(
         IStorageFile file,
         long offset,
         int bytes,
@@ -450,7 +455,7 @@ internal sealed class Segment
             return scanner;
         if (!IsDeleted && Interlocked.Exchange(ref _hasReportedBadIndex, 1) == 0)
             LogMessages.IndexIsWrong(_context.Logger, Path, offset, indexedPosition);
-        if (_damage.Length == 0)
+        if (_damagedRanges.Length == 0)
             MarkSuspect();
         scanner = new HeaderScanner(file, firstIntactPosition, bytes, buffer);
         hasBatch = scanner.Next();
@@ -461,7 +466,7 @@ internal sealed class Segment
     private int EndOfDamageBefore(long offset)
     {
         var position = 0;
-        foreach (var range in _damage)
+        foreach (var range in _damagedRanges)
         {
             if (range.To <= offset)
                 position = range.EndPosition;
@@ -518,7 +523,7 @@ internal sealed class Segment
     /// </summary>
     public long TruncateTo(long offset)
     {
-        if ((Parts & SegmentParts.Log) == 0)
+        if (!HasLogFile)
         {
             PublishEnd(new(offset, 0));
             return offset;
@@ -533,7 +538,7 @@ internal sealed class Segment
         AbortIndexBytes = null;
         lease.File.SetLength(kept.Bytes);
         GetOrLoadIndexes().TruncateTo(kept.NextOffset);
-        if ((Parts & SegmentParts.TransactionIndex) != 0)
+        if (HasTransactionIndexFile)
             Transactions.TruncateTo(kept.NextOffset);
         if (kept.Bytes == 0)
             _firstTimestamp = NotLoaded;
@@ -544,7 +549,7 @@ internal sealed class Segment
     private SegmentEnd FindTruncationPoint(IStorageFile file, long offset)
     {
         var end = _end;
-        if (_damage is [var damaged, ..] && damaged.From <= offset)
+        if (_damagedRanges is [var damaged, ..] && damaged.From <= offset)
             return new(damaged.From, damaged.Position);
         try
         {
@@ -585,7 +590,7 @@ internal sealed class Segment
     /// </summary>
     public void Flush(bool isSealed)
     {
-        if ((Parts & SegmentParts.Log) == 0)
+        if (!HasLogFile)
             return;
         try
         {
@@ -597,7 +602,7 @@ internal sealed class Segment
             if (!isSealed || _hasDurableIndexes)
                 return;
             GetOrLoadIndexes().Flush();
-            if ((Parts & SegmentParts.TransactionIndex) != 0)
+            if (HasTransactionIndexFile)
                 Transactions.Flush();
             _hasDurableIndexes = true;
         }
@@ -613,7 +618,7 @@ internal sealed class Segment
     /// </summary>
     public void Seal()
     {
-        if ((Parts & SegmentParts.Log) == 0)
+        if (!HasLogFile)
             return;
         // Index files that were never loaded have no changes to write.
         if (_indexes is null && (Parts & SegmentParts.Indexes) == SegmentParts.Indexes)

@@ -46,9 +46,8 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     public long OffsetBefore(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        // Floor searches one field, given by its position and size in an entry, for the last entry at or below a value.
-        // It returns that entry's index, or a negative number if there is none.
-        return file.Floor(timestamp, 0, sizeof(long), entry) < 0 ? baseOffset : Offset(entry);
+        var entryIndex = file.Floor(timestamp, keyPosition: 0, keyBytes: sizeof(long), entry);
+        return entryIndex < 0 ? baseOffset : Offset(entry);
     }
 
     /// <summary>Drops entries of <paramref name="offset"/> and after.</summary>

@@ -59,7 +59,7 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
         using var lease = cache.Acquire(slot);
         Span<byte> block = stackalloc byte[BlockEntries * EntryBytes];
         var count = lease.File.Length / EntryBytes;
-        for (var next = BlockBefore(lease.File, count, from); next < count; )
+        for (var next = FindScanStartIndex(lease.File, count, from); next < count; )
         {
             var read = lease.File.ReadFully(next * EntryBytes, block) / EntryBytes;
             // The index was truncated meanwhile, and so were the requested records.
@@ -70,6 +70,8 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
                 var aborted = Read(block[(i * EntryBytes)..]);
                 if (aborted.LastOffset.Value >= from && aborted.FirstOffset.Value < upTo)
                     into.Add(aborted);
+
+                // All transactions that are aborted later begin at or after this last stable offset.
                 if (aborted.LastStableOffset.Value >= upTo)
                     return true;
             }
@@ -86,7 +88,7 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
         using var lease = cache.Acquire(slot);
         Span<byte> block = stackalloc byte[BlockEntries * EntryBytes];
         var count = lease.File.Length / EntryBytes;
-        var kept = BlockBefore(lease.File, count, offset);
+        var kept = FindScanStartIndex(lease.File, count, offset);
         var read = lease.File.ReadFully(kept * EntryBytes, block) / EntryBytes;
         for (var i = 0; i < read && Read(block[(i * EntryBytes)..]).LastOffset.Value < offset; i++)
             kept++;
@@ -97,7 +99,7 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
     /// Returns the entry index from which to scan for the first marker at or after <paramref name="offset"/>. The
     /// binary search stops once that marker is less than one block away.
     /// </summary>
-    private static long BlockBefore(IStorageFile file, long count, long offset)
+    private static long FindScanStartIndex(IStorageFile file, long count, long offset)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         var (low, high) = (0L, count);

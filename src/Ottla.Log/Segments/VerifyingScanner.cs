@@ -26,7 +26,7 @@ internal sealed class VerifyingScanner(
 {
     public const long UnknownEndOffset = long.MaxValue;
 
-    private const int SearchBytes = 256 << 10;
+    private const int SearchWindowBytes = 256 << 10;
 
     private readonly long _baseOffset = baseOffset;
     private LeaderEpoch _previousEpoch = LeaderEpoch.None;
@@ -52,7 +52,7 @@ internal sealed class VerifyingScanner(
     /// <summary>The lowest offset that the next batch may have.</summary>
     public long NextOffset { get; private set; } = baseOffset;
 
-    /// <summary>The end of the last good batch or skipped range.</summary>
+    /// <summary>The end of the last valid batch or skipped range.</summary>
     public int Position { get; private set; }
 
     public bool IsAtEnd => Position >= end.Bytes;
@@ -74,7 +74,7 @@ internal sealed class VerifyingScanner(
     /// <summary>Whether neighboring batches have agreed on an epoch that contradicts <see cref="Epochs"/>.</summary>
     public bool AreEpochsWrong { get; private set; }
 
-    /// <summary>Moves to the next good batch, past any damage.</summary>
+    /// <summary>Moves to the next valid batch, past any damage.</summary>
     public bool NextSkippingDamage()
     {
         while (!NextUntilDamage())
@@ -100,12 +100,12 @@ internal sealed class VerifyingScanner(
     }
 
     /// <summary>
-    /// Returns the range from the current position to the next good batch. No length inside it is trusted.
+    /// Returns the range from the current position to the next valid batch. No length inside it is trusted.
     /// </summary>
     public DamagedRange MeasureDamage()
     {
         Invariant.That(!IsAtEnd);
-        if (FindGoodBatch())
+        if (TrySeekNextValidBatch())
             return new(NextOffset, Batch.Header.BaseOffset.Value, Position, Batch.Position, DamageKind.Corrupt);
         var kind = file.Length < end.Bytes ? DamageKind.Missing : DamageKind.Corrupt;
         return new(NextOffset, end.NextOffset, Position, end.Bytes, kind);
@@ -225,9 +225,9 @@ internal sealed class VerifyingScanner(
     /// <summary>
     /// Searches byte by byte for the next valid batch. On success, <see cref="Batch"/> is positioned on it.
     /// </summary>
-    private bool FindGoodBatch()
+    private bool TrySeekNextValidBatch()
     {
-        var window = new byte[Math.Min(SearchBytes, end.Bytes - Position)];
+        var window = new byte[Math.Min(SearchWindowBytes, end.Bytes - Position)];
         var start = Position + 1;
         while (true)
         {
@@ -238,7 +238,7 @@ internal sealed class VerifyingScanner(
             for (var index = 0; index < candidatePositions; index++)
             {
                 var hasMagicByte = window[index + BatchHeader.MagicPosition] == BatchHeader.MagicLatest;
-                if (hasMagicByte && IsGoodBatch(window.AsSpan(index), start + index))
+                if (hasMagicByte && TrySeekValidBatchAt(window.AsSpan(index), start + index))
                     return true;
             }
 
@@ -246,9 +246,9 @@ internal sealed class VerifyingScanner(
         }
     }
 
-    private bool IsGoodBatch(ReadOnlySpan<byte> bytes, int position)
+    private bool TrySeekValidBatchAt(ReadOnlySpan<byte> bytes, int position)
     {
-        // The damaged batch had at least one offset, so the next good one must begin after NextOffset.
+        // The damaged batch had at least one offset, so the next valid one must begin after NextOffset.
         if (!BatchHeader.TryRead(bytes, out var header) || header.BaseOffset.Value <= NextOffset || !IsInRange(header))
             return false;
         Batch.Seek(position);

@@ -9,14 +9,14 @@ namespace Ottla.Log.State;
 /// reads it.
 /// </summary>
 /// <remarks>
-/// A reader that meets invalid data marks the segment as suspect. The scrubber, a background task, verifies the segment
-/// and records its damaged ranges. Reads of those ranges then fail with a retriable error until the records are fetched
-/// from another replica, or are declared lost because no replica has them.
+/// A reader that meets invalid data requests a scrub of the segment. The scrubber, a background task, verifies the
+/// segment and records its damaged ranges. Reads of those ranges then fail with a retriable error until the records are
+/// fetched from another replica, or are declared lost because no replica has them.
 /// </remarks>
 internal sealed class LogIntegrity(LogState log)
 {
     private SegmentListStore? _segmentListStore;
-    private volatile UnknownAborts? _unknownAborts;
+    private volatile UnknownAborts? _unindexedAbortRange;
     private volatile bool _hasOffsetGaps;
     private volatile bool _wasDamaged;
 
@@ -37,7 +37,8 @@ internal sealed class LogIntegrity(LogState log)
     }
 
     /// <summary>
-    /// The base offset that the first segment should have, according to the start file; null if there is none.
+    /// The base offset that the first segment should have, according to the start file (an empty file with that offset
+    /// in its name); null if there is none.
     /// </summary>
     public long? StartFileOffset => _segmentListStore?.StartFileOffset;
 
@@ -59,14 +60,14 @@ internal sealed class LogIntegrity(LogState log)
     /// </summary>
     public UnknownAborts? UnknownAborts
     {
-        get => _unknownAborts;
-        set => _unknownAborts = value;
+        get => _unindexedAbortRange;
+        set => _unindexedAbortRange = value;
     }
 
     /// <summary>Whether any damage was found since the log was opened.</summary>
     public bool WasDamaged => _wasDamaged;
 
-    public bool IsDamaged => _unknownAborts is not null || HasDamagedSegments;
+    public bool IsDamaged => _unindexedAbortRange is not null || HasDamagedSegments;
 
     public bool HasDamagedSegments =>
         _wasDamaged && Array.Exists(log.Segments, static segment => segment.DamagedRanges.Length > 0);
@@ -191,8 +192,8 @@ internal sealed class LogIntegrity(LogState log)
         if (segments.Take(index).FirstOrDefault(AwaitsRepair) is { } damaged)
             from = Math.Min(from, damaged.DamagedRanges[0].From);
         // Merge with the range that is already known.
-        var known = _unknownAborts ?? new(from, segment.BaseOffset, to);
-        _unknownAborts = new(
+        var known = _unindexedAbortRange ?? new(from, segment.BaseOffset, to);
+        _unindexedAbortRange = new(
             Math.Min(known.From, from),
             Math.Min(known.SegmentBase, segment.BaseOffset),
             Math.Max(known.To, to)
@@ -218,13 +219,13 @@ internal sealed class LogIntegrity(LogState log)
     public void BeforeTruncation() => _segmentListStore?.SaveOrDelete();
 
     /// <summary>
-    /// Forgets the offset gaps and unknown aborts, and deletes the segment list. Call it before all segments are
-    /// deleted.
+    /// Forgets the offset gaps and the range with incomplete transaction indexes, and deletes the segment list. Call it
+    /// before all segments are deleted.
     /// </summary>
     public void Clear()
     {
         _hasOffsetGaps = false;
-        _unknownAborts = null;
+        _unindexedAbortRange = null;
         _segmentListStore?.DeleteList();
     }
 

@@ -43,9 +43,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     private long _suspectedEarlierStart = NoEarlierStart;
     private long _logEndOffset;
     private LeaderEpochCache? _epochs;
-    private ReadHints? _hints;
+    private ReadHints? _positionCache;
     private LogIntegrity? _integrity;
-    private RemovalHistory? _removals;
+    private RemovalHistory? _tombstoneRemovals;
     private int _replacementVersion;
 
     public LogContext Context => context;
@@ -95,15 +95,15 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             if (RemovalsOrNull is { } existing)
                 return existing;
 
-            Interlocked.CompareExchange(ref _removals, new RemovalHistory(this), null);
-            return _removals;
+            Interlocked.CompareExchange(ref _tombstoneRemovals, new RemovalHistory(this), null);
+            return _tombstoneRemovals;
         }
     }
 
     /// <summary>
     /// Like <see cref="Removals"/>, but null if compaction has neither removed nor deferred any tombstone or marker.
     /// </summary>
-    public RemovalHistory? RemovalsOrNull => Volatile.Read(ref _removals);
+    public RemovalHistory? RemovalsOrNull => Volatile.Read(ref _tombstoneRemovals);
 
     public Segment[] Segments => Volatile.Read(ref _segments);
 
@@ -201,10 +201,10 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     {
         get
         {
-            if (Volatile.Read(ref _hints) is { } hints)
-                return hints;
-            Interlocked.CompareExchange(ref _hints, new ReadHints(), null);
-            return _hints;
+            if (Volatile.Read(ref _positionCache) is { } cache)
+                return cache;
+            Interlocked.CompareExchange(ref _positionCache, new ReadHints(), null);
+            return _positionCache;
         }
     }
 
@@ -212,7 +212,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// Changes when the cached positions are invalidated. A reader must read it before any other state, so that it
     /// cannot cache a stale position.
     /// </summary>
-    public int HintsVersion => Volatile.Read(ref _hints)?.Version ?? 0;
+    public int HintsVersion => Volatile.Read(ref _positionCache)?.Version ?? 0;
 
     /// <summary>
     /// Offsets from here up to <see cref="LocalLogStartOffset"/> are in remote storage. Set it before
@@ -226,14 +226,14 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public void SetSuspectedEarlierStart(long offset) => Volatile.Write(ref _suspectedEarlierStart, offset);
 
-    public void InvalidateHints() => Volatile.Read(ref _hints)?.Invalidate();
+    public void InvalidateHints() => Volatile.Read(ref _positionCache)?.Invalidate();
 
     /// <summary>
-    /// Caches the position of an appended batch. Call it before the batch is published. A log without readers keeps no
-    /// hints.
+    /// Caches the position of an appended batch. Call it before the batch is published. A log without readers caches
+    /// nothing.
     /// </summary>
     public void AddReadHintForAppend(long baseOffset) =>
-        Volatile.Read(ref _hints)?.AddAfterAppend(ActiveSegment, baseOffset, ActiveSegment.Bytes);
+        Volatile.Read(ref _positionCache)?.AddAfterAppend(ActiveSegment, baseOffset, ActiveSegment.Bytes);
 
     public void EnsureDirectory()
     {

@@ -136,13 +136,12 @@ internal sealed class ProducerHistory
     {
         var bytes = ProducerSnapshot.Format(_state?.Entries ?? []);
         log.Durability.MarkDirectoryDirty();
-        log.Context.Files.Replace(
-            log.Folder.File(SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot)),
-            bytes,
-            flush: false
-        );
+        log.Context.Files.Replace(SnapshotPath(log, offset), bytes, flush: false);
         AddSnapshot(offset);
     }
+
+    private static string SnapshotPath(LogState log, long baseOffset) =>
+        log.Folder.File(SegmentFiles.Name(baseOffset, SegmentFiles.ProducerSnapshot));
 
     private void AddSnapshot(long offset)
     {
@@ -158,7 +157,7 @@ internal sealed class ProducerHistory
     /// </summary>
     public void WriteStartSnapshot(LogState log, long offset, ReadOnlySpan<byte> snapshot)
     {
-        log.Context.Files.Replace(log.Folder.File(SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot)), snapshot);
+        log.Context.Files.Replace(SnapshotPath(log, offset), snapshot);
         AddSnapshot(offset);
     }
 
@@ -168,11 +167,12 @@ internal sealed class ProducerHistory
     /// </summary>
     public static byte[] SnapshotBefore(LogState log, Segment[] segments, int index)
     {
-        var (state, from) = (new ProducerState(), segments[0].BaseOffset);
+        var state = new ProducerState();
+        var from = segments[0].BaseOffset;
         // Go back to the nearest valid snapshot, and replay the batches after it.
         for (var i = index; i >= 0; i--)
         {
-            var path = log.Folder.File(SegmentFiles.Name(segments[i].BaseOffset, SegmentFiles.ProducerSnapshot));
+            var path = SnapshotPath(log, segments[i].BaseOffset);
             if (!log.Context.Files.FileExists(path))
                 continue;
             var bytes = log.Context.Files.ReadAll(path, ProducerSnapshot.FileBytesMax);
@@ -195,7 +195,7 @@ internal sealed class ProducerHistory
             return;
         foreach (var offset in _snapshotOffsets.Where(shouldDelete).ToArray())
         {
-            log.Context.Files.DeleteFile(log.Folder.File(SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot)));
+            log.Context.Files.DeleteFile(SnapshotPath(log, offset));
             _snapshotOffsets.Remove(offset);
         }
     }
@@ -269,9 +269,7 @@ internal sealed class ProducerHistory
 
     private static long SnapshotWrittenMs(LogState log, long offset)
     {
-        var status = log.Context.Files.Status(
-            log.Folder.File(SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot))
-        );
+        var status = log.Context.Files.Status(SnapshotPath(log, offset));
         return status?.LastWriteTime?.ToUnixTimeMilliseconds() ?? log.Context.NowMs;
     }
 

@@ -19,14 +19,14 @@ internal static class ProducerShedding
     /// <summary>
     /// Each partition keeps at least this many producers, which are too few to cause the node's excess.
     /// </summary>
-    private const int KeptMin = 32;
+    private const int ProducersKeptMin = 32;
 
     private const int MultipleOfLimit = 2;
 
     /// <summary>
     /// A partition may grow to this percentage of the producers that it loaded at startup, whatever the limit is.
     /// </summary>
-    private const long LoadedPercent = 125;
+    private const long StartupAllowancePercent = 125;
 
     /// <summary>
     /// The node's producer count above which followers evict. It ignores a limit below the default, because the default
@@ -40,22 +40,24 @@ internal static class ProducerShedding
     public static bool EvictIfOverThreshold(LogState log)
     {
         var producers = log.Producers.StateOrNull;
-        if (producers is null || producers.Count <= 2 * KeptMin)
+        if (producers is null || producers.Count <= 2 * ProducersKeptMin)
             return false;
         if (log.Context.ProducerLimit is not { } limit)
             return false;
 
         var excess = limit.UsedItems - Threshold(limit);
-        var startupAllowance = log.Producers.LoadedCount * LoadedPercent / 100;
+        var startupAllowance = log.Producers.LoadedCount * StartupAllowancePercent / 100;
         if (excess <= 0 || producers.Count <= startupAllowance)
             return false;
 
         // Evict at least half of the partition's producers, because each eviction costs a segment roll.
-        var count = (int)Math.Clamp(excess, producers.Count / 2, producers.Count - KeptMin);
+        var count = (int)Math.Clamp(excess, producers.Count / 2, producers.Count - ProducersKeptMin);
         // A producer with an open transaction is never evicted.
         var evictable = producers.Entries.Where(entry => !entry.HasOpenTransaction);
         var oldest = evictable.OrderBy(entry => entry.LastBatch?.LastOffset ?? -1).Take(count).ToHashSet();
-        if (oldest.Count < KeptMin)
+
+        // So few producers are not worth a segment roll.
+        if (oldest.Count < ProducersKeptMin)
             return false;
 
         FenceProducers(log, oldest);

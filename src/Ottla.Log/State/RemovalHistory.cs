@@ -15,7 +15,7 @@ internal readonly record struct CopySource(LeaderEpoch Epoch, int Version);
 /// <remarks>
 /// A follower whose log ends below that offset cannot safely continue. For example, it has a value at offset 10 and
 /// ends at 50, and the leader has removed the key's tombstone at 80. The follower would keep the deleted value forever,
-/// so it must discard its log and copy the leader's again.
+/// so it must discard its log and refetch the leader's.
 /// Thread-safe. Changes are durable before they are visible, and readers take no lock. A log gets an instance only when
 /// it first needs one.
 /// </remarks>
@@ -37,7 +37,8 @@ internal sealed class RemovalHistory(LogState log)
     public DeferredRemoval? Deferred => _stored.Deferred;
 
     /// <summary>
-    /// The source from which this whole log was copied, if known. It is not persisted. Guarded by the writer lock.
+    /// The version of the leader's log from which this whole log was refetched, if known. It is not persisted. Guarded
+    /// by the writer lock.
     /// </summary>
     public CopySource? Source { get; set; }
 
@@ -84,9 +85,18 @@ internal sealed class RemovalHistory(LogState log)
         }
     }
 
-    public void BeginRemoval() => Invariant.That(int.IsOddInteger(Interlocked.Increment(ref _version)));
+    /// <summary>Call it before swapping in segments that lack tombstones or markers which the old ones had.</summary>
+    public void BeginRemoval()
+    {
+        var version = Interlocked.Increment(ref _version);
+        Invariant.That(int.IsOddInteger(version));
+    }
 
-    public void EndRemoval() => Invariant.That(int.IsEvenInteger(Interlocked.Increment(ref _version)));
+    public void EndRemoval()
+    {
+        var version = Interlocked.Increment(ref _version);
+        Invariant.That(int.IsEvenInteger(version));
+    }
 
     public void Defer(DeferredRemoval? deferred)
     {

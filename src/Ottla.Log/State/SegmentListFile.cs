@@ -6,8 +6,7 @@ namespace Ottla.Log.State;
 
 /// <summary>
 /// A closed segment's entry in the segment list: its offsets and sizes when it was flushed, a checksum over its batch
-/// headers (the digest), and its ranges that are known to be corrupt or missing. `AbortIndexBytes` is the length of its
-/// transaction index.
+/// headers (the digest), and its ranges that are known to be corrupt or missing.
 /// </summary>
 internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int AbortIndexBytes)
 {
@@ -19,7 +18,7 @@ internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int AbortI
 /// <summary>
 /// An offset range in which read_committed fetches are refused, because damage may have removed aborted transactions
 /// from the transaction indexes. The affected indexes start with that of the segment whose base offset is
-/// `SegmentBase`, and end at the offset `To`.
+/// `FirstSegmentBaseOffset`, and end at the offset `To`.
 /// </summary>
 /// <param name="From">
 /// The first offset of the earliest transaction that may have ended in the affected segments.
@@ -58,13 +57,13 @@ internal sealed record SegmentListFile(
             return null;
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1));
         var hasGaps = reader.ReadBoolean();
-        var unknown = reader.ReadBoolean()
+        var unindexedRange = reader.ReadBoolean()
             ? new UnknownAborts(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())
             : null;
         var segments = new ListedSegment[reader.ReadInt32()];
         for (var i = 0; i < segments.Length; i++)
             segments[i] = ReadSegment(reader);
-        return new(hasGaps, unknown, segments);
+        return new(hasGaps, unindexedRange, segments);
     }
 
     public static uint ChecksumOf(byte[] file) => BinaryPrimitives.ReadUInt32LittleEndian(file.AsSpan(^sizeof(uint)));
@@ -76,11 +75,11 @@ internal sealed record SegmentListFile(
         writer.Write(Version);
         writer.Write(HasGaps);
         writer.Write(UnknownAborts is not null);
-        if (UnknownAborts is { } unknown)
+        if (UnknownAborts is { } unindexedRange)
         {
-            writer.Write(unknown.From);
-            writer.Write(unknown.SegmentBase);
-            writer.Write(unknown.To);
+            writer.Write(unindexedRange.From);
+            writer.Write(unindexedRange.SegmentBase);
+            writer.Write(unindexedRange.To);
         }
 
         writer.Write(Segments.Count);

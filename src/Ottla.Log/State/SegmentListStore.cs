@@ -206,9 +206,10 @@ internal sealed class SegmentListStore(LogState log)
             var end = segment.End;
             if (end.NextOffset <= start || end.NextOffset > recoveryPoint || beingReplaced.Contains(segment))
                 continue;
-            var abortIndexBytes = segment.AbortIndexBytes ??= AbortIndexBytesOf(Files, segment);
+            // The size is cached in the segment, so that later saves need no disk call for it.
+            var transactionIndexBytes = segment.AbortIndexBytes ??= AbortIndexBytesOf(Files, segment);
             listed.Add(
-                new(segment.BaseOffset, end, abortIndexBytes)
+                new(segment.BaseOffset, end, transactionIndexBytes)
                 {
                     Digest = segment.Digest,
                     Damage = segment.DamagedRanges,

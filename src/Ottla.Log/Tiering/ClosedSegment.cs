@@ -28,13 +28,13 @@ internal sealed class ClosedSegment : IDisposable
             throw new IOException($"{segment.Path} is damaged, and will be copied after its repair");
         Segment = segment;
         MayHaveGaps = log.Integrity.MayHaveOffsetGaps || !log.Integrity.HasOtherReplicas;
-        (BaseOffset, NextOffset, Bytes, Path) = (
-            segment.BaseOffset,
-            segments[index + 1].BaseOffset,
-            segment.Bytes,
-            segment.Path
-        );
+        BaseOffset = segment.BaseOffset;
+        NextOffset = segments[index + 1].BaseOffset;
+        Bytes = segment.Bytes;
+        Path = segment.Path;
         MaxTimestampMs = segment.LatestOrLastWriteMs;
+
+        // Only the real entries are uploaded. An index file that Apache Kafka preallocated can end in zeros.
         var indexes = segment.GetOrLoadIndexes();
         OffsetIndex = Read(SegmentFiles.OffsetIndex, indexes.Offsets.Count * Segments.OffsetIndex.EntryBytes);
         TimeIndex = Read(SegmentFiles.TimeIndex, indexes.Times.Count * Segments.TimeIndex.EntryBytes);

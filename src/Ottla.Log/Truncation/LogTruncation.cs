@@ -7,9 +7,9 @@ namespace Ottla.Log.Truncation;
 
 /// <summary>Removes records from the end of a log. The caller must hold the writer lock.</summary>
 /// <remarks>
-/// Readers keep the segments that they hold. Read hints are invalidated both before and after, because one added in
-/// between could point to removed bytes. A flush that began earlier does not raise the recovery point
-/// (<see cref="LogDurability"/>). A truncation is durable when it returns, because recovery could not
+/// Readers keep the segments that they hold. The cached file positions of batches are invalidated both before and
+/// after, because one added in between could point to removed bytes. A flush that began earlier does not raise the
+/// recovery point (<see cref="LogDurability"/>). A truncation is durable when it returns, because recovery could not
 /// recognize truncated records that a crash brings back.
 /// </remarks>
 internal static class LogTruncation
