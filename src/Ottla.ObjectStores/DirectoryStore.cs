@@ -21,18 +21,18 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
     /// </summary>
     private const int Threads = 32;
 
-    private readonly BlockingWork _reads = new("remote-read", Threads, loops, fault);
-    private readonly BlockingWork _writes = new("remote-write", Threads, loops, fault);
+    private readonly BlockingWork _readThreads = new("remote-read", Threads, loops, fault);
+    private readonly BlockingWork _writeThreads = new("remote-write", Threads, loops, fault);
 
     /// <summary>
     /// Cancelled requests whose file operation may still be running, by key. While one blocks, retries fail at once;
     /// otherwise one stalled file would take every thread.
     /// </summary>
-    private readonly Dictionary<string, Task> _abandoned = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _cancelledRequests = new(StringComparer.Ordinal);
 
     public Task Put(string key, ObjectContent content, CancellationToken cancellation) =>
         RunOnPath(
-            _writes,
+            _writeThreads,
             key,
             path =>
             {
@@ -58,7 +58,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
 
     public Task<int> Read(string key, long position, Memory<byte> buffer, CancellationToken cancellation) =>
         RunOnPath(
-            _reads,
+            _readThreads,
             key,
             path =>
             {
@@ -70,7 +70,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
 
     public Task Delete(string key, CancellationToken cancellation) =>
         RunOnPath(
-            _writes,
+            _writeThreads,
             key,
             path =>
             {
@@ -87,11 +87,11 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
 
     /// <summary>Checks only that the root directory exists and that the prefix is inside it.</summary>
     public Task Check(string keyPrefix, CancellationToken cancellation) =>
-        RunOnPath(_reads, keyPrefix, static _ => 0, cancellation);
+        RunOnPath(_readThreads, keyPrefix, static _ => 0, cancellation);
 
     public Task<List<StoredObject>> List(string prefix, CancellationToken cancellation) =>
         RunOnPath(
-            _reads,
+            _readThreads,
             prefix,
             path =>
             {
@@ -116,7 +116,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
     /// </summary>
     public Task<List<StoredObject>> ListAll(string prefix, CancellationToken cancellation) =>
         RunOnPath(
-            _reads,
+            _readThreads,
             prefix,
             path =>
             {
@@ -184,7 +184,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
         // Keys are made from topic names and custom metadata in __remote_log_metadata, which clients can write to.
         if (Path.IsPathRooted(key) || key.Contains('\0') || key.Split('/', '\\').Contains(".."))
             throw new RemoteStorageException($"the object key {key} is not a path inside {root}");
-        if (IsStalled(key))
+        if (IsCancelledRequestStillRunning(key))
             throw new RemoteStorageException($"an earlier request for {key} is still blocked");
         var running = threads.Run(RunIfRootExists, cancellation);
         try
@@ -193,7 +193,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
         }
         catch (OperationCanceledException)
         {
-            Abandon(key, running);
+            TrackCancelledRequest(key, running);
             throw;
         }
         catch (Exception failure) when (failure is IOException or ObjectDisposedException)
@@ -207,19 +207,19 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
                 : throw new IOException($"the directory {root} does not exist");
     }
 
-    private void Abandon(string key, Task request)
+    private void TrackCancelledRequest(string key, Task request)
     {
-        lock (_abandoned)
+        lock (_cancelledRequests)
         {
-            foreach (var done in _abandoned.Where(static entry => entry.Value.IsCompleted).ToArray())
-                _abandoned.Remove(done.Key);
-            _abandoned.TryAdd(key, request);
+            foreach (var done in _cancelledRequests.Where(static entry => entry.Value.IsCompleted).ToArray())
+                _cancelledRequests.Remove(done.Key);
+            _cancelledRequests.TryAdd(key, request);
         }
     }
 
-    private bool IsStalled(string key)
+    private bool IsCancelledRequestStillRunning(string key)
     {
-        lock (_abandoned)
-            return _abandoned.GetValueOrDefault(key) is { IsCompleted: false };
+        lock (_cancelledRequests)
+            return _cancelledRequests.GetValueOrDefault(key) is { IsCompleted: false };
     }
 }

@@ -31,8 +31,8 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
     /// </summary>
     private const int Retries = 2;
 
-    private readonly BlockingWork _blocking = new("remote-s3", Threads, loops, fault);
-    private readonly Lock _gate = new();
+    private readonly BlockingWork _blockingThreads = new("remote-s3", Threads, loops, fault);
+    private readonly Lock _clientCreationLock = new();
     private volatile AmazonS3Client? _client;
 
     /// <summary>Creates the handler for requests to the bucket and to STS; null for the SDK's own.</summary>
@@ -49,7 +49,7 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
             {
                 // Run on a blocking thread: hashing a segment takes seconds, and the SDK also hashes synchronously
                 // before its first await.
-                var started = _blocking.Run(
+                var started = _blockingThreads.Run(
                     () => client.PutObjectAsync(BuildPutRequest(client, key, content), cancellation),
                     cancellation
                 );
@@ -200,7 +200,10 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
         try
         {
             var client = _client
-                ?? await _blocking.Run(GetOrCreateClient, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+                ?? await _blockingThreads
+                    .Run(GetOrCreateClient, cancellation)
+                    .WaitAsync(cancellation)
+                    .ConfigureAwait(false);
             return await send(client).WaitAsync(cancellation).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // the SDK documents no complete list, and no failure of the store may stop the broker
@@ -226,7 +229,7 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
     private AmazonS3Client GetOrCreateClient()
     {
-        lock (_gate)
+        lock (_clientCreationLock)
         {
             if (_client is not null)
                 return _client;

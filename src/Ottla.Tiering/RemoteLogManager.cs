@@ -102,14 +102,15 @@ public sealed class RemoteLogManager : IAsyncDisposable
 
     private async Task Run(Func<IEnumerable<TieredPartition>> partitions)
     {
+        // Yield, so that the first pass does not run on the thread that starts the broker.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         Unawaited.Watch(CheckStore(), _host.Fault);
         var consecutiveFailures = 0;
         while (true)
         {
-            var isComplete = await RunPass([.. partitions()], suppressesErrorLog: consecutiveFailures < 2)
+            var wasAllMetadataRead = await RunPass([.. partitions()], suppressesErrorLog: consecutiveFailures < 2)
                 .ConfigureAwait(false);
-            consecutiveFailures = isComplete ? 0 : consecutiveFailures + 1;
+            consecutiveFailures = wasAllMetadataRead ? 0 : consecutiveFailures + 1;
             var pauseMs = Math.Min(
                 _host.Settings().TaskIntervalMs,
                 consecutiveFailures > 0 ? RetryMsMax : int.MaxValue
@@ -165,7 +166,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
             return false;
         }
 
-        var isComplete = true;
+        var wasAllMetadataRead = true;
         // The result tells for each partition whether its metadata was read to the end.
         var isSynced = await _metadata.SyncAll(topic, OnSyncFailure, _stopping.Token).ConfigureAwait(false);
         RemoveCompleted(_copyTasks);
@@ -186,11 +187,11 @@ public sealed class RemoteLogManager : IAsyncDisposable
         }
 
         DeleteSegmentsOfDeletedTopics(topic);
-        return isComplete;
+        return wasAllMetadataRead;
 
         void OnSyncFailure(RemoteStorageException failure)
         {
-            isComplete = false;
+            wasAllMetadataRead = false;
             if (!suppressesErrorLog)
                 Activity.MetadataFailed("reading", failure.Message);
         }

@@ -42,7 +42,7 @@ public sealed class TieredPartition : IRemoteCopies
 
     internal TieredPartition(
         ReadContext context,
-        LeaderContext leading,
+        LeaderContext leaderContext,
         PartitionKey key,
         TopicPartition name,
         IReplica replica
@@ -53,8 +53,8 @@ public sealed class TieredPartition : IRemoteCopies
         Name = name;
         Replica = replica;
         _reader = new(context, key, name, replica);
-        Copier = new(leading, key, name, replica);
-        Expiry = new(leading, key, name, replica);
+        Copier = new(leaderContext, key, name, replica);
+        Expiry = new(leaderContext, key, name, replica);
     }
 
     public TopicPartition Name { get; }
@@ -121,7 +121,7 @@ public sealed class TieredPartition : IRemoteCopies
     }
 
     /// <summary>The first offset of the local log that has no remote copy which may replace it.</summary>
-    public Offset CopiedEnd(PartitionLog log) => ReliableEnd(log, log.LocalLogStartOffset);
+    public Offset CopiedEnd(PartitionLog log) => EndOfCopiesThatCanReplaceLocal(log, log.LocalLogStartOffset);
 
     /// <summary>
     /// For a follower whose next records are only in remote storage: the start offset, leader epochs and producer state
@@ -184,7 +184,7 @@ public sealed class TieredPartition : IRemoteCopies
     {
         if (_lastSync is not { } synced || !ReferenceEquals(synced.Settings, log.Settings))
             return from;
-        var end = ReliableEnd(log, from);
+        var end = EndOfCopiesThatCanReplaceLocal(log, from);
         // This is checked after the catalog is read, because a loss of metadata in the meantime invalidates the result.
         return synced.IsSynced(Key) ? end : from;
     }
@@ -204,7 +204,7 @@ public sealed class TieredPartition : IRemoteCopies
         _lastSync = new(settings, isSynced);
 
     /// <summary>The end of the consecutive remote copies from an offset that may replace local segments.</summary>
-    private Offset ReliableEnd(PartitionLog log, Offset from) =>
+    private Offset EndOfCopiesThatCanReplaceLocal(PartitionLog log, Offset from) =>
         new(Segments.CopiedEnd(from.Value, Lineage.Of(log), CopyKind.Reliable));
 
     /// <summary>

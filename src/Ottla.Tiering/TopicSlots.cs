@@ -11,10 +11,10 @@ namespace Ottla.Tiering;
 )]
 internal sealed class TopicSlots(int count)
 {
-    private readonly SemaphoreSlim _all = new(count);
+    private readonly SemaphoreSlim _brokerSlots = new(count);
 
     /// <summary>The topics that have running or waiting operations.</summary>
-    private readonly Dictionary<string, Share> _shares = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Share> _sharesByTopic = new(StringComparer.Ordinal);
 
     /// <summary>How much of a shared resource one topic may hold.</summary>
     public static long ShareOf(long total) => Math.Max(1, total * 3 / 4);
@@ -29,7 +29,7 @@ internal sealed class TopicSlots(int count)
         {
             // The topic's limit comes first, so that an operation that waits for it holds none of the common slots.
             await slot.Acquire(share.Slots, cancellation).ConfigureAwait(false);
-            await slot.Acquire(_all, cancellation).ConfigureAwait(false);
+            await slot.Acquire(_brokerSlots, cancellation).ConfigureAwait(false);
             return slot;
         }
         catch (OperationCanceledException)
@@ -41,12 +41,12 @@ internal sealed class TopicSlots(int count)
 
     private Share JoinShare(string topic)
     {
-        lock (_shares)
+        lock (_sharesByTopic)
         {
-            if (!_shares.TryGetValue(topic, out var share))
+            if (!_sharesByTopic.TryGetValue(topic, out var share))
             {
                 share = new(topic, new((int)ShareOf(count)));
-                _shares[topic] = share;
+                _sharesByTopic[topic] = share;
             }
 
             share.Users++;
@@ -75,10 +75,10 @@ internal sealed class TopicSlots(int count)
         {
             while (_held.TryPop(out var semaphore))
                 semaphore.Release();
-            lock (owner._shares)
+            lock (owner._sharesByTopic)
             {
                 if (--share.Users == 0)
-                    owner._shares.Remove(share.Topic);
+                    owner._sharesByTopic.Remove(share.Topic);
             }
         }
     }

@@ -59,8 +59,8 @@ internal sealed class PrefixLoader(
 
         // The follower starts after the chosen remote segment, and relies on remote storage for everything earlier. A
         // segment that ends exactly at the leader's local log start offset is always usable. One that ends later makes
-        // the follower skip records that the leader still has, so it must be neither fenced (tiering was disabled, so
-        // it may be deleted) nor unlisted (the metadata topic has lost its record).
+        // the follower skip records that the leader still has, so it must be certain to stay readable. It must not be
+        // fenced (tiering was disabled, so it may be deleted), and the metadata topic must still have its record.
         var candidates = segments.Finished.Where(segment => segment.NextOffset >= localLogStartOffset).ToList();
         var usable = candidates.Where(segment =>
             segment.NextOffset == localLogStartOffset || segment is { IsFenced: false, IsUnlisted: false }
@@ -125,12 +125,12 @@ internal sealed class PrefixLoader(
             .Send(NodeApis.ListOffsets, request, TimeoutMs, cancellation)
             .ConfigureAwait(false);
         if (!response.HasMessage)
-            throw Failed(response.Error.Text);
+            throw LeaderRequestError(response.Error.Text);
         if (response.Message.Topics is not [{ Partitions: [var result] }])
-            throw Failed("no result");
+            throw LeaderRequestError("no result");
         return result is { ErrorCode: ErrorCode.None, Offset: >= 0 }
             ? result.Offset
-            : throw Failed(result.ErrorCode.ProtocolName());
+            : throw LeaderRequestError(result.ErrorCode.ProtocolName());
     }
 
     /// <summary>
@@ -153,16 +153,17 @@ internal sealed class PrefixLoader(
             .Send(NodeApis.OffsetForLeaderEpoch, request, TimeoutMs, cancellation)
             .ConfigureAwait(false);
         if (!response.HasMessage)
-            throw Failed(response.Error.Text);
+            throw LeaderRequestError(response.Error.Text);
         if (response.Message.Topics is not [{ Partitions: [var result] }])
-            throw Failed("no result");
+            throw LeaderRequestError("no result");
         if (result.ErrorCode != ErrorCode.None)
-            throw Failed(result.ErrorCode.ProtocolName());
+            throw LeaderRequestError(result.ErrorCode.ProtocolName());
         return result.LeaderEpoch == requestedEpoch.Value ? result.EndOffset : -1;
     }
 
-    private NodeLink LinkToLeader() => context.Host.ReadLinks(leader) ?? throw Failed("its address is unknown");
+    private NodeLink LinkToLeader() =>
+        context.Host.ReadLinks(leader) ?? throw LeaderRequestError("its address is unknown");
 
-    private RemoteStorageException Failed(string why) =>
+    private RemoteStorageException LeaderRequestError(string why) =>
         new($"the request to the leader, broker {leader}, failed: {why}");
 }

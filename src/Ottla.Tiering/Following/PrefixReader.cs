@@ -67,13 +67,13 @@ internal sealed class PrefixReader(
     /// Rebuilds the producer state for an offset inside a segment. Snapshots exist only for segment ends, so this loads
     /// the last earlier one and replays the batches after it.
     /// </summary>
-    /// <param name="lineage">The leader epoch history, which ends at that offset.</param>
-    private async Task<ProducerState> RebuildProducerState(Lineage lineage)
+    /// <param name="epochHistory">The leader epoch history, which ends at that offset.</param>
+    private async Task<ProducerState> RebuildProducerState(Lineage epochHistory)
     {
         // A part is the offset range of a remote segment that belongs to this epoch history.
-        var parts = segments.ConsecutiveParts(logStartOffset, lineage).ToList();
+        var parts = segments.ConsecutiveParts(logStartOffset, epochHistory).ToList();
         var coveredEnd = parts is [.., var last] ? last.End : logStartOffset;
-        if (coveredEnd < lineage.End)
+        if (coveredEnd < epochHistory.End)
             throw new RemoteStorageException($"no remote segment has offset {coveredEnd}");
         // A segment's snapshot describes its end, so it is usable only if the part reaches that end.
         var lastSnapshotIndex = parts.FindLastIndex(static part => part.End == part.Segment.NextOffset);

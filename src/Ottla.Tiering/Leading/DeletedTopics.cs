@@ -16,13 +16,13 @@ internal sealed class DeletedTopics(LeaderContext context)
     /// If the broker did not see the topic's deletion, it waits until a segment has this age, and then confirms the
     /// deletion with the controller.
     /// </summary>
-    private const long MarginMs = 10 * 60_000;
+    private const long GracePeriodMs = 10 * 60_000;
 
     /// <summary>
     /// The deletions that this broker has seen, by topic ID: when it saw each one, and which of the topic's partitions
     /// it led.
     /// </summary>
-    private readonly Dictionary<Uuid, (long AtMs, int[] Led)> _deleted = [];
+    private readonly Dictionary<Uuid, (long AtMs, int[] Led)> _seenDeletions = [];
 
     private int Self => context.Host.Self.Value;
 
@@ -32,8 +32,8 @@ internal sealed class DeletedTopics(LeaderContext context)
         [
             .. Enumerable.Range(0, topic.PartitionCount).Where(partition => topic.Partition(partition)?.Leader == Self),
         ];
-        lock (_deleted)
-            _deleted[topic.Id] = (nowMs, led);
+        lock (_seenDeletions)
+            _seenDeletions[topic.Id] = (nowMs, led);
     }
 
     /// <summary>
@@ -43,8 +43,8 @@ internal sealed class DeletedTopics(LeaderContext context)
     public async Task Delete(PartitionKey key, TopicImage metadataTopic)
     {
         int[]? led;
-        lock (_deleted)
-            led = _deleted.TryGetValue(key.TopicId, out var deletion) ? deletion.Led : null;
+        lock (_seenDeletions)
+            led = _seenDeletions.TryGetValue(key.TopicId, out var deletion) ? deletion.Led : null;
         var metadataPartition = SegmentRecords.MetadataPartition(key, metadataTopic.PartitionCount);
         var leadsMetadata = metadataTopic.Partition(metadataPartition)?.Leader == Self;
         var sawDeletion = led is not null;
@@ -58,25 +58,27 @@ internal sealed class DeletedTopics(LeaderContext context)
         await SegmentDeleter.Delete(context, [.. toDelete]).ConfigureAwait(false);
     }
 
-    /// <summary>Forgets deletions that are older than the margin and have no segments left.</summary>
+    /// <summary>Forgets deletions that are older than the grace period and have no segments left.</summary>
     public void Expire(IEnumerable<PartitionKey> withSegments, long nowMs)
     {
-        lock (_deleted)
+        lock (_seenDeletions)
         {
-            var old = _deleted.Where(entry => nowMs - entry.Value.AtMs > MarginMs).Select(static entry => entry.Key);
+            var old = _seenDeletions
+                .Where(entry => nowMs - entry.Value.AtMs > GracePeriodMs)
+                .Select(static entry => entry.Key);
             foreach (var id in old.Except(withSegments.Select(static key => key.TopicId)).ToArray())
-                _deleted.Remove(id);
+                _seenDeletions.Remove(id);
         }
     }
 
     /// <summary>
-    /// Confirms a deletion that this broker did not see: a live segment is older than the margin, and the topic is
-    /// still absent after the image has caught up with the controller.
+    /// Confirms a deletion that this broker did not see: a live segment is older than the grace period, and the topic
+    /// is still absent after the image has caught up with the controller.
     /// </summary>
     private async Task<bool> IsDeletionConfirmed(PartitionKey key, SegmentList segments)
     {
         var hasOldSegment = segments.All.Any(segment =>
-            segment.State != SegmentState.DeleteStarted && segment.StartedMs < context.Host.NowMs - MarginMs
+            segment.State != SegmentState.DeleteStarted && segment.StartedMs < context.Host.NowMs - GracePeriodMs
         );
         if (!hasOldSegment)
             return false;

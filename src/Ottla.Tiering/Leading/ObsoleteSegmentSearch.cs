@@ -7,11 +7,13 @@ namespace Ottla.Tiering.Leading;
 /// <remarks>
 /// A segment is fenced if tiering was disabled with `remote.log.delete.on.disable` after its upload began.
 /// </remarks>
-/// <param name="lineage">The leader's epoch history, with its local log start offset and its log end offset.</param>
+/// <param name="epochHistory">
+/// The leader's epoch history, with its local log start offset and its log end offset.
+/// </param>
 /// <param name="hasExpired">Whether a segment is older than `retention.ms`.</param>
 internal sealed class ObsoleteSegmentSearch(
     SegmentList remote,
-    Lineage lineage,
+    Lineage epochHistory,
     long logStartOffset,
     LeaderEpoch leaderEpoch,
     Func<RemoteSegment, bool> hasExpired
@@ -65,23 +67,22 @@ internal sealed class ObsoleteSegmentSearch(
         // A damaged leader epoch checkpoint also causes a mismatch. So require that other records exist for the
         // segment's offsets, either in the local log or in another remote segment.
         var offset = FirstRetainedOffset(segment);
-        return offset >= lineage.LocalStart || remote.Find(offset, lineage) is not null;
+        return offset >= epochHistory.LocalStart || remote.Find(offset, epochHistory) is not null;
     }
 
     private bool IsPastRetention(RemoteSegment segment)
     {
-        var epochAtLogStart = Lineage.At(lineage.Epochs, logStartOffset).Epoch;
+        var epochAtLogStart = Lineage.At(epochHistory.Epochs, logStartOffset).Epoch;
         return segment.LastEpoch < epochAtLogStart || hasExpired(segment);
     }
 
     private bool IsCoveredByOtherSegments(RemoteSegment segment)
     {
-        // The other segments must normally be Reliable: finished, recorded in `__remote_log_metadata` and not fenced.
-        // But no replica depends on an upload that was fenced before it finished. Its replacements need only be Listed,
-        // which includes fenced segments.
+        // Normally, the other segments must be finished, recorded in `__remote_log_metadata` and not fenced. But no
+        // replica depends on an upload that was fenced before it finished, so its replacements may be fenced too.
         var wasFencedDuringUpload = segment.State == SegmentState.CopyStarted && segment.IsFenced;
-        var requiredKind = wasFencedDuringUpload ? CopyKind.Listed : CopyKind.Reliable;
-        var coveredUpTo = remote.CopiedEnd(FirstRetainedOffset(segment), lineage, requiredKind);
+        var requirement = wasFencedDuringUpload ? CopyKind.Listed : CopyKind.Reliable;
+        var coveredUpTo = remote.CopiedEnd(FirstRetainedOffset(segment), epochHistory, requirement);
         return coveredUpTo >= segment.NextOffset;
     }
 
@@ -89,15 +90,15 @@ internal sealed class ObsoleteSegmentSearch(
     private bool MatchesLeaderLog(RemoteSegment segment)
     {
         var offset = FirstRetainedOffset(segment);
-        var epochsAgreeUpTo = lineage.SharedEnd(segment, offset);
+        var epochsAgreeUpTo = epochHistory.SharedEnd(segment, offset);
         return epochsAgreeUpTo > offset;
     }
 
     /// <summary>Where the epoch of the segment's first retained record ends in the leader's log.</summary>
     private long EpochEnd(RemoteSegment segment)
     {
-        var nextEpochStart = Lineage.At(lineage.Epochs, FirstRetainedOffset(segment)).Next;
-        return Math.Min(lineage.End, nextEpochStart);
+        var nextEpochStart = Lineage.At(epochHistory.Epochs, FirstRetainedOffset(segment)).Next;
+        return Math.Min(epochHistory.End, nextEpochStart);
     }
 
     private long FirstRetainedOffset(RemoteSegment segment) => Math.Max(logStartOffset, segment.FirstOffset);

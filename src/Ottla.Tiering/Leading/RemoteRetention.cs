@@ -12,7 +12,7 @@ namespace Ottla.Tiering.Leading;
 /// missing in the middle of the log.
 /// </para>
 /// <para>
-/// A "copy" is a segment in remote storage. A <see cref="Lineage"/> is the leader's epoch history, with its local log
+/// A "copy" is a segment in remote storage. <see cref="Lineage"/> has the leader's epoch history, its local log
 /// start offset and its log end offset. A copy belongs to the log only as far as its epochs match that history. For
 /// example, a copy has the offsets 100 to 199 in epoch 3. If epoch 4 begins at 150 after an unclean election, only 100
 /// to 149 of the copy count.

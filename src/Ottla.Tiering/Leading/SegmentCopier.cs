@@ -28,7 +28,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     private CopyAttempt? _attempt;
 
     /// <summary>
-    /// The number and size of the closed local segments that still wait for a reliable remote copy, which is one that
+    /// The number and size of the closed local segments that still wait for a remote copy that
     /// allows replicas to delete the local segment.
     /// </summary>
     public static (int Segments, long Bytes) CopyLag(PartitionLog log, SegmentList remote)
@@ -39,11 +39,19 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     }
 
     /// <summary>
-    /// The index of the first local segment that remote copies of this kind do not fully cover. Only copies that match
-    /// the log's leader epoch history (its lineage) count.
+    /// The index of the first local segment that is not fully covered by remote copies which meet the requirement. Only
+    /// copies that match the log's leader epoch history count.
     /// </summary>
-    public static int IndexOfFirstUncopied(PartitionLog log, Segment[] segments, SegmentList remote, CopyKind kind) =>
-        LogState.FloorSegmentIndex(segments, remote.CopiedEnd(log.LocalLogStartOffset.Value, Lineage.Of(log), kind));
+    public static int IndexOfFirstUncopied(
+        PartitionLog log,
+        Segment[] segments,
+        SegmentList remote,
+        CopyKind requirement
+    ) =>
+        LogState.FloorSegmentIndex(
+            segments,
+            remote.CopiedEnd(log.LocalLogStartOffset.Value, Lineage.Of(log), requirement)
+        );
 
     /// <summary>Copies until nothing is due, the leadership ends or something fails.</summary>
     public async Task Run(LeaderEpoch epoch)

@@ -14,10 +14,10 @@ namespace Ottla.Tiering.Leading;
 internal static class SegmentDeleter
 {
     /// <summary>The most metadata records in one batch: about 350 KB with the longest topic name.</summary>
-    private const int MarkedAtOnce = 1_000;
+    private const int StartedRecordsPerBatchMax = 1_000;
 
     /// <summary>DELETE_SEGMENT_FINISHED is committed after at most this many segments have been deleted.</summary>
-    private const int DeletedAtOnce = 50;
+    private const int DeletionsPerCommitMax = 50;
 
     /// <summary>
     /// After this many consecutive failures, the store is assumed to be unavailable, rather than single objects to be
@@ -36,9 +36,9 @@ internal static class SegmentDeleter
         try
         {
             var notStarted = segments.Where(static segment => segment.State != SegmentState.DeleteStarted);
-            foreach (var chunk in notStarted.Chunk(MarkedAtOnce))
-                await Commit(context, chunk, SegmentState.DeleteStarted).ConfigureAwait(false);
-            await DeleteMarked(context, segments).ConfigureAwait(false);
+            foreach (var chunk in notStarted.Chunk(StartedRecordsPerBatchMax))
+                await CommitStateChange(context, chunk, SegmentState.DeleteStarted).ConfigureAwait(false);
+            await DeleteObjectsAndCommitFinished(context, segments).ConfigureAwait(false);
         }
         catch (RemoteStorageException failure)
         {
@@ -46,14 +46,18 @@ internal static class SegmentDeleter
         }
     }
 
-    private static async Task DeleteMarked(LeaderContext context, IReadOnlyList<RemoteSegment> segments)
+    private static async Task DeleteObjectsAndCommitFinished(
+        LeaderContext context,
+        IReadOnlyList<RemoteSegment> segments
+    )
     {
         // Begin at a random segment, so that a few objects that can never be deleted do not end every attempt before it
         // reaches the others.
         var first = (int)(context.Host.NewId().Low % (ulong)segments.Count);
-        var (total, failuresInRow) = (0, 0);
+        var deletedCount = 0;
+        var failuresInRow = 0;
         var rotated = segments.Skip(first).Concat(segments.Take(first));
-        foreach (var chunk in rotated.Chunk(DeletedAtOnce))
+        foreach (var chunk in rotated.Chunk(DeletionsPerCommitMax))
         {
             var deleted = new List<RemoteSegment>();
             for (var i = 0; i < chunk.Length && failuresInRow < FailuresInRowMax; i++)
@@ -73,12 +77,12 @@ internal static class SegmentDeleter
             // nothing.
             if (deleted.Count == 0)
                 break;
-            await Commit(context, [.. deleted], SegmentState.DeleteFinished).ConfigureAwait(false);
-            total += deleted.Count;
+            await CommitStateChange(context, [.. deleted], SegmentState.DeleteFinished).ConfigureAwait(false);
+            deletedCount += deleted.Count;
         }
 
-        if (total > 0)
-            TieringMessages.Deleted(context.Host.Log, segments[0].Name, total);
+        if (deletedCount > 0)
+            TieringMessages.Deleted(context.Host.Log, segments[0].Name, deletedCount);
     }
 
     private static async Task<bool> TryDeleteObjects(LeaderContext context, RemoteSegment segment)
@@ -97,7 +101,7 @@ internal static class SegmentDeleter
         }
     }
 
-    private static async Task Commit(LeaderContext context, RemoteSegment[] segments, SegmentState state)
+    private static async Task CommitStateChange(LeaderContext context, RemoteSegment[] segments, SegmentState state)
     {
         Invariant.That(Array.TrueForAll(segments, segment => segment.Partition == segments[0].Partition));
         using var slot = await context.Deletions.Take(segments[0].Topic, context.Stopping).ConfigureAwait(false);

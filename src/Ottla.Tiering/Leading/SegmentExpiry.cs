@@ -10,8 +10,7 @@ namespace Ottla.Tiering.Leading;
 /// decisions. The remote log manager calls it periodically.
 /// </summary>
 /// <remarks>
-/// The catalog is this broker's in-memory view of `__remote_log_metadata`, and can lag. A lineage is a snapshot of the
-/// log's leader epoch history and local start offset.
+/// The catalog is this broker's in-memory view of `__remote_log_metadata`, and can lag.
 /// </remarks>
 internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, TopicPartition name, IReplica replica)
 {
@@ -40,17 +39,17 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         // Read the local log before the catalog. In the other order, local retention could delete a segment whose
         // remote copy this view of the catalog does not have yet.
         var settings = log.Settings;
-        var lineage = Lineage.Of(log);
+        var epochHistory = Lineage.Of(log);
         var remoteSegments = Segments;
         var logStart = log.LogStartOffset.Value;
         if (!settings.IsTiered || !isSynced(key) || replica.LeadingEpoch != epoch)
             return;
         // A crash or an election can move the log start offset back to records that are already deleted. Skip those.
-        var firstAvailableOffset = RemoteRetention.FirstAvailableOffset(remoteSegments, lineage, logStart);
+        var firstAvailableOffset = RemoteRetention.FirstAvailableOffset(remoteSegments, epochHistory, logStart);
         if (firstAvailableOffset > logStart)
             TieringMessages.StartCorrected(context.Host.Log, name, logStart, firstAvailableOffset);
-        var listedEnd = remoteSegments.CopiedEnd(firstAvailableOffset, lineage, CopyKind.Listed);
-        LacksMetadata = listedEnd < lineage.LocalStart;
+        var listedEnd = remoteSegments.CopiedEnd(firstAvailableOffset, epochHistory, CopyKind.Listed);
+        LacksMetadata = listedEnd < epochHistory.LocalStart;
         if (LacksMetadata)
             context.Activity.MetadataMissing(name, listedEnd);
         var localSegments = log.State.Segments;
@@ -60,7 +59,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         var uncopiedBytes = uncopied.Sum(static segment => (long)segment.Bytes);
         var newLogStart = RemoteRetention.LogStartAfterRetention(
             remoteSegments,
-            lineage,
+            epochHistory,
             settings,
             firstAvailableOffset,
             uncopiedBytes,

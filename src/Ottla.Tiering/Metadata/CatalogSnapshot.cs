@@ -128,8 +128,8 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
     }
 
     /// <summary>
-    /// Reads each segment's record and its two flags. A segment is "fenced" if it may be deleted because tiering was
-    /// disabled, and "unlisted" if the metadata topic has lost its record.
+    /// Reads each segment's record and its two flags: whether it is fenced (it may be deleted because tiering was
+    /// disabled), and whether the metadata topic has lost its record.
     /// </summary>
     private void ReadSegments(ref MessageReader reader, short version)
     {

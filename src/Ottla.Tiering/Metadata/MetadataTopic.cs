@@ -167,7 +167,7 @@ internal sealed class MetadataTopic(TieringHost host)
     private static async Task<Answer<TResponse>> Send<TRequest, TResponse>(
         TopicImage topic,
         int partition,
-        Func<BrokerId, NodeLink?> links,
+        Func<BrokerId, NodeLink?> getLinkToBroker,
         Api<TRequest, TResponse> api,
         TRequest request,
         CancellationToken cancellation
@@ -175,10 +175,10 @@ internal sealed class MetadataTopic(TieringHost host)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        if (
-            topic.Partition(partition) is not { HasLeader: true, Leader: var leader }
-            || links(new(leader)) is not { } link
-        )
+        var link = topic.Partition(partition) is { HasLeader: true } state
+            ? getLinkToBroker(new BrokerId(state.Leader))
+            : null;
+        if (link is null)
             throw Failed(partition, "has no leader");
         // The local timeout is twice the produce timeout, so that the leader can respond first.
         var response = await link.Send(api, request, 2 * TimeoutMs, cancellation).ConfigureAwait(false);

@@ -19,6 +19,7 @@ namespace Ottla.Tiering.Metadata;
 /// </remarks>
 internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
 {
+    // The special ListOffsets timestamps for the end and the start of a log.
     private const long LatestTimestamp = -1;
     private const long EarliestTimestamp = -2;
 
@@ -34,8 +35,8 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// </summary>
     private volatile CatalogSnapshot _state = CatalogSnapshot.Empty(Uuid.Zero);
     private Task? _snapshotLoad;
-    private int _unsavedRecords;
-    private int _savedLossCount;
+    private int _recordsSinceLastSnapshot;
+    private int _lossCountAtLastSnapshot;
 
     /// <summary>
     /// How many times data loss in the topic has restarted the replay. Results from before the latest restart are
@@ -88,7 +89,8 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
 
         // A snapshot's cost grows with the catalog, so a larger catalog needs more new records to justify one.
         var isSnapshotDue =
-            _lossCount != _savedLossCount || _unsavedRecords >= Math.Max(SnapshotRecordsMin, Catalog.SegmentCount / 4);
+            _lossCount != _lossCountAtLastSnapshot
+            || _recordsSinceLastSnapshot >= Math.Max(SnapshotRecordsMin, Catalog.SegmentCount / 4);
         if (isSnapshotDue)
             await SaveSnapshot().ConfigureAwait(false);
         return key => lossCountAtSync[SegmentRecords.MetadataPartition(key, lossCountAtSync.Length)] == _lossCount;
@@ -148,11 +150,11 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         byte[] bytes;
         lock (_gate)
         {
-            if (_unsavedRecords == 0 && _lossCount == _savedLossCount)
+            if (_recordsSinceLastSnapshot == 0 && _lossCount == _lossCountAtLastSnapshot)
                 return false;
             bytes = _state.Format();
-            _unsavedRecords = 0;
-            _savedLossCount = _lossCount;
+            _recordsSinceLastSnapshot = 0;
+            _lossCountAtLastSnapshot = _lossCount;
         }
 
         try
@@ -265,7 +267,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     {
         Invariant.That(_gate.IsHeldByCurrentThread);
         _lossCount++;
-        // The segments stay in the catalog, marked as no longer listed in the topic.
+        // The segments stay in the catalog, because it may be the only remaining record of them.
         Catalog.MarkUnlisted(isAffected);
         TieringMessages.MetadataLost(host.Log, what);
     }
@@ -310,7 +312,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         {
             if (record.Offset.Value < from || record.Value.IsNull)
                 continue;
-            _unsavedRecords++;
+            _recordsSinceLastSnapshot++;
             try
             {
                 catalog.Replay(record.Value.Span.ToArray());

@@ -38,7 +38,7 @@ internal static class SegmentBlocks
             segment.File,
             segment.BaseOffset,
             new(segment.NextOffset, segment.Bytes),
-            1 << 20
+            bufferBytes: 1 << 20
         );
         // The verifier moves this cursor to the next batch in each iteration.
         var batch = verifier.Batch;
@@ -60,8 +60,8 @@ internal static class SegmentBlocks
 
         if (verifier.IsAtEnd && (segment.MayHaveGaps || verifier.NextOffset == segment.NextOffset))
             return [.. blocks];
-        // The scan has stopped early or at the wrong offset. Flag the segment as suspect, unless its damage is already
-        // known.
+        // The scan has stopped early or at the wrong offset. Have the background scrubber verify the segment, unless
+        // its damage is already known.
         if (segment.Segment.DamagedRanges.Length == 0)
             segment.Segment.MarkSuspect();
         throw new CorruptBatchException(segment.Path, verifier.Position, verifier.Problem);
@@ -74,8 +74,8 @@ internal static class SegmentBlocks
     public static BlockRange[] SplitByOffsetIndex(RemoteSegment segment, ReadOnlySpan<byte> index)
     {
         var blocks = new List<BlockRange>();
-        (int Position, long Offset) blockStart = (0, segment.BaseOffset),
-            previousEntry = blockStart;
+        (int Position, long Offset) blockStart = (0, segment.BaseOffset);
+        var previousEntry = blockStart;
         for (; index.Length >= OffsetIndex.EntryBytes; index = index[OffsetIndex.EntryBytes..])
         {
             var offset = segment.BaseOffset + BinaryPrimitives.ReadInt32BigEndian(index);

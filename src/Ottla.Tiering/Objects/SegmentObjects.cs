@@ -113,7 +113,7 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
                 await ReadIndex(segment, manifest, IndexKind.Offset, cancellation).ConfigureAwait(false)
             );
         foreach (var block in blocks)
-            CheckSize(segment, block.Length);
+            ThrowIfTooLargeForMemory(segment, block.Length);
         return blocks;
     }
 
@@ -126,7 +126,7 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
     {
         var range = manifest.Indexes[(int)kind];
         var key = KeysOf(segment).Indexes;
-        CheckSize(segment, range.Length);
+        ThrowIfTooLargeForMemory(segment, range.Length);
         var bytes = new byte[range.Length];
         // Each call reads the index into bytes. Without a stored checksum, a first read provides the expected value.
         var expected = range.Checksum ?? await ReadAndChecksum().ConfigureAwait(false);
@@ -191,7 +191,7 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
 
     private ObjectKeys KeysOf(RemoteSegment segment) => ObjectKeys.Of(segment, settings.KeyPrefix);
 
-    private void CheckSize(RemoteSegment segment, int bytes)
+    private void ThrowIfTooLargeForMemory(RemoteSegment segment, int bytes)
     {
         if (bytes > readBytesMax)
             throw new RemoteStorageException(

@@ -65,16 +65,16 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(Uuid, BlockRange), CachedBlock> _blocks = [];
-    private readonly List<CachedBlock> _waiting = [];
+    private readonly List<CachedBlock> _blocksAwaitingBuffer = [];
 
     /// <summary>The blocks that have a buffer, whether they are loading or loaded.</summary>
-    private readonly List<CachedBlock> _resident = [];
+    private readonly List<CachedBlock> _blocksWithBuffer = [];
     private int _runningLoads;
 
     public long Bytes { get; private set; }
 
     /// <summary>The number of blocks that wait for memory or for a load slot.</summary>
-    public int WaitingCount => _waiting.Count;
+    public int WaitingCount => _blocksAwaitingBuffer.Count;
 
     /// <summary>
     /// Returns the pinned block, which the caller must pass to <see cref="Unpin"/>. If it is not loaded yet, returns
@@ -88,14 +88,14 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             {
                 block = new CachedBlock(source, range);
                 _blocks.Add((source.SegmentId, range), block);
-                _waiting.Add(block);
+                _blocksAwaitingBuffer.Add(block);
             }
 
             block.IsRequested = true;
             block.IsAbandoned = false;
             block.UsedMs = time.MonotonicMs();
             if (block.Buffer is null)
-                StartLoadOrReclaim(block);
+                StartLoadOrAbandonIdleBlocks(block);
             if (block.Contents is null)
                 return null;
             block.Pins++;
@@ -139,9 +139,9 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             // Blocks that were not used lately do not count, so that readers that have left do not disable read-ahead
             // for minutes.
             bool IsInUse(CachedBlock other) => other.IsNeeded && now - other.UsedMs < EvictionGraceMs(other);
-            var inUse = _resident.Sum(other => IsInUse(other) ? ChargedBytes(other) : 0);
+            var inUse = _blocksWithBuffer.Sum(other => IsInUse(other) ? ChargedBytes(other) : 0);
             var exceedsReadAheadLimit = inUse + ChargedBytes(block) > capacity / 2;
-            if (exceedsReadAheadLimit || _waiting.Exists(HasActiveReader) || !IsWithinTopicShare(block))
+            if (exceedsReadAheadLimit || _blocksAwaitingBuffer.Exists(HasActiveReader) || !IsWithinTopicShare(block))
                 return false;
             if (!TryStartLoad(block))
                 return false;
@@ -156,15 +156,15 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         lock (_gate)
         {
             var now = time.MonotonicMs();
-            foreach (var block in _resident.FindAll(static block => block is { Contents: not null, Pins: 0 }))
+            foreach (var block in _blocksWithBuffer.FindAll(static block => block is { Contents: not null, Pins: 0 }))
             {
                 if (now - block.UsedMs >= (block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs))
                     Remove(block);
             }
 
-            foreach (var block in _waiting.FindAll(IsUnused))
+            foreach (var block in _blocksAwaitingBuffer.FindAll(IsUnused))
                 _blocks.Remove((block.Source.SegmentId, block.Range));
-            _waiting.RemoveAll(IsUnused);
+            _blocksAwaitingBuffer.RemoveAll(IsUnused);
             StartPendingLoads();
 
             bool IsUnused(CachedBlock block) => now - block.UsedMs >= IdleTimeoutMs;
@@ -198,11 +198,11 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     /// <remarks>
     /// This does not overtake readers that have waited longer: memory is offered to them as soon as it becomes free.
     /// </remarks>
-    private void StartLoadOrReclaim(CachedBlock waiting)
+    private void StartLoadOrAbandonIdleBlocks(CachedBlock waiting)
     {
         if (IsWithinTopicShare(waiting) && TryStartLoad(waiting))
         {
-            _waiting.Remove(waiting);
+            _blocksAwaitingBuffer.Remove(waiting);
             return;
         }
 
@@ -210,7 +210,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         // This is null until the waiting reader has fetched often enough for idle blocks to count as abandoned.
         if (waiting.RecordFetch(now) is not { } waitingSinceMs)
             return;
-        var idle = _resident.FindAll(block =>
+        var idle = _blocksWithBuffer.FindAll(block =>
             block is { Contents: not null, IsNeeded: true }
             && block.UsedMs < waitingSinceMs
             && now - block.UsedMs >= EvictionGraceMs(block)
@@ -228,7 +228,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     private void StartPendingLoads()
     {
         HashSet<string>? topicsOverShare = null;
-        foreach (var block in _waiting)
+        foreach (var block in _blocksAwaitingBuffer)
         {
             if (!HasActiveReader(block) || topicsOverShare?.Contains(block.Source.Topic) == true)
                 continue;
@@ -244,14 +244,14 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
                 break;
         }
 
-        _waiting.RemoveAll(static block => block.Buffer is not null);
+        _blocksAwaitingBuffer.RemoveAll(static block => block.Buffer is not null);
     }
 
     private bool IsWithinTopicShare(CachedBlock block)
     {
         var bytes = 0L;
         var loads = 0;
-        foreach (var other in _resident)
+        foreach (var other in _blocksWithBuffer)
         {
             if (other.Source.Topic != block.Source.Topic)
                 continue;
@@ -292,7 +292,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
         block.Buffer = reusableBuffer ?? GC.AllocateUninitializedArray<byte>(BufferBytes(block));
         block.UsedMs = time.MonotonicMs();
-        _resident.Add(block);
+        _blocksWithBuffer.Add(block);
         Bytes += ChargedBytes(block);
         _runningLoads++;
         Unawaited.Watch(Load(block), fault);
@@ -307,7 +307,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     {
         CachedBlock? unneeded = null,
             readAheadBlock = null;
-        foreach (var block in _resident)
+        foreach (var block in _blocksWithBuffer)
         {
             if (block.Contents is null || block.Pins > 0)
                 continue;
@@ -324,7 +324,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     private void Remove(CachedBlock block)
     {
         _blocks.Remove((block.Source.SegmentId, block.Range));
-        _resident.Remove(block);
+        _blocksWithBuffer.Remove(block);
         Bytes -= ChargedBytes(block);
     }
 

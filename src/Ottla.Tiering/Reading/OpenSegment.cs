@@ -13,7 +13,7 @@ namespace Ottla.Tiering.Reading;
 /// </summary>
 internal sealed class BlockTable(BlockRange[] ranges)
 {
-    private readonly long[] _ends = new long[ranges.Length];
+    private readonly long[] _endOffsets = new long[ranges.Length];
 
     public BlockRange[] Ranges => ranges;
 
@@ -27,7 +27,7 @@ internal sealed class BlockTable(BlockRange[] ranges)
         var index = Math.Max(0, Search.FirstAbove(ranges, offset, static range => range.Offset) - 1);
         for (; index < ranges.Length; index++)
         {
-            var end = Volatile.Read(ref _ends[index]);
+            var end = Volatile.Read(ref _endOffsets[index]);
             var isKnownToEndEarlier = end > 0 && end <= offset;
             if (!isKnownToEndEarlier)
                 break;
@@ -36,7 +36,7 @@ internal sealed class BlockTable(BlockRange[] ranges)
         return index;
     }
 
-    public void RecordEnd(int index, long nextOffset) => Volatile.Write(ref _ends[index], nextOffset);
+    public void RecordEnd(int index, long nextOffset) => Volatile.Write(ref _endOffsets[index], nextOffset);
 }
 
 /// <summary>
@@ -48,21 +48,21 @@ internal sealed class OpenSegment : IBlockSource
 {
     private readonly ReadContext _context;
     private readonly RemoteSegment _segment;
-    private readonly Action _wake;
+    private readonly Action _wakeFetches;
     private readonly BackgroundValue<BlockTable> _blocks;
     private readonly BackgroundValue<Aborts> _aborts;
 
     /// <summary>
     /// The offset at which the last response ended, or -1 if there was none or a fetch has already continued from it.
     /// </summary>
-    private long _servedEnd = -1;
-    private long _servedMs;
+    private long _lastResponseEndOffset = -1;
+    private long _lastResponseMs;
 
     public OpenSegment(ReadContext context, RemoteSegment segment, Action wake)
     {
-        (_context, _segment, _wake) = (context, segment, wake);
-        _blocks = new(context.Host, wake, Failed);
-        _aborts = new(context.Host, wake, Failed);
+        (_context, _segment, _wakeFetches) = (context, segment, wake);
+        _blocks = new(context.Host, wake, ReportFailure);
+        _aborts = new(context.Host, wake, ReportFailure);
     }
 
     public Uuid SegmentId => _segment.Id;
@@ -119,7 +119,7 @@ internal sealed class OpenSegment : IBlockSource
             // The read may have failed because the block table was corrupt, so the table is loaded again. The backoff
             // before that load also delays the retry of this block.
             _blocks.Invalidate();
-            Failed(failure);
+            ReportFailure(failure);
             return null;
         }
     }
@@ -130,15 +130,15 @@ internal sealed class OpenSegment : IBlockSource
     /// </summary>
     public void RecordRequest(long from)
     {
-        if (from != _servedEnd)
+        if (from != _lastResponseEndOffset)
             return;
-        LongestPauseMs = Math.Max(LongestPauseMs, UsedMs - _servedMs);
-        _servedEnd = -1;
+        LongestPauseMs = Math.Max(LongestPauseMs, UsedMs - _lastResponseMs);
+        _lastResponseEndOffset = -1;
     }
 
-    public void RecordServed(long end) => (_servedEnd, _servedMs) = (end, UsedMs);
+    public void RecordServed(long end) => (_lastResponseEndOffset, _lastResponseMs) = (end, UsedMs);
 
-    public void Loaded() => _wake();
+    public void Loaded() => _wakeFetches();
 
     private async Task<BlockTable> ReadBlockTable()
     {
@@ -149,7 +149,8 @@ internal sealed class OpenSegment : IBlockSource
         return new BlockTable(ranges);
     }
 
-    private void Failed(Exception failure) => _context.Activity.Failed(_segment.Name, RemoteOperation.Fetch, failure);
+    private void ReportFailure(Exception failure) =>
+        _context.Activity.Failed(_segment.Name, RemoteOperation.Fetch, failure);
 
     private sealed record Aborts(LeaderEpoch Epoch, long End, AbortedTransaction[] Transactions);
 }

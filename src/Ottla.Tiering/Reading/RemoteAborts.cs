@@ -24,7 +24,7 @@ internal static class RemoteAborts
     {
         var found = new List<AbortedTransaction>();
         // Walk the transaction indexes from this segment onwards, until the local log takes over. A part is the offset
-        // range of a remote segment that matches this replica's leader epoch history (its lineage).
+        // range of a remote segment that matches this replica's leader epoch history.
         var part = new SegmentPart(segment, segment.FirstOffset, end);
         while (true)
         {
@@ -36,6 +36,8 @@ internal static class RemoteAborts
 
             if (nextOffsetToSearch >= log.LocalLogStartOffset.Value)
             {
+                // The first offset can exceed the second: this finds the transactions whose markers are at or after the
+                // first, and that began before the second.
                 var local = log.AbortedTransactions(new(nextOffsetToSearch), new(end));
 
                 // Check again: if local retention has deleted an index meanwhile, the search continues in its remote

@@ -55,7 +55,7 @@ public readonly record struct RemoteSlice(
 /// "pinned" while it is in use, so that the cache does not evict it.
 /// </para>
 /// <para>
-/// A "part" is the offset range of a segment that matches this replica's leader epoch history (its "lineage"). A part
+/// A "part" is the offset range of a segment that matches this replica's leader epoch history. A part
 /// normally reaches the segment's end. It ends earlier if an unclean election has discarded the segment's last records.
 /// </para>
 /// </remarks>
@@ -113,7 +113,7 @@ internal sealed class RemoteReader
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request)
     {
         var from = request.From.Value;
-        var lineage = Lineage.Of(log);
+        var epochHistory = Lineage.Of(log);
         var segments = _context.Metadata.Catalog.Of(_key);
         var isThrottled =
             !request.IsLookup && _context.Quota.HeldForMs(_context.Host.Settings().FetchBytesPerSecond) > 0;
@@ -123,13 +123,13 @@ internal sealed class RemoteReader
         // The loop repeats only to skip offsets that have no records, as after compaction.
         while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
         {
-            if (segments.Find(from, lineage) is not { } part)
+            if (segments.Find(from, epochHistory) is not { } part)
                 return StartMetadataRefresh(log, from);
-            var open = Open(part.Segment);
+            var openSegment = GetOrOpenSegment(part.Segment);
 
             // The cache uses the pauses between requests to keep a slow consumer's blocks longer.
-            open.RecordRequest(from);
-            var blockTable = open.Blocks;
+            openSegment.RecordRequest(from);
+            var blockTable = openSegment.Blocks;
             if (blockTable is null)
                 return PendingSlice(from);
 
@@ -141,17 +141,17 @@ internal sealed class RemoteReader
                 continue;
             }
 
-            var block = _context.Cache.Pin(open, blockTable.Ranges[blockIndex]);
+            var block = _context.Cache.Pin(openSegment, blockTable.Ranges[blockIndex]);
             if (block is null)
                 return PendingSlice(from);
 
             if (!request.IsLookup)
-                ReadAhead(log, segments, lineage, part, nextBlockIndex: blockIndex + 1);
+                ReadAhead(log, segments, epochHistory, part, nextBlockIndex: blockIndex + 1);
 
             // The table learns where a block ends only once that block is loaded.
             blockTable.RecordEnd(blockIndex, block.Contents!.Batches[^1].NextOffset);
 
-            var slice = ReadPinnedBlock(log, open, part, block, request);
+            var slice = ReadPinnedBlock(log, openSegment, part, block, request);
             if (slice is not null)
                 return slice.Value;
 
@@ -171,8 +171,12 @@ internal sealed class RemoteReader
         var now = _context.Host.Time.MonotonicMs();
         lock (_openSegments)
         {
-            foreach (var open in _openSegments.Values.Where(open => now - open.UsedMs >= IdleTimeoutMs).ToArray())
-                _openSegments.Remove(open.SegmentId);
+            foreach (
+                var openSegment in _openSegments
+                    .Values.Where(openSegment => now - openSegment.UsedMs >= IdleTimeoutMs)
+                    .ToArray()
+            )
+                _openSegments.Remove(openSegment.SegmentId);
         }
     }
 
@@ -190,13 +194,13 @@ internal sealed class RemoteReader
     /// </summary>
     private RemoteSlice? ReadPinnedBlock(
         PartitionLog log,
-        OpenSegment open,
+        OpenSegment openSegment,
         SegmentPart part,
         CachedBlock block,
         in RemoteRequest request
     )
     {
-        var slice = SelectBatches(log, open, part, block, request);
+        var slice = SelectBatches(log, openSegment, part, block, request);
         if (slice is null)
         {
             // The reader is done with this block, so the cache may evict it.
@@ -217,7 +221,7 @@ internal sealed class RemoteReader
     /// </summary>
     private RemoteSlice? SelectBatches(
         PartitionLog log,
-        OpenSegment open,
+        OpenSegment openSegment,
         SegmentPart part,
         CachedBlock block,
         in RemoteRequest request
@@ -225,7 +229,7 @@ internal sealed class RemoteReader
     {
         var batches = block.Contents!.Batches;
         // FirstAbove returns the index of the first batch whose key exceeds the value, which is also the number of
-        // batches before it. A batch's Position is where it ends. part.From is the requested offset.
+        // batches before it.  part.From is the requested offset.
         var firstIndex = Search.FirstAbove(batches, part.From, static batch => batch.NextOffset);
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
             return null;
@@ -251,7 +255,7 @@ internal sealed class RemoteReader
             if (request.UpTo.Value < part.End)
                 return EmptySlice(part.From);
 
-            var abortedInSegment = open.Aborted(log, part.End);
+            var abortedInSegment = openSegment.Aborted(log, part.End);
             if (abortedInSegment is null)
                 return PendingSlice(part.From);
             var hasHeader = BatchHeader.TryRead(
@@ -264,7 +268,7 @@ internal sealed class RemoteReader
             );
         }
 
-        open.RecordServed(last.NextOffset);
+        openSegment.RecordServed(last.NextOffset);
         var records = new RemoteRecords(_context.Cache, block, startPosition, last.Position - startPosition, _onServed);
         return new(records, new Offset(last.NextOffset), aborted);
     }
@@ -276,7 +280,7 @@ internal sealed class RemoteReader
     private void ReadAhead(
         PartitionLog log,
         SegmentList segments,
-        in Lineage lineage,
+        in Lineage epochHistory,
         SegmentPart part,
         int nextBlockIndex
     )
@@ -284,13 +288,13 @@ internal sealed class RemoteReader
         var blocksLeft = BlocksAhead;
         while (blocksLeft > 0)
         {
-            var open = Open(part.Segment);
-            if (open.Blocks is not { } blockTable)
+            var openSegment = GetOrOpenSegment(part.Segment);
+            if (openSegment.Blocks is not { } blockTable)
                 return;
 
             for (var i = nextBlockIndex; i < blockTable.Ranges.Length && blocksLeft > 0; i++)
             {
-                var hasRoom = _context.Cache.TryReadAhead(open, blockTable.Ranges[i]);
+                var hasRoom = _context.Cache.TryReadAhead(openSegment, blockTable.Ranges[i]);
                 if (!hasRoom)
                     return;
 
@@ -299,7 +303,7 @@ internal sealed class RemoteReader
 
             if (part.End >= log.LocalLogStartOffset.Value)
                 return;
-            if (segments.Find(part.End, lineage) is not { } nextPart)
+            if (segments.Find(part.End, epochHistory) is not { } nextPart)
                 return;
 
             part = nextPart;
@@ -313,7 +317,7 @@ internal sealed class RemoteReader
     /// </summary>
     private RemoteSlice StartMetadataRefresh(PartitionLog log, long offset)
     {
-        // Get starts the load in the background, and the readers are woken when it completes.
+        // The load runs in the background, and the readers are woken when it completes.
         _metadataRefresh.Invalidate();
         _metadataRefresh.Get(async () =>
         {
@@ -327,19 +331,19 @@ internal sealed class RemoteReader
         return PendingSlice(offset);
     }
 
-    private OpenSegment Open(RemoteSegment segment)
+    private OpenSegment GetOrOpenSegment(RemoteSegment segment)
     {
         lock (_openSegments)
         {
-            if (!_openSegments.TryGetValue(segment.Id, out var open))
+            if (!_openSegments.TryGetValue(segment.Id, out var openSegment))
             {
                 if (_openSegments.Count == OpenSegmentsMax)
                     _openSegments.Remove(_openSegments.Values.MinBy(static other => other.UsedMs)!.SegmentId);
-                _openSegments[segment.Id] = open = new(_context, segment, WakeReaders);
+                _openSegments[segment.Id] = openSegment = new(_context, segment, WakeReaders);
             }
 
-            open.UsedMs = _context.Host.Time.MonotonicMs();
-            return open;
+            openSegment.UsedMs = _context.Host.Time.MonotonicMs();
+            return openSegment;
         }
     }
 
@@ -351,10 +355,10 @@ internal sealed class RemoteReader
 
     private void WakeReaders()
     {
-        TaskCompletionSource? arrival;
+        TaskCompletionSource? completedLoad;
         lock (_openSegments)
-            (arrival, _nextLoad) = (_nextLoad, null);
-        arrival?.SetResult();
+            (completedLoad, _nextLoad) = (_nextLoad, null);
+        completedLoad?.SetResult();
         _replica.WakeFetches();
     }
 }

@@ -56,7 +56,7 @@ internal sealed class PartitionScan(
         // A segment with custom metadata is assumed to be present, because its objects may be under a path outside the
         // listing.
         var listedAndPresent = known
-            .Finished.Where(segment => segment.CustomMetadata is not null || WhatIsMissing(segment) is null)
+            .Finished.Where(segment => segment.CustomMetadata is not null || DescribeMissingObject(segment) is null)
             .ToList();
         var recoverable = new List<RemoteSegment>();
         var skipped = new List<string>();
@@ -81,7 +81,9 @@ internal sealed class PartitionScan(
         // Expired segments are not recovered: brokers would delete them immediately, and they may be the last copy of
         // records that an operator still needs.
         var expired = recoverable.RemoveAll(segment => segment.NextOffset <= remoteOnly.From);
-        var segmentsToVerify = recoverable.Intersect(Overlapping([.. listedAndPresent, .. recoverable])).ToArray();
+        var segmentsToVerify = recoverable
+            .Intersect(FindOverlappingSegments([.. listedAndPresent, .. recoverable]))
+            .ToArray();
         foreach (var segment in segmentsToVerify)
         {
             var segmentKeys = KeysOf(segment);
@@ -119,7 +121,7 @@ internal sealed class PartitionScan(
     /// The segments that overlap another one, possibly with repeats. One of them can be a damaged upload that a former
     /// leader abandoned, so the caller verifies their contents before they can hide the intact copy.
     /// </summary>
-    private static IEnumerable<RemoteSegment> Overlapping(List<RemoteSegment> segments)
+    private static IEnumerable<RemoteSegment> FindOverlappingSegments(List<RemoteSegment> segments)
     {
         RemoteSegment? furthest = null;
         foreach (var segment in segments.OrderBy(static segment => segment.FirstOffset))
@@ -169,7 +171,7 @@ internal sealed class PartitionScan(
             throw new RemoteStorageException("its manifest describes another segment");
         // This only validates the rest of the manifest.
         SegmentManifest.Parse(json, segment);
-        return WhatIsMissing(segment) is { } missing ? throw new RemoteStorageException(missing) : segment;
+        return DescribeMissingObject(segment) is { } missing ? throw new RemoteStorageException(missing) : segment;
     }
 
     private async Task Verify(RemoteSegment segment, CancellationToken cancellation)
@@ -180,7 +182,7 @@ internal sealed class PartitionScan(
     }
 
     /// <summary>Describes the segment's missing or wrongly sized object. Null if the listing has all three.</summary>
-    private string? WhatIsMissing(RemoteSegment segment)
+    private string? DescribeMissingObject(RemoteSegment segment)
     {
         var keys = KeysOf(segment);
         foreach (var name in (string[])[keys.Log, keys.Indexes, keys.Manifest])

@@ -10,9 +10,10 @@ namespace Ottla.Tiering.Segments;
 /// <remarks>
 /// Successive versions of the list share one array, so that adding the newest segment or removing the oldest takes
 /// constant time. Only one thread at a time may derive a new version.
-/// A run is a sequence of adjacent segments with the same single leader epoch and the same `IsFenced` and `IsUnlisted`
-/// flags. If the first and the last segment of a run match a replica's leader epochs, all segments between them do. A
-/// query can therefore skip a whole run at once: 10,000 segments of one epoch take one step.
+/// A run is a sequence of adjacent segments with the same single leader epoch and the same `IsFenced` and
+/// `IsMetadataRecordLost` flags. If the first and the last segment of a run match a replica's leader epochs, all
+/// segments between them do. A query can therefore skip a whole run at once: 10,000 segments of one epoch take one
+/// step.
 /// </remarks>
 internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
 {
@@ -44,6 +45,8 @@ internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
         var start = _entries.Offset;
         if (start + Count == array.Length)
         {
+            // The shared array is full. Continue in a new one with about 25% spare room; older versions keep the old
+            // one.
             array = new Entry[Count + Count / 4 + 4];
             start = 0;
             _entries.CopyTo(array);

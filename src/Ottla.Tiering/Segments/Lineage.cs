@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Tiering.Segments;
 
 /// <summary>
-/// A snapshot of a replica's leader epoch history, up to its log end offset (`End`). Two logs with the same epoch at an
+/// A snapshot of a replica's leader epoch history, up to its log end offset. Two logs with the same epoch at an
 /// offset have the same records up to that offset. Tiered storage uses this to ignore remote records that an unclean
 /// leader election has discarded.
 /// </summary>

@@ -10,7 +10,7 @@ namespace Ottla.Tiering.Segments;
 /// <remarks>
 /// A state change that is not allowed is ignored, as in Apache Kafka. So a copy that finishes after its deletion began
 /// stays deleted.
-/// A segment is unlisted if the topic has lost its record. It is fenced if tiering was disabled after its copy began,
+/// A segment is fenced if tiering was disabled after its copy began,
 /// so that it may be about to be deleted.
 /// </remarks>
 internal sealed class SegmentCatalog
@@ -101,8 +101,8 @@ internal sealed class SegmentCatalog
     }
 
     /// <summary>
-    /// Marks the segments of the affected partitions as unlisted, because the metadata topic has lost records. Each
-    /// stays unlisted until its record is replayed again.
+    /// Called when the metadata topic has lost records. Every segment of the affected partitions counts as having lost
+    /// its record, until that record is replayed again.
     /// </summary>
     public void MarkUnlisted(Func<PartitionKey, bool> isAffected)
     {

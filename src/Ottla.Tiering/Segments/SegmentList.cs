@@ -8,15 +8,15 @@ namespace Ottla.Tiering.Segments;
 /// </summary>
 internal readonly record struct SegmentPart(RemoteSegment Segment, long From, long End);
 
-/// <summary>Which committed copies a query counts. Each kind is a subset of the one before.</summary>
+/// <summary>Which committed copies a query counts. Each requirement is stricter than the one before.</summary>
 internal enum CopyKind
 {
     /// <summary>This broker can serve it.</summary>
     Readable,
 
     /// <summary>
-    /// Every broker can find it, because `__remote_log_metadata` has its record. If that topic loses the record, the
-    /// copy is "unlisted", and only the brokers that read the record earlier know it.
+    /// Every broker can find it, because `__remote_log_metadata` has its record. If that topic loses the record, only
+    /// the brokers that read the record earlier know the copy.
     /// </summary>
     Listed,
 
@@ -32,7 +32,7 @@ internal enum CopyKind
 /// </summary>
 /// <remarks>
 /// A copy is a segment in remote storage; it is committed once its state is COPY_SEGMENT_FINISHED. Queries take a
-/// replica's leader epoch history (its lineage), and count a copy only as far as it matches that history. For example,
+/// replica's leader epoch history, and count a copy only as far as it matches that history. For example,
 /// if a copy has offsets 0 to 99 in epoch 1, and the replica's epoch 2 starts at 60 after an unclean election, only
 /// offsets 0 to 59 count.
 /// </remarks>
@@ -94,37 +94,42 @@ internal sealed class SegmentList
     }
 
     /// <summary>The readable copy of an offset that reaches furthest; null if there is none.</summary>
-    public SegmentPart? Find(long offset, in Lineage lineage) =>
-        FindFurthestCopy(offset, lineage, CopyKind.Readable) is var (index, end)
-            ? new(Finished[index], offset, end)
-            : null;
+    public SegmentPart? Find(long offset, in Lineage epochHistory)
+    {
+        if (FindFurthestCopy(offset, epochHistory, CopyKind.Readable) is not { } copy)
+            return null;
+
+        return new SegmentPart(Finished[copy.Index], offset, copy.End);
+    }
 
     /// <summary>The readable copies that follow each other without a gap from an offset on.</summary>
-    public IEnumerable<SegmentPart> ConsecutiveParts(long offset, Lineage lineage)
+    public IEnumerable<SegmentPart> ConsecutiveParts(long offset, Lineage epochHistory)
     {
-        for (; Find(offset, lineage) is { } part; offset = part.End)
+        for (; Find(offset, epochHistory) is { } part; offset = part.End)
             yield return part;
     }
 
-    /// <summary>The first offset at or after <paramref name="offset"/> that has no copy of the kind.</summary>
-    public long CopiedEnd(long offset, in Lineage lineage, CopyKind kind) =>
-        ContiguousCoverage(offset, lineage, kind).End;
+    /// <summary>
+    /// The first offset at or after <paramref name="offset"/> that has no copy which meets the requirement.
+    /// </summary>
+    public long CopiedEnd(long offset, in Lineage epochHistory, CopyKind requirement) =>
+        ContiguousCoverage(offset, epochHistory, requirement).End;
 
     /// <summary>The size of the readable copies from an offset up to the first gap.</summary>
-    public long CopiedBytes(long offset, in Lineage lineage) =>
-        ContiguousCoverage(offset, lineage, CopyKind.Readable).Bytes;
+    public long CopiedBytes(long offset, in Lineage epochHistory) =>
+        ContiguousCoverage(offset, epochHistory, CopyKind.Readable).Bytes;
 
     /// <summary>
     /// The first offset at or after <paramref name="offset"/> that has a readable copy; null if none has.
     /// </summary>
-    public long? FirstCopiedOffset(long offset, in Lineage lineage)
+    public long? FirstCopiedOffset(long offset, in Lineage epochHistory)
     {
-        if (Find(offset, lineage) is not null)
+        if (Find(offset, epochHistory) is not null)
             return offset;
         for (var i = Finished.IndexOfFirstAfter(offset); i < Finished.Count; i++)
         {
             var segment = Finished[i];
-            if (lineage.SharedEnd(segment, segment.FirstOffset) > segment.FirstOffset)
+            if (epochHistory.SharedEnd(segment, segment.FirstOffset) > segment.FirstOffset)
                 return segment.FirstOffset;
         }
 
@@ -132,15 +137,17 @@ internal sealed class SegmentList
     }
 
     /// <summary>
-    /// Follows the copies of a kind from an offset up to the first gap, and returns that offset and their size.
+    /// Follows the copies that meet the requirement from an offset up to the first gap, and returns that offset and
+    /// their size.
     /// </summary>
-    private (long End, long Bytes) ContiguousCoverage(long offset, in Lineage lineage, CopyKind kind)
+    private (long End, long Bytes) ContiguousCoverage(long offset, in Lineage epochHistory, CopyKind requirement)
     {
         var bytes = 0L;
-        while (FindFurthestCopy(offset, lineage, kind) is var (firstIndex, matchingEnd))
+        while (FindFurthestCopy(offset, epochHistory, requirement) is { } copy)
         {
+            var (firstIndex, matchingEnd) = copy;
             // Skip a whole run of adjacent segments with the same leader epoch at once.
-            var epochEnd = Math.Min(lineage.End, Lineage.At(lineage.Epochs, matchingEnd - 1).Next);
+            var epochEnd = Math.Min(epochHistory.End, Lineage.At(epochHistory.Epochs, matchingEnd - 1).Next);
             var lastIndexInRun = Finished.IndexOfLastInRun(firstIndex, epochEnd);
             bytes += Finished.BytesOf(firstIndex, lastIndexInRun);
             offset = lastIndexInRun == firstIndex ? matchingEnd : Finished[lastIndexInRun].NextOffset;
@@ -150,10 +157,10 @@ internal sealed class SegmentList
     }
 
     /// <summary>
-    /// Of the copies of a kind that contain an offset, the one that matches the lineage furthest. Null if there is
-    /// none.
+    /// Of the copies that meet the requirement and contain an offset, the one that matches the epoch history furthest.
+    /// Null if there is none.
     /// </summary>
-    private (int Index, long End)? FindFurthestCopy(long offset, in Lineage lineage, CopyKind kind)
+    private (int Index, long End)? FindFurthestCopy(long offset, in Lineage epochHistory, CopyKind requirement)
     {
         (int Index, long End)? best = null;
         // Go backwards from the last segment that starts at or before the offset, while an earlier one can still
@@ -162,9 +169,9 @@ internal sealed class SegmentList
         {
             var segment = Finished[i];
             // The offset up to which this copy has the same leader epochs as the replica.
-            var end = lineage.SharedEnd(segment, offset);
+            var end = epochHistory.SharedEnd(segment, offset);
             var reachesFurther = end > (best?.End ?? offset);
-            if (reachesFurther && IsOfKind(segment, end, kind))
+            if (reachesFurther && MeetsRequirement(segment, end, requirement))
                 best = (i, end);
         }
 
@@ -172,8 +179,8 @@ internal sealed class SegmentList
     }
 
     /// <param name="matchingEnd">The offset up to which the copy has the same leader epochs as the replica.</param>
-    private static bool IsOfKind(RemoteSegment segment, long matchingEnd, CopyKind kind) =>
-        kind switch
+    private static bool MeetsRequirement(RemoteSegment segment, long matchingEnd, CopyKind requirement) =>
+        requirement switch
         {
             CopyKind.Listed => !segment.IsUnlisted,
             CopyKind.Reliable => !segment.IsUnlisted && !segment.IsFenced && matchingEnd >= segment.NextOffset,

@@ -18,11 +18,15 @@ internal static class SegmentRecords
     /// </summary>
     public static int MetadataPartition(PartitionKey key, int partitionCount)
     {
+        // This is Java's Objects.hash of the three fields.
+        ReadOnlySpan<int> fieldHashes =
+        [
+            JavaLongHashCode(key.TopicId.Low),
+            JavaLongHashCode(key.TopicId.High),
+            key.Partition,
+        ];
         var hash = 1;
-        foreach (
-            var part in (ReadOnlySpan<int>)
-                [JavaLongHashCode(key.TopicId.Low), JavaLongHashCode(key.TopicId.High), key.Partition]
-        )
+        foreach (var part in fieldHashes)
             hash = unchecked(31 * hash + part);
         Span<byte> bytes = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(bytes, hash);
