@@ -23,15 +23,23 @@ public sealed class BrokerControl
         _elections = elections;
     }
 
-    /// <summary>Registers the broker of this process and unfences it immediately.</summary>
+    /// <summary>
+    /// Registers the broker of this process, unfences it and elects partition leaders, all in one operation.
+    /// </summary>
     /// <remarks>
-    /// Kafka keeps the previous incarnation's registration until its session expires, 9 s after a crash, because it
-    /// might still be alive. Here it cannot be: broker and controller are one process, which holds the lock on the
-    /// metadata directory. So one decision replaces the registration, unfences the broker and elects partition leaders.
-    /// After an unclean shutdown, each partition that this node led gets a new leader epoch, because its log may have
-    /// lost its tail. For the same reason the broker leaves the ISR wherever another replica is in sync or eligible.
+    /// <para>
+    /// Kafka keeps the previous incarnation's registration until its session expires, 9 s after a crash, because that
+    /// process might still be alive. Here it is known to be dead: broker and controller are one process, which holds
+    /// the lock on the metadata directory.
+    /// </para>
+    /// <para>
+    /// After an unclean shutdown, the broker's logs may have lost their last records. So each partition that it led
+    /// gets a new leader epoch, and it leaves the ISR wherever another replica is in the ISR or ELR.
+    /// </para>
+    /// <para>
     /// The request lists the online directories. A replica in any other directory cannot lead until that directory is
     /// back (KIP-858).
+    /// </para>
     /// </remarks>
     public MetadataDecision<BrokerRegistrationResponse> RegisterSelf(BrokerRegistrationRequest request)
     {
@@ -39,7 +47,7 @@ public sealed class BrokerControl
         var validation = ValidateRegistration(request);
         if (!validation.IsOk)
             return MetadataDecision.WithoutRecords(new BrokerRegistrationResponse { ErrorCode = validation.Code });
-        var epoch = AddRegistrationRecord(request, sameIncarnation: null, records);
+        var epoch = AddRegistrationRecord(request, registrationToAmend: null, records);
         var previous = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         // A broker sends its previous epoch only after a clean shutdown (KIP-966).
         var isClean = previous is not null && request.PreviousBrokerEpoch == previous.Epoch.Value;
@@ -122,19 +130,19 @@ public sealed class BrokerControl
 
     /// <summary>Adds the RegisterBrokerRecord for a request.</summary>
     /// <param name="request">The broker's registration request.</param>
-    /// <param name="sameIncarnation">
+    /// <param name="registrationToAmend">
     /// The registration to amend if this incarnation is already registered, otherwise null.
     /// </param>
     /// <param name="records">Receives the registration record.</param>
     /// <returns>The broker epoch, which for a new incarnation is the offset of that record.</returns>
     private long AddRegistrationRecord(
         BrokerRegistrationRequest request,
-        BrokerRegistration? sameIncarnation,
+        BrokerRegistration? registrationToAmend,
         List<VersionedRecord> records
     )
     {
         var recordOffset = _state.NextOffset.Value + records.Count;
-        var epoch = sameIncarnation?.Epoch.Value ?? recordOffset;
+        var epoch = registrationToAmend?.Epoch.Value ?? recordOffset;
         var version = _state.Version.RegisterBrokerRecordVersion;
         records.Add(
             new(
@@ -163,8 +171,8 @@ public sealed class BrokerControl
                         }),
                     ],
                     Rack = request.Rack,
-                    Fenced = sameIncarnation?.Fenced ?? true,
-                    InControlledShutdown = sameIncarnation?.InControlledShutdown ?? false,
+                    Fenced = registrationToAmend?.Fenced ?? true,
+                    InControlledShutdown = registrationToAmend?.InControlledShutdown ?? false,
                     LogDirs = _state.Version.HasDirectories ? [.. request.LogDirs] : [],
                     CordonedLogDirs = StillCordonedDirectories(request),
                 },

@@ -13,6 +13,9 @@ namespace Ottla.Metadata.Control;
 /// </remarks>
 internal sealed class BrokerSessions(ControlState state)
 {
+    /// <summary>Far in the past, but halved so that computing the elapsed time cannot overflow.</summary>
+    private const long EndedSessionContactMs = long.MinValue / 2;
+
     private readonly SortedDictionary<int, Session> _sessions = [];
 
     /// <summary>
@@ -31,7 +34,7 @@ internal sealed class BrokerSessions(ControlState state)
         var session = GetOrCreateSession(broker);
         session.LastContactMs = state.NowMs;
         session.MetadataOffset = metadataOffset;
-        session.ResponseOffset = state.NextOffset;
+        session.ResponseAwaitsOffset = state.NextOffset;
     }
 
     /// <summary>
@@ -41,7 +44,7 @@ internal sealed class BrokerSessions(ControlState state)
     public bool RenewIfResponsePending(BrokerRegistration broker)
     {
         var session = GetOrCreateSession(broker);
-        if (session.ResponseOffset <= state.CommittedOffset)
+        if (session.ResponseAwaitsOffset <= state.CommittedOffset)
             return false;
         session.LastContactMs = state.NowMs;
         return true;
@@ -69,7 +72,7 @@ internal sealed class BrokerSessions(ControlState state)
             return false;
 
         var session = GetOrCreateSession(broker);
-        var hasSentHeartbeat = session.ResponseOffset != Offset.None;
+        var hasSentHeartbeat = session.ResponseAwaitsOffset != Offset.None;
         return hasSentHeartbeat && state.NowMs - session.LastContactMs < state.Settings.SessionTimeoutMs;
     }
 
@@ -82,9 +85,9 @@ internal sealed class BrokerSessions(ControlState state)
     {
         var session = GetOrCreateSession(broker);
 
-        // Far in the past, but halved so that computing the elapsed time cannot overflow.
-        session.LastContactMs = long.MinValue / 2;
-        session.ResponseOffset = Offset.None;
+        // The session stays in the map, because the next look-up would otherwise create a new, valid one.
+        session.LastContactMs = EndedSessionContactMs;
+        session.ResponseAwaitsOffset = Offset.None;
     }
 
     /// <summary>Returns the milliseconds since each broker's last heartbeat, with 0 for the local broker.</summary>
@@ -170,7 +173,7 @@ internal sealed class BrokerSessions(ControlState state)
         /// The response to the last heartbeat is sent once the log is committed up to this offset. None before the
         /// first heartbeat, and after the session was ended.
         /// </summary>
-        public Offset ResponseOffset { get; set; } = Offset.None;
+        public Offset ResponseAwaitsOffset { get; set; } = Offset.None;
 
         /// <summary>
         /// The offset of the controlled shutdown's last record; -1 if this controller has begun none.

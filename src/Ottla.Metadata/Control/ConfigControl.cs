@@ -169,7 +169,7 @@ public sealed class ConfigControl
                 : Verdict.Ok;
         if (!policy.IsOk)
             return policy;
-        foreach (var (name, value) in outcome.Delta.Union(StoreLocationChanges(resource, changes)))
+        foreach (var (name, value) in outcome.Delta.Union(TlsStoreLocationChanges(resource, changes)))
             AddConfigRecords(resource, name, value, records);
 
         return Verdict.Ok;
@@ -219,15 +219,15 @@ public sealed class ConfigControl
     /// Returns the changes that set the location of a key store or trust store. They are recorded even if the value is
     /// the same, because that makes the broker reload the store.
     /// </summary>
-    private static IEnumerable<KeyValuePair<string, string?>> StoreLocationChanges(
+    private static IEnumerable<KeyValuePair<string, string?>> TlsStoreLocationChanges(
         ConfigResource resource,
         IReadOnlyList<ConfigChange> changes
     ) =>
         from change in changes
-        where resource.Type == ConfigResourceType.Broker && SetsStoreLocation(change)
+        where resource.Type == ConfigResourceType.Broker && SetsTlsStoreLocation(change)
         select KeyValuePair.Create(change.Name, change.Value);
 
-    private static bool SetsStoreLocation(ConfigChange change) =>
+    private static bool SetsTlsStoreLocation(ConfigChange change) =>
         change is { Operation: ConfigOperation.Set, Value: not null }
         && ListenerConfigs.BaseNameOf(change.Name) is ("ssl.keystore.location" or "ssl.truststore.location");
 

@@ -11,14 +11,19 @@ namespace Ottla.Metadata.Control;
 /// once they are committed.
 /// </summary>
 /// <remarks>
+/// <para>
+/// The controller is created from a metadata image when its node becomes the quorum leader. It is discarded, with its
+/// uncommitted changes, when that leadership ends.
+/// </para>
+/// <para>
+/// Metadata changes only in <see cref="Replay"/>. Records are replayed right after the append, before they are
+/// committed, so that the next decision builds on them. The controller's image is therefore ahead of the committed
+/// image that brokers and clients see.
+/// </para>
+/// <para>
 /// Owned by the metadata loop. No method blocks, reads a clock or accesses a file, and randomness comes from the
-/// injected generator. A request only produces records and a response. State changes only in <see cref="Replay"/>, with
-/// the same code after a restart, on a standby and in the simulator.
-/// The controller is created from an image when its node becomes the quorum leader, and is discarded when that ends.
-/// Everything that a decision depends on is in the image.
-/// Records are replayed right after the append, before they are committed, so the next decision builds on them; the
-/// response waits for the commit. This image is therefore ahead of the committed image that brokers and clients see.
-/// Uncommitted changes are discarded with the controller.
+/// injected generator, so the same code runs in the simulator.
+/// </para>
 /// </remarks>
 public sealed class Controller
 {
@@ -44,7 +49,7 @@ public sealed class Controller
         _state.Sessions.StartSessionsOfDemotedBrokers();
         Reassignments = new ReassignmentControl(_state, Partitions);
         Configs = new ConfigControl(_state);
-        Periodic = new PeriodicControl(_state, Heartbeats, new(_state, Reassignments, Elections, Configs));
+        Periodic = new PeriodicControl(_state, Heartbeats, balancer: new(_state, Reassignments, Elections, Configs));
         Features = new FeatureControl(_state);
         Quotas = new QuotaControl(_state);
         Scram = new ScramControl(_state);
@@ -154,6 +159,7 @@ public sealed class Controller
     /// <summary>
     /// Applies records that were appended to the log. This is the only place where the metadata changes.
     /// </summary>
+    /// <param name="provenance">The log's end offset and epoch after these records.</param>
     /// <returns>The resulting delta.</returns>
     public MetadataDelta Replay(IReadOnlyList<VersionedRecord> records, OffsetAndEpoch provenance, long timestampMs)
     {

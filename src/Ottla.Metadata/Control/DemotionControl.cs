@@ -29,6 +29,8 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
             return MetadataDecision.WithoutRecords(new Done(ErrorCode.StaleBrokerEpoch));
 
         var records = new List<VersionedRecord>();
+
+        // A demotion is stored as a cluster-wide broker config.
         var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.Text != demotion.Text;
         if (isNewDemotion)
             records.Add(RecordOf(demotion));
@@ -42,7 +44,32 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         // An unreachable broker is also fenced, unless one of its partitions needs it. A broker with a slow disk leaves
         // ISRs only if the caller allows that.
         var shouldFence = demotion.State == DemotionState.Unreachable && !IsNeededForAvailability(id);
-        var mayShrink = shrinksIsr || demotion.State != DemotionState.SlowDisk;
+        var mayShrinkIsr = shrinksIsr || demotion.State != DemotionState.SlowDisk;
+        AddPartitionChanges(demotion, isNewDemotion, shouldFence, mayShrinkIsr, records);
+
+        if (shouldFence)
+            records.Add(
+                HeartbeatControl.RegistrationChangeRecord(
+                    broker,
+                    fenced: HeartbeatControl.Fence,
+                    inShutdown: HeartbeatControl.NoChange
+                )
+            );
+        return MetadataDecision.NonAtomic(records, Done.Instance);
+    }
+
+    /// <summary>
+    /// Takes leadership and ISR membership from the demoted broker in each partition that can do without it.
+    /// </summary>
+    private void AddPartitionChanges(
+        Demotion demotion,
+        bool isNewDemotion,
+        bool shouldFence,
+        bool mayShrinkIsr,
+        List<VersionedRecord> records
+    )
+    {
+        var id = demotion.Broker.Value;
         var configs = state.GetEffectiveConfig();
         foreach (var (topic, partitionIndex, partition) in elections.AllPartitions())
         {
@@ -58,22 +85,12 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
 
             var otherHealthyCount = CountHealthyIsrMembers(partition, except: id);
             var requiredIsrSize = RequiredIsrSize(demotion, MinIsrOf(topic, configs));
-            var leavesIsr = mayShrink && otherHealthyCount >= requiredIsrSize;
+            var leavesIsr = mayShrinkIsr && otherHealthyCount >= requiredIsrSize;
             // A broker is fenced only if every ISR can do without it.
             Invariant.That(leavesIsr || !shouldFence);
             if (otherHealthyCount > 0 && (leavesIsr || isLeader))
                 AddDemotionChange(topic, partitionIndex, partition, id, leavesIsr, records);
         }
-
-        if (shouldFence)
-            records.Add(
-                HeartbeatControl.RegistrationChangeRecord(
-                    broker,
-                    fenced: HeartbeatControl.Fence,
-                    inShutdown: HeartbeatControl.NoChange
-                )
-            );
-        return MetadataDecision.NonAtomic(records, Done.Instance);
     }
 
     /// <summary>Whether one of the broker's partitions has no leader, or too few in-sync replicas without it.</summary>

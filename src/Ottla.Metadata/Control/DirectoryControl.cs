@@ -35,20 +35,20 @@ public sealed class DirectoryControl
     /// broker's registration.
     /// </summary>
     /// <param name="broker">The broker that owns the directories.</param>
-    /// <param name="lost">Directories that are not online any more.</param>
+    /// <param name="lostDirectories">Directories that are not online any more.</param>
     /// <param name="online">All online directories, or null if they are unchanged.</param>
     /// <param name="cordoned">All cordoned directories, or null if they were not reported.</param>
     /// <param name="records">Receives the records.</param>
     private void AddDirectoryChange(
         BrokerRegistration broker,
-        Uuid[] lost,
+        Uuid[] lostDirectories,
         IReadOnlyList<Uuid>? online,
         IReadOnlyList<Uuid>? cordoned,
         List<VersionedRecord> records
     )
     {
-        if (lost.Length > 0)
-            _elections.AddChangesForLeavingBroker(broker.Id.Value, lost, records);
+        if (lostDirectories.Length > 0)
+            _elections.AddChangesForLeavingBroker(broker.Id.Value, lostDirectories, records);
         var change = new BrokerRegistrationChangeRecord
         {
             BrokerId = broker.Id.Value,
@@ -216,7 +216,7 @@ public sealed class DirectoryControl
     /// Adds the records for the offline and cordoned directories (KIP-1066) that a heartbeat reports.
     /// </summary>
     /// <param name="broker">The sender of the heartbeat.</param>
-    /// <param name="lost">Its registered directories that are now offline.</param>
+    /// <param name="lostDirectories">Its registered directories that are now offline.</param>
     /// <param name="cordoned">Its cordoned directories, or null if they were not reported.</param>
     /// <param name="removeReplicas">
     /// Whether the replicas in the lost directories still have to be removed from leadership and the ISR.
@@ -224,7 +224,7 @@ public sealed class DirectoryControl
     /// <param name="records">Receives the records.</param>
     internal void AddHeartbeatChanges(
         BrokerRegistration broker,
-        Uuid[] lost,
+        Uuid[] lostDirectories,
         IReadOnlyList<Uuid>? cordoned,
         bool removeReplicas,
         List<VersionedRecord> records
@@ -232,7 +232,7 @@ public sealed class DirectoryControl
     {
         if (!_state.Version.HasDirectories)
             return;
-        List<Uuid>? online = lost.Length == 0 ? null : [.. broker.Directories.Except(lost)];
-        AddDirectoryChange(broker, removeReplicas ? lost : [], online, cordoned, records);
+        List<Uuid>? online = lostDirectories.Length == 0 ? null : [.. broker.Directories.Except(lostDirectories)];
+        AddDirectoryChange(broker, removeReplicas ? lostDirectories : [], online, cordoned, records);
     }
 }

@@ -44,9 +44,9 @@ public sealed class ElectionControl
                 ref var outcome = ref CollectionsMarshal.GetValueRefOrAddDefault(
                     outcomes,
                     new(topic, partition),
-                    out var isDecided
+                    out var isDuplicate
                 );
-                if (!isDecided)
+                if (!isDuplicate)
                     outcome = Elect(topic, partition, kind, records);
                 if (isForAllPartitions && outcome.Code == ErrorCode.ElectionNotNeeded)
                     continue;
@@ -132,7 +132,7 @@ public sealed class ElectionControl
                 continue;
             new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
             {
-                MayLead = EligibilityWithBrokerOnline(partition, broker, onlineDirectories),
+                MayLead = MayLeadAssumingBrokerOnline(partition, broker, onlineDirectories),
                 Election = _state.DefaultElectionKind(topic),
             }.BuildAndAddTo(records, out _);
         }
@@ -144,7 +144,7 @@ public sealed class ElectionControl
     /// </summary>
     internal void AddChangesForRestartedBroker(
         int broker,
-        bool isClean,
+        bool wasCleanShutdown,
         List<Uuid> onlineDirectories,
         List<VersionedRecord> records
     )
@@ -159,7 +159,7 @@ public sealed class ElectionControl
                 partitionIndex,
                 partition,
                 broker,
-                isClean,
+                wasCleanShutdown,
                 onlineDirectories
             );
             if (change is not null)
@@ -178,22 +178,22 @@ public sealed class ElectionControl
         int partitionIndex,
         PartitionRegistration partition,
         int broker,
-        bool isClean,
+        bool wasCleanShutdown,
         List<Uuid> onlineDirectories
     )
     {
-        var mayLead = EligibilityWithBrokerOnline(partition, broker, onlineDirectories);
-        var leavesElr = !isClean && partition.EligibleLeaderReplicas.Contains(broker);
+        var mayLead = MayLeadAssumingBrokerOnline(partition, broker, onlineDirectories);
+        var leavesElr = !wasCleanShutdown && partition.EligibleLeaderReplicas.Contains(broker);
         // After a crash, the broker's log may lack committed records. The broker therefore leaves the ISR if another
         // replica in the ISR or ELR is known to have those records.
         var hasOtherCandidates =
             partition.Isr.Length > 1 || (_state.IsElrEnabled && partition.EligibleLeaderReplicas.Length > 0);
-        var yieldsToOtherReplica = !isClean && hasOtherCandidates && partition.Isr.Contains(broker);
+        var yieldsToOtherReplica = !wasCleanShutdown && hasOtherCandidates && partition.Isr.Contains(broker);
         var isReplicaOnline = mayLead(broker);
         var keepsIsrUnchanged = isReplicaOnline && !yieldsToOtherReplica;
         // The broker remains the leader. After a crash, setting the same leader again bumps the leader epoch.
         if (keepsIsrUnchanged && partition.Leader == broker)
-            return isClean ? null : new PartitionChangeRecord { Leader = broker };
+            return wasCleanShutdown ? null : new PartitionChangeRecord { Leader = broker };
         // Another broker leads, and this one keeps its status.
         if (keepsIsrUnchanged && partition.HasLeader && !leavesElr)
             return null;
@@ -206,7 +206,7 @@ public sealed class ElectionControl
         var change = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             MayLead = mayLead,
-            UncleanShutdownBroker = isClean ? null : broker,
+            UncleanShutdownBroker = wasCleanShutdown ? null : broker,
         };
         if (!keepsIsrUnchanged)
             change.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
@@ -259,7 +259,7 @@ public sealed class ElectionControl
     /// Returns the test for whether a replica may lead. It treats the broker as active with these directories, which
     /// the image does not show yet.
     /// </summary>
-    private Func<int, bool> EligibilityWithBrokerOnline(
+    private Func<int, bool> MayLeadAssumingBrokerOnline(
         PartitionRegistration partition,
         int broker,
         IReadOnlyList<Uuid> onlineDirectories

@@ -37,7 +37,7 @@ public sealed class InSyncControl
         }
 
         var records = new List<VersionedRecord>();
-        var decided = new HashSet<(Uuid Topic, int Partition)>();
+        var seenPartitions = new HashSet<(Uuid Topic, int Partition)>();
         foreach (var topicRequest in request.Topics)
         {
             var topic = _state.Image.Topics.Find(topicRequest.TopicId);
@@ -47,7 +47,7 @@ public sealed class InSyncControl
                 Partitions = [],
             };
             foreach (var partition in topicRequest.Partitions)
-                topicResponse.Partitions.Add(AlterOnce(topic, partition));
+                topicResponse.Partitions.Add(AlterUnlessDuplicate(topic, partition));
 
             response.Topics.Add(topicResponse);
         }
@@ -55,21 +55,24 @@ public sealed class InSyncControl
         // The records may be split over several batches, because each partition's change is valid on its own.
         return MetadataDecision.NonAtomic(records, response);
 
-        AlterPartitionResponse.PartitionData AlterOnce(TopicImage? topic, AlterPartitionRequest.PartitionData partition)
+        AlterPartitionResponse.PartitionData AlterUnlessDuplicate(
+            TopicImage? topic,
+            AlterPartitionRequest.PartitionData partition
+        )
         {
             if (topic is null)
                 return ErrorResult(partition, ErrorCode.UnknownTopicId);
 
             // A second change of the same partition is based on a state that the first has made stale.
-            var isFirstChange = decided.Add((topic.Id, partition.PartitionIndex));
+            var isFirstChange = seenPartitions.Add((topic.Id, partition.PartitionIndex));
             if (!isFirstChange)
                 return ErrorResult(partition, ErrorCode.InvalidUpdateVersion);
 
-            return Alter(request.BrokerId, topic, partition, ProposedIsr(partition, version), records);
+            return ChangeIsr(request.BrokerId, topic, partition, ProposedIsr(partition, version), records);
         }
     }
 
-    private AlterPartitionResponse.PartitionData Alter(
+    private AlterPartitionResponse.PartitionData ChangeIsr(
         int broker,
         TopicImage topic,
         AlterPartitionRequest.PartitionData request,
@@ -102,7 +105,9 @@ public sealed class InSyncControl
             TargetIsr = [.. proposedIsr.Select(member => member.Id)],
             RecoveryState = request.LeaderRecoveryState,
         }.BuildAndAddTo(records, out var change);
-        if (change is not null && change.Leader != PartitionRegistration.NoLeaderChange && change.Leader != broker)
+        var electedAnotherLeader =
+            change is not null && change.Leader != PartitionRegistration.NoLeaderChange && change.Leader != broker;
+        if (electedAnotherLeader)
         {
             // The change completed a reassignment that removes the requesting leader.
             result.ErrorCode = ErrorCode.NewLeaderElected;

@@ -36,12 +36,17 @@ internal sealed class LimitControl(ControlState state)
     /// <summary>Checks that every broker has capacity for its replicas of the new partitions.</summary>
     /// <param name="topic">The topic of the new partitions.</param>
     /// <param name="partitions">The replicas of each partition.</param>
-    /// <param name="admitted">
+    /// <param name="admittedBytesByBroker">
     /// The bytes by broker that the request has added so far. Updated if the partitions fit.
     /// </param>
-    public Verdict AdmitPartitions(string topic, IReadOnlyList<int[]> partitions, Dictionary<int, long> admitted)
+    public Verdict AdmitPartitions(
+        string topic,
+        IReadOnlyList<int[]> partitions,
+        Dictionary<int, long> admittedBytesByBroker
+    )
     {
-        if (state.Settings.Limits?[StateKind.Partitions] is not { } limit)
+        var limit = state.Settings.Limits?[StateKind.Partitions];
+        if (limit is null)
             return Verdict.Ok;
         // The first creation of an internal topic is always allowed.
         if (TopicName.IsCreatedByBroker(topic) && state.Image.Topics.Find(topic) is null)
@@ -54,14 +59,15 @@ internal sealed class LimitControl(ControlState state)
             count => metadataBytes + count.Value * MetadataSizes.OfReplica(topic)
         );
 
-        long BytesBefore(int brokerId) => Usage.PartitionBytesOn(brokerId) + admitted.GetValueOrDefault(brokerId);
+        long BytesBefore(int brokerId) =>
+            Usage.PartitionBytesOn(brokerId) + admittedBytesByBroker.GetValueOrDefault(brokerId);
         // The limit applies to each broker separately, so only the fullest broker needs to be checked.
         var fullestBrokerBytes = addedBytesByBroker.Max(entry => BytesBefore(entry.Key) + entry.Value);
-        var result = CheckAndRecord(limit, addedBytesByBroker.Values.Max(), fullestBrokerBytes);
+        var result = CheckLimitAndCountForClient(limit, addedBytesByBroker.Values.Max(), fullestBrokerBytes);
         if (!result.IsOk)
             return result;
         foreach (var (broker, bytes) in addedBytesByBroker)
-            admitted[broker] = admitted.GetValueOrDefault(broker) + bytes;
+            admittedBytesByBroker[broker] = admittedBytesByBroker.GetValueOrDefault(broker) + bytes;
         return result;
     }
 
@@ -89,7 +95,7 @@ internal sealed class LimitControl(ControlState state)
             // Topic configs count against the partition limit, but may exceed it by a margin (the reserve). Otherwise
             // an operator could not set the throttle configs for moving replicas off a broker that is at its limit.
             var reserve = kind == StateKind.Partitions ? limits[kind].ReserveBytes : 0;
-            var result = CheckAndRecord(
+            var result = CheckLimitAndCountForClient(
                 limits[kind],
                 addedBytes: bytes,
                 totalBytes: Usage.BytesOf(kind) + bytes - reserve
@@ -104,7 +110,7 @@ internal sealed class LimitControl(ControlState state)
     /// <summary>
     /// Checks the new total against the limit, and attributes the added or refused bytes to the requesting client.
     /// </summary>
-    private Verdict CheckAndRecord(StateLimit limit, long addedBytes, long totalBytes)
+    private Verdict CheckLimitAndCountForClient(StateLimit limit, long addedBytes, long totalBytes)
     {
         var creator = new Creator(state.QuotaClient?.User ?? state.Requester.Name, state.QuotaClient?.ClientId);
         if (totalBytes > limit.MaxBytes)

@@ -16,7 +16,7 @@ public sealed record MutationPayer(string User, string ClientId);
 internal sealed class MutationQuotas(ControlState state)
 {
     private readonly QuotaWindow _window = WindowOf(state);
-    private ClientQuotasImage? _image;
+    private ClientQuotasImage? _imageOfTable;
     private ClientQuotaTable _table = ClientQuotaTable.Empty;
     private QuotaMeters<QuotaSubject, TokenBucket>? _buckets;
 
@@ -28,15 +28,15 @@ internal sealed class MutationQuotas(ControlState state)
     public MutationCharge BeginRequest(bool isStrict)
     {
         if (state.QuotaClient is not { } payer)
-            return new();
-        if (!ReferenceEquals(_image, state.Image.Quotas))
+            return MutationCharge.Unlimited();
+        if (!ReferenceEquals(_imageOfTable, state.Image.Quotas))
         {
-            _image = state.Image.Quotas;
-            _table = ClientQuotaTable.Of(_image);
+            _imageOfTable = state.Image.Quotas;
+            _table = ClientQuotaTable.Of(_imageOfTable);
         }
 
         if (_table.Find(QuotaKind.Mutations, payer.User, payer.ClientId) is not { } limit)
-            return new();
+            return MutationCharge.Unlimited();
         _buckets ??= new(_window.TotalMs, () => new TokenBucket(_window))
         {
             ClientIdLength = subject => subject.ClientId?.Length ?? 0,
@@ -64,6 +64,8 @@ internal sealed class MutationCharge(
 {
     /// <summary>The throttle time for the response.</summary>
     public int ThrottleTimeMs { get; private set; }
+
+    public static MutationCharge Unlimited() => new();
 
     /// <summary>
     /// Charges partitions to the quota. In strict mode the call fails only if the quota was already exceeded before it.

@@ -210,37 +210,43 @@ internal sealed class PartitionChangeBuilder
     {
         // ELR members have all committed records. ISR members also have the uncommitted records, so the ELR is used
         // only if the ISR is empty.
-        bool IsValid(int id) => MayLead(id) && (TargetIsr.Length > 0 ? TargetIsr : _targetElr).Contains(id);
-        bool IsValidAndNotDemoted(int id) => IsValid(id) && !_state.Demotions.Covers(_partition, id);
+        bool IsCleanCandidate(int id) => MayLead(id) && (TargetIsr.Length > 0 ? TargetIsr : _targetElr).Contains(id);
+        bool IsUndemotedCleanCandidate(int id) => IsCleanCandidate(id) && !_state.Demotions.Covers(_partition, id);
         if (
             Election == ElectionKind.Preferred
             && TargetReplicas is [var preferred, ..]
-            && IsValidAndNotDemoted(preferred)
+            && IsUndemotedCleanCandidate(preferred)
         )
             return (preferred, false);
-        if (_partition.HasLeader && IsValid(_partition.Leader))
+        if (_partition.HasLeader && IsCleanCandidate(_partition.Leader))
             return (_partition.Leader, false);
         // Ottla's failure detector demotes a broker that is unreachable or has a slow or full disk, and the demotion
         // lasts for a while after the fault is gone. Prefer a replica that is not demoted, then a demoted replica whose
-        // fault is gone, then any valid replica.
+        // fault is gone, then any clean candidate.
         foreach (var id in TargetReplicas)
         {
-            if (IsValidAndNotDemoted(id))
+            if (IsUndemotedCleanCandidate(id))
                 return (id, false);
         }
 
         foreach (var id in TargetReplicas)
         {
-            if (IsValid(id) && !_state.Demotions.IsUnhealthy(_partition, id))
+            if (IsCleanCandidate(id) && !_state.Demotions.IsUnhealthy(_partition, id))
                 return (id, false);
         }
 
         foreach (var id in TargetReplicas)
         {
-            if (IsValid(id))
+            if (IsCleanCandidate(id))
                 return (id, false);
         }
 
+        return ChooseUncleanLeader();
+    }
+
+    /// <summary>Chooses among the replicas that may lack committed records, or returns no leader.</summary>
+    private (int Leader, bool IsUnclean) ChooseUncleanLeader()
+    {
         // If no replica is known to have all committed records, the last leader is the best candidate.
         var hasNoCleanCandidate = _isElrEnabled && TargetIsr.Length == 0 && _targetElr.Length == 0;
         if (hasNoCleanCandidate && _partition.LastKnownElr is [var lastLeader] && MayLead(lastLeader))
@@ -284,7 +290,7 @@ internal sealed class PartitionChangeBuilder
     private void SetLastKnownElr(PartitionChangeRecord record)
     {
         var leader = record.Leader == PartitionRegistration.NoLeaderChange ? _partition.Leader : record.Leader;
-        var lastKnown = _isElrEnabled ? LastKnownElrWith(leader) : [];
+        var lastKnown = _isElrEnabled ? ComputeLastKnownElr(leader) : [];
         if (!lastKnown.AsSpan().SequenceEqual(_partition.LastKnownElr))
             record.LastKnownElr = [.. lastKnown];
     }
@@ -294,7 +300,7 @@ internal sealed class PartitionChangeBuilder
     /// leader. While a leader is recovering, the list holds that leader if an operator requested the unclean election
     /// and so accepted the loss of records.
     /// </summary>
-    private int[] LastKnownElrWith(int leader)
+    private int[] ComputeLastKnownElr(int leader)
     {
         if (leader == PartitionRegistration.NoLeader)
         {

@@ -20,7 +20,7 @@ public sealed class PeriodicControl
     /// </summary>
     public const int ElectionsPerTickMax = 1_000;
 
-    private const long SettleMsMax = 60_000;
+    private const long MinUptimeToLeadCapMs = 60_000;
 
     private readonly ControlState _state;
     private readonly HeartbeatControl _heartbeats;
@@ -64,7 +64,7 @@ public sealed class PeriodicControl
     /// A broker that started less than this long ago gets its leaderships back only at the next check, because DNS
     /// caches may still give followers and clients its old address. A short check interval shortens this time too.
     /// </summary>
-    private long SettleMs => Math.Min(SettleMsMax, _state.Settings.ImbalanceCheckIntervalMs / 5);
+    private long MinUptimeToLeadMs => Math.Min(MinUptimeToLeadCapMs, _state.Settings.ImbalanceCheckIntervalMs / 5);
 
     private long NextNoOpMs =>
         _state.Settings.IdleIntervalMs > 0 ? _state.LastAppendMs + _state.Settings.IdleIntervalMs : long.MaxValue;
@@ -129,7 +129,7 @@ public sealed class PeriodicControl
         partition.HasLeader
         && partition.Leader != partition.PreferredReplica
         && partition.Isr.Contains(partition.PreferredReplica)
-        && !_state.Sessions.HasStartedWithin(partition.PreferredReplica, SettleMs);
+        && !_state.Sessions.HasStartedWithin(partition.PreferredReplica, MinUptimeToLeadMs);
 
     private MetadataDecision<Done> ElectAndScheduleNextRun(
         ElectionKind kind,

@@ -36,7 +36,7 @@ internal sealed class PolicyControl(ControlState state)
         IReadOnlyList<int[]> partitions,
         IReadOnlyDictionary<string, string> configs
     ) =>
-        Check(topic, configs, broker =>
+        CheckForEachBroker(topic, configs, broker =>
             TopicValues.OfConfigs(broker, configs).WithNameAndSize(partitions.Count, partitions[0].Length)
         );
 
@@ -47,22 +47,22 @@ internal sealed class PolicyControl(ControlState state)
     public Verdict AdmitConfigs(string topic, IReadOnlyDictionary<string, string> configs)
     {
         var old = ConfigsOf(topic);
-        return Check(topic, old, broker =>
+        return CheckForEachBroker(topic, old, broker =>
             TopicValues.OfConfigs(broker, configs).ConfigsChangedFrom(TopicValues.OfConfigs(broker, old))
         );
     }
 
     public Verdict AdmitPartitions(string topic, int count) =>
-        Check(topic, ConfigsOf(topic), _ => new() { Partitions = count });
+        CheckForEachBroker(topic, ConfigsOf(topic), _ => new() { Partitions = count });
 
     public Verdict AdmitReplicas(string topic, int before, int after) =>
-        before == after ? Verdict.Ok : Check(topic, ConfigsOf(topic), _ => new() { Replicas = after });
+        before == after ? Verdict.Ok : CheckForEachBroker(topic, ConfigsOf(topic), _ => new() { Replicas = after });
 
-    /// <param name="changed">Returns the values to validate, given a broker's configs.</param>
-    private Verdict Check(
+    /// <param name="valuesToCheck">Returns the values to validate, given a broker's configs.</param>
+    private Verdict CheckForEachBroker(
         string topic,
         IReadOnlyDictionary<string, string> configs,
-        Func<EffectiveConfig, TopicValues> changed
+        Func<EffectiveConfig, TopicValues> valuesToCheck
     )
     {
         // Internal topics, and topics that are being imported from another cluster, are exempt.
@@ -74,7 +74,7 @@ internal sealed class PolicyControl(ControlState state)
 
         foreach (var broker in KnownBrokerConfigs().DefaultIfEmpty(state.GetEffectiveConfig()))
         {
-            if (_rules.ViolationMessage(topic, changed(broker)) is { } reason)
+            if (_rules.ViolationMessage(topic, valuesToCheck(broker)) is { } reason)
                 return new(ErrorCode.PolicyViolation, reason);
         }
 

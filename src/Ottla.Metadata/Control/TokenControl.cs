@@ -84,7 +84,7 @@ public sealed class TokenControl
             ),
             IssueTimestamp = _state.UnixMs,
             MaxTimestamp = maxTimestamp,
-            ExpirationTimestamp = Math.Min(maxTimestamp, RenewedUntil(DefaultPeriod)),
+            ExpirationTimestamp = Math.Min(maxTimestamp, ExpiryAfterRenewal(DefaultPeriod)),
         };
         response.TokenId = token.TokenId;
         response.Hmac = _secret!.HmacOf(token.TokenId);
@@ -100,7 +100,7 @@ public sealed class TokenControl
             return MetadataDecision.WithoutRecords(
                 new RenewDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 }
             );
-        var renewed = WithExpiry(token, RenewedUntil(request.RenewPeriodMs));
+        var renewed = WithExpiry(token, ExpiryAfterRenewal(request.RenewPeriodMs));
         return MetadataDecision.Of(
             [new(renewed)],
             new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp }
@@ -113,14 +113,13 @@ public sealed class TokenControl
     /// </summary>
     public MetadataDecision<ExpireDelegationTokenResponse> Expire(ExpireDelegationTokenRequest request)
     {
-        if (
-            FindRenewableToken(request.Hmac, allowsExpired: request.ExpiryTimePeriodMs < 0, out var error)
-            is not { } token
-        )
+        var removesNow = request.ExpiryTimePeriodMs < 0;
+        var token = FindRenewableToken(request.Hmac, allowsExpired: removesNow, out var error);
+        if (token is null)
             return MetadataDecision.WithoutRecords(
                 new ExpireDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 }
             );
-        if (request.ExpiryTimePeriodMs < 0)
+        if (removesNow)
             return MetadataDecision.Of(
                 [RemovalRecord(token)],
                 new ExpireDelegationTokenResponse { ExpiryTimestampMs = _state.UnixMs }
@@ -167,7 +166,7 @@ public sealed class TokenControl
         return error == ErrorCode.None ? token : null;
     }
 
-    private long RenewedUntil(long periodMs) =>
+    private long ExpiryAfterRenewal(long periodMs) =>
         TimestampAfter(CapToConfig(periodMs, "delegation.token.expiry.time.ms"));
 
     /// <summary>

@@ -270,22 +270,13 @@ public sealed class TopicControl
 
         var quotaCharge = _state.Mutations.BeginRequest(isStrict: version >= 5);
         var duplicates = Duplicates.Find(requested);
-        var deleted = new HashSet<Uuid>();
+        var seenTopicIds = new HashSet<Uuid>();
         foreach (var topic in requested.Distinct())
         {
             var found = topic.Name is null ? _state.Image.Topics.Find(topic.Id) : _state.Image.Topics.Find(topic.Name);
             var status = ValidateDeletion(topic, duplicates.Contains(topic), found);
             if (status.IsOk)
-                status = CheckDeletionProtection(found!.Name);
-            if (status.IsOk && !deleted.Add(found!.Id))
-                status = new(
-                    ErrorCode.InvalidRequest,
-                    "The provided topic name maps to an ID that was already supplied."
-                );
-            if (status.IsOk)
-                status = quotaCharge.Record(found!.PartitionCount);
-            if (status.IsOk)
-                records.Add(new(new RemoveTopicRecord { TopicId = found!.Id }));
+                status = DeleteExistingTopic(found!, seenTopicIds, quotaCharge, records);
             // A deleted or throttled topic is reported with both its name and its ID. Other errors echo the request.
             var isResolved = status.IsOk || status.Code == ErrorCode.ThrottlingQuotaExceeded;
             response.Responses.Add(
@@ -301,6 +292,28 @@ public sealed class TopicControl
 
         response.ThrottleTimeMs = quotaCharge.ThrottleTimeMs;
         return MetadataDecision.NonAtomic(records, response);
+    }
+
+    private Verdict DeleteExistingTopic(
+        TopicImage topic,
+        HashSet<Uuid> seenTopicIds,
+        MutationCharge quotaCharge,
+        List<VersionedRecord> records
+    )
+    {
+        var protectionCheck = CheckDeletionProtection(topic.Name);
+        if (!protectionCheck.IsOk)
+            return protectionCheck;
+
+        // A request can list the same topic once by name and once by ID.
+        var isFirstInRequest = seenTopicIds.Add(topic.Id);
+        if (!isFirstInRequest)
+            return new(ErrorCode.InvalidRequest, "The provided topic name maps to an ID that was already supplied.");
+
+        var quotaCheck = quotaCharge.Record(topic.PartitionCount);
+        if (quotaCheck.IsOk)
+            records.Add(new(new RemoveTopicRecord { TopicId = topic.Id }));
+        return quotaCheck;
     }
 
     private Verdict CheckDeletionProtection(string topic)

@@ -14,7 +14,7 @@ namespace Ottla.Metadata.Features;
 /// </param>
 public sealed record Feature(string Name, IReadOnlyList<short> Levels, IReadOnlyList<short> MetadataVersionNeeded)
 {
-    /// <summary>The highest level that a stock release supports.</summary>
+    /// <summary>The highest supported level of the feature.</summary>
     public short Max => (short)(Levels.Count - 1);
 
     /// <summary>The level with which a cluster of that metadata version starts.</summary>
@@ -74,7 +74,7 @@ public static class FeatureCatalog
     public static IReadOnlyList<SupportedFeature> Supported { get; } = AllSupported();
 
     /// <summary>The features without `metadata.version`, sorted by name.</summary>
-    internal static IReadOnlyList<Feature> ByName { get; } = Sorted();
+    internal static IReadOnlyList<Feature> ByName { get; } = SortFeaturesByName();
 
     private static List<SupportedFeature> AllSupported()
     {
@@ -88,7 +88,7 @@ public static class FeatureCatalog
         return all;
     }
 
-    private static List<Feature> Sorted()
+    private static List<Feature> SortFeaturesByName()
     {
         var all = new List<Feature>(_features);
         all.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));

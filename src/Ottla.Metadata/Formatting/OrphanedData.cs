@@ -7,8 +7,9 @@ using Ottla.Runtime.Files;
 namespace Ottla.Metadata.Formatting;
 
 /// <summary>
-/// Detects data that would be orphaned if the node started with new metadata, for example after <c>log.dirs</c> was
-/// reordered, a directory was added in front, or <c>metadata.log.dir</c> was changed.
+/// Detects partitions that would belong to no known topic if the node started with an empty or different metadata log.
+/// The metadata log is in the first log directory by default, so this can happen after <c>log.dirs</c> was reordered, a
+/// directory was added in front, or <c>metadata.log.dir</c> was changed.
 /// </summary>
 /// <remarks>
 /// It reads only directory names and the small topic ID files, and changes nothing. Disk errors throw
@@ -24,10 +25,10 @@ public static class OrphanedData
         foreach (var directory in logDirs)
         {
             var metadataLogPath = Path.Combine(directory, MetadataLog.DirectoryName);
-            if (
-                directory == metadataLogDir
-                || !ExistsOrDefault(files.DirectoryExists, metadataLogPath, ifUnreadable: false)
-            )
+            var isMisplaced =
+                directory != metadataLogDir
+                && ExistsOrDefault(files.DirectoryExists, metadataLogPath, ifUnreadable: false);
+            if (!isMisplaced)
                 continue;
             return $"Found unexpected metadata location in data directory {metadataLogPath} (the configured metadata directory is {metadataLogDir}). Nothing was changed. "
                 + $"Set metadata.log.dir={directory}, or restore the original order of log.dirs.";

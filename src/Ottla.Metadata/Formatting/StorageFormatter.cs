@@ -42,17 +42,8 @@ public static class StorageFormatter
             );
         }
 
-        // The directories that are already formatted must belong to the requested cluster and node.
-        foreach (var (directory, properties) in ensemble.Formatted)
-        {
-            var path = Path.Combine(directory, MetaProperties.FileName);
-            if (properties.ClusterId is { } cluster && cluster != request.ClusterId)
-                return FormatOutcome.Refused(
-                    $"Invalid cluster.id in: {path}. Expected {request.ClusterId}, but read {cluster}"
-                );
-            if (properties.NodeId is { } node && node != request.NodeId)
-                return FormatOutcome.Refused($"Invalid node.id in: {path}. Expected {request.NodeId}, but read {node}");
-        }
+        if (ValidateFormattedDirectories(request, ensemble) is { } mismatch)
+            return FormatOutcome.Refused(mismatch);
 
         if (
             ensemble.Empty.Contains(ensemble.MetadataLogDir)
@@ -62,6 +53,23 @@ public static class StorageFormatter
         if (ensemble.Empty.Count == 0)
             return new FormatOutcome(Error: null, ["All of the log directories are already formatted."]);
         return Write(files, time, request, ensemble, plan);
+    }
+
+    /// <summary>
+    /// Returns an error message if a formatted directory belongs to another cluster or node, otherwise null.
+    /// </summary>
+    private static string? ValidateFormattedDirectories(FormatRequest request, MetaPropertiesEnsemble ensemble)
+    {
+        foreach (var (directory, properties) in ensemble.Formatted)
+        {
+            var path = Path.Combine(directory, MetaProperties.FileName);
+            if (properties.ClusterId is { } cluster && cluster != request.ClusterId)
+                return $"Invalid cluster.id in: {path}. Expected {request.ClusterId}, but read {cluster}";
+            if (properties.NodeId is { } node && node != request.NodeId)
+                return $"Invalid node.id in: {path}. Expected {request.NodeId}, but read {node}";
+        }
+
+        return null;
     }
 
     /// <summary>

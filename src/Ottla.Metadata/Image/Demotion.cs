@@ -43,7 +43,7 @@ internal sealed record Demotion(
     string Evidence
 )
 {
-    private const int Fields = 5;
+    private const int ConfigValueFieldCount = 5;
 
     public bool IsUnhealthy => State is DemotionState.Unreachable or DemotionState.SlowDisk or DemotionState.FullDisk;
 
@@ -60,7 +60,10 @@ internal sealed record Demotion(
     /// </summary>
     public static Demotion? Parse(BrokerId broker, string text)
     {
-        if (text.Split(';', Fields) is not [var stateText, var epochText, var countText, var ids, var evidence])
+        if (
+            text.Split(';', ConfigValueFieldCount)
+            is not [var stateText, var epochText, var countText, var ids, var evidence]
+        )
             return null;
         if (!Enum.TryParse<DemotionState>(stateText, out var state) || !Enum.IsDefined(state))
             return null;

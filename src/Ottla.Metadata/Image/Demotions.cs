@@ -35,7 +35,9 @@ internal sealed class Demotions
 
     public static string ConfigNameOf(BrokerId broker) => StateConfigs.Demotion.NameOf(broker.Value);
 
-    /// <summary>Returns this object if nothing that it depends on has changed.</summary>
+    /// <summary>
+    /// Returns the view of a newer image. This object is reused if the configs and brokers are unchanged.
+    /// </summary>
     public Demotions UpdatedFor(MetadataImage image)
     {
         var hasSameConfigs = ReferenceEquals(_configs, image.Configs.Of(ConfigResource.DefaultBroker));

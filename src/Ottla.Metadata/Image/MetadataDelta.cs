@@ -30,7 +30,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     private ProducerIdsImage _producerIds = old.ProducerIds;
     private SecurityImage _security = old.Security;
     private ConfigsImage _configs = old.Configs;
-    private readonly HashSet<ConfigResource> _changedConfigs = [];
+    private readonly HashSet<ConfigResource> _resourcesWithChangedConfigs = [];
     private HashSet<Uuid>? _changedAclIds;
 
     /// <summary>The image before the changes.</summary>
@@ -39,7 +39,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     public TopicsDelta Topics { get; } = new(old.Topics, lists);
 
     /// <summary>Resources some of whose configs were set or removed.</summary>
-    public IReadOnlyCollection<ConfigResource> ChangedConfigs => _changedConfigs;
+    public IReadOnlyCollection<ConfigResource> ChangedConfigs => _resourcesWithChangedConfigs;
 
     public bool FeaturesChanged => !ReferenceEquals(_features, old.Features);
 
@@ -90,13 +90,13 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
         foreach (var resource in old.Configs.ByResource.Keys)
         {
             if (!image.Configs.ByResource.ContainsKey(resource))
-                delta._changedConfigs.Add(resource);
+                delta._resourcesWithChangedConfigs.Add(resource);
         }
 
         foreach (var (resource, configs) in image.Configs.ByResource)
         {
             if (!AreSame(old.Configs.Of(resource), configs))
-                delta._changedConfigs.Add(resource);
+                delta._resourcesWithChangedConfigs.Add(resource);
         }
 
         // The ACLs are not compared one by one: all old ones count as removed, and all new ones as added.
@@ -185,6 +185,8 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     }
 
     /// <summary>Returns the image with the changes applied.</summary>
+    /// <param name="provenance">The log's end offset and epoch after the replayed records.</param>
+    /// <param name="lastTimestampMs">The timestamp of the last replayed record.</param>
     public MetadataImage Apply(OffsetAndEpoch provenance, long lastTimestampMs)
     {
         Invariant.That(provenance.EndOffset >= old.Provenance.EndOffset);
@@ -227,7 +229,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
             return;
         // An empty set of configs removes the resource from the image.
         _editedConfigs[resource] = new Dictionary<string, string>(StringComparer.Ordinal);
-        _changedConfigs.Add(resource);
+        _resourcesWithChangedConfigs.Add(resource);
     }
 
     private void Replay(ConfigRecord record)
@@ -243,7 +245,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
             configs.Remove(record.Name);
         else
             configs[record.Name] = record.Value;
-        _changedConfigs.Add(resource);
+        _resourcesWithChangedConfigs.Add(resource);
     }
 
     private void Replay(FeatureLevelRecord record)

@@ -20,7 +20,7 @@ internal sealed class MetadataUsage
     /// <summary>
     /// The partition metadata and topic configs, which every broker holds whether or not it has a replica.
     /// </summary>
-    private long _topicBytes;
+    private long _topicBytesOnEveryBroker;
     private long _configBytes;
     private long _quotaBytes;
     private long _aclBytes;
@@ -29,9 +29,9 @@ internal sealed class MetadataUsage
     public MetadataUsage(MetadataImage image)
     {
         foreach (var topic in image.Topics.ById.Values)
-            CountTopic(topic, sign: 1);
+            AdjustForTopic(topic, sign: 1);
         foreach (var resource in image.Configs.ByResource.Keys)
-            CountConfigs(resource, image, sign: 1);
+            AdjustForConfigs(resource, image, sign: 1);
         foreach (var acl in image.Security.Acls.Values)
             _aclBytes += MetadataSizes.Of(AclRecords.RuleOf(acl));
         RecountQuotas(image);
@@ -53,10 +53,11 @@ internal sealed class MetadataUsage
         var fullestBrokerBytes = 0L;
         foreach (var bytes in _replicaBytesByBroker.Values)
             fullestBrokerBytes = Math.Max(fullestBrokerBytes, bytes);
-        return _topicBytes + fullestBrokerBytes;
+        return _topicBytesOnEveryBroker + fullestBrokerBytes;
     }
 
-    public long PartitionBytesOn(int broker) => _topicBytes + _replicaBytesByBroker.GetValueOrDefault(broker);
+    public long PartitionBytesOn(int broker) =>
+        _topicBytesOnEveryBroker + _replicaBytesByBroker.GetValueOrDefault(broker);
 
     /// <summary>
     /// Updates the totals: for everything that has changed, subtracts its old size and adds its new one.
@@ -64,20 +65,20 @@ internal sealed class MetadataUsage
     public void Apply(MetadataDelta delta, MetadataImage image)
     {
         foreach (var deleted in delta.Topics.Deleted)
-            CountTopic(delta.Old.Topics.Find(deleted.Id), sign: -1);
+            AdjustForTopic(delta.Old.Topics.Find(deleted.Id), sign: -1);
         foreach (var topic in delta.Topics.Changed)
         {
             foreach (var (partitionIndex, partition) in topic.ChangedPartitions)
             {
-                CountPartition(topic.Name, topic.Old?.Partition(partitionIndex), sign: -1);
-                CountPartition(topic.Name, partition, sign: 1);
+                AdjustForPartition(topic.Name, topic.Old?.Partition(partitionIndex), sign: -1);
+                AdjustForPartition(topic.Name, partition, sign: 1);
             }
         }
 
         foreach (var resource in delta.ChangedConfigs)
         {
-            CountConfigs(resource, delta.Old, sign: -1);
-            CountConfigs(resource, image, sign: 1);
+            AdjustForConfigs(resource, delta.Old, sign: -1);
+            AdjustForConfigs(resource, image, sign: 1);
         }
 
         if (delta.QuotasChanged)
@@ -92,30 +93,30 @@ internal sealed class MetadataUsage
     }
 
     /// <summary>Adds a topic's bytes to the totals if the sign is 1, and subtracts them if it is -1.</summary>
-    private void CountTopic(TopicImage? topic, int sign)
+    private void AdjustForTopic(TopicImage? topic, int sign)
     {
         if (topic is null)
             return;
         foreach (var partition in topic.Partitions)
-            CountPartition(topic.Name, partition, sign);
+            AdjustForPartition(topic.Name, partition, sign);
     }
 
-    private void CountPartition(string topic, PartitionRegistration? partition, int sign)
+    private void AdjustForPartition(string topic, PartitionRegistration? partition, int sign)
     {
         if (partition is null)
             return;
-        _topicBytes += sign * MetadataSizes.PartitionBytes;
+        _topicBytesOnEveryBroker += sign * MetadataSizes.PartitionBytes;
         var bytes = sign * MetadataSizes.OfReplica(topic);
         foreach (var broker in partition.Replicas)
             _replicaBytesByBroker[broker] = _replicaBytesByBroker.GetValueOrDefault(broker) + bytes;
     }
 
-    private void CountConfigs(ConfigResource resource, MetadataImage image, int sign)
+    private void AdjustForConfigs(ConfigResource resource, MetadataImage image, int sign)
     {
         var bytes =
             sign * image.Configs.Of(resource).Sum(config => MetadataSizes.OfConfig(resource, config.Key, config.Value));
         if (resource.Type == ConfigResourceType.Topic)
-            _topicBytes += bytes;
+            _topicBytesOnEveryBroker += bytes;
         else
             _configBytes += bytes;
     }

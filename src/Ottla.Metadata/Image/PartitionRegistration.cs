@@ -62,7 +62,7 @@ public sealed class PartitionRegistration
     /// keeps the leader's ID in <see cref="LastKnownElr"/> until the leader has recovered.
     /// </remarks>
     internal bool IsLossAccepted =>
-        HasLeader && LeaderRecoveryState != 0 && LastKnownElr is [var named] && named == Leader;
+        HasLeader && LeaderRecoveryState != 0 && LastKnownElr is [var electedByOperator] && electedByOperator == Leader;
 
     public bool IsReassigning => AddingReplicas.Length > 0 || RemovingReplicas.Length > 0;
 
@@ -163,16 +163,16 @@ public sealed class PartitionRegistration
             && LeaderEpoch == other.LeaderEpoch
             && Leader == other.Leader
             && LeaderRecoveryState == other.LeaderRecoveryState
-            && Same(Replicas, other.Replicas)
-            && Same(Isr, other.Isr)
-            && Same(AddingReplicas, other.AddingReplicas)
-            && Same(RemovingReplicas, other.RemovingReplicas)
-            && Same(EligibleLeaderReplicas, other.EligibleLeaderReplicas)
-            && Same(LastKnownElr, other.LastKnownElr)
+            && HaveSameBrokers(Replicas, other.Replicas)
+            && HaveSameBrokers(Isr, other.Isr)
+            && HaveSameBrokers(AddingReplicas, other.AddingReplicas)
+            && HaveSameBrokers(RemovingReplicas, other.RemovingReplicas)
+            && HaveSameBrokers(EligibleLeaderReplicas, other.EligibleLeaderReplicas)
+            && HaveSameBrokers(LastKnownElr, other.LastKnownElr)
             && Directories.AsSpan().SequenceEqual(other.Directories)
         );
 
-    private static bool Same(int[] list, int[] other) => list.AsSpan().SequenceEqual(other);
+    private static bool HaveSameBrokers(int[] list, int[] other) => list.AsSpan().SequenceEqual(other);
 
     public PartitionRegistration WithoutElr() =>
         new()

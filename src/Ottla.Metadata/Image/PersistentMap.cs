@@ -33,16 +33,23 @@ public sealed class PersistentEntry<TKey, TValue>
 }
 
 /// <summary>
-/// An immutable map: a change copies the few nodes on the way to the key and shares all others with the map before.
+/// An immutable map that any thread may read. A change copies the few nodes on the path to the key and shares all other
+/// nodes with the previous map.
 /// </summary>
 /// <remarks>
-/// A hash array mapped trie with 32 branches per node, which stores only the branches in use. Any thread may read it.
-/// The enumeration order depends on the hashes (for equal hashes, on the order of changes), so it is the same in every
-/// process, whatever the map held before. Keys must therefore have stable hashes (<see cref="StableHash"/>); the map
-/// itself hashes strings that way.
-/// System.Collections.Immutable is not used for two reasons. It needs twice the memory: here a key costs one object of
-/// about 50 bytes plus 8 bytes in a node. And unless the program and the framework are precompiled as one image, its
-/// instantiations over Ottla's structs are JIT-compiled at every startup, several hundred methods in all.
+/// <para>
+/// It is a hash array mapped trie. Each level uses the next five bits of the key's hash to select one of 32 branches,
+/// and a node stores only the branches in use.
+/// </para>
+/// <para>
+/// The enumeration order must be the same in every process. It depends only on the hashes (for equal hashes, on the
+/// order of changes), so keys need stable hashes (<see cref="StableHash"/>). The map itself hashes strings that way.
+/// </para>
+/// <para>
+/// System.Collections.Immutable is not used for two reasons. It needs twice the memory: here a key costs about 58
+/// bytes. It also slows startup: unless the program and the framework are precompiled together, several hundred of its
+/// methods are JIT-compiled for Ottla's structs.
+/// </para>
 /// </remarks>
 public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TKey, TValue>>
     where TKey : notnull, IEquatable<TKey>

@@ -165,7 +165,7 @@ public sealed class TopicsDelta
         // An empty name means all topics. Create a delta for each one that has an ELR, then clear all deltas.
         foreach (var topic in _old.ById.Values)
         {
-            if (!_deletedById.ContainsKey(topic.Id) && HasElr(topic.Partitions))
+            if (!_deletedById.ContainsKey(topic.Id) && AnyPartitionHasElr(topic.Partitions))
                 GetOrCreateDelta(topic.Id);
         }
 
@@ -257,24 +257,21 @@ public sealed class TopicsDelta
     {
         for (var partitionIndex = 0; partitionIndex < topic.Count; partitionIndex++)
         {
-            if (
-                topic.Partition(partitionIndex) is { } partition
-                && (partition.EligibleLeaderReplicas.Length > 0 || partition.LastKnownElr.Length > 0)
-            )
+            if (topic.Partition(partitionIndex) is { } partition && HasElrOrLastKnownElr(partition))
             {
                 topic.Set(partitionIndex, partition.WithoutElr());
             }
         }
     }
 
-    private static bool HasElr(ReadOnlySpan<PartitionRegistration?> partitions)
+    private static bool HasElrOrLastKnownElr(PartitionRegistration partition) =>
+        partition.EligibleLeaderReplicas.Length > 0 || partition.LastKnownElr.Length > 0;
+
+    private static bool AnyPartitionHasElr(ReadOnlySpan<PartitionRegistration?> partitions)
     {
         foreach (var partition in partitions)
         {
-            if (
-                partition is not null
-                && (partition.EligibleLeaderReplicas.Length > 0 || partition.LastKnownElr.Length > 0)
-            )
+            if (partition is not null && HasElrOrLastKnownElr(partition))
                 return true;
         }
 

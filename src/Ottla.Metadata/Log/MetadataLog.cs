@@ -16,12 +16,18 @@ namespace Ottla.Metadata.Log;
 /// `__cluster_metadata-0`: the log of all metadata records, its snapshots and the quorum's state, in Kafka's formats.
 /// </summary>
 /// <remarks>
-/// The metadata loop appends, deletes and closes. <see cref="Flush"/> and <see cref="WriteSnapshot"/> block on the disk
-/// and run on other threads, each one call at a time.
+/// <para>
 /// On opening, the batches after the latest snapshot are validated and a torn tail is truncated, as Kafka does at every
 /// startup. The tail contains nothing acknowledged, because responses wait for a flush.
-/// Failure: an <see cref="IOException"/> means that the metadata directory has failed, and the process exits. Corrupt
-/// data throws <see cref="MalformedMessageException"/>, and the node does not start.
+/// </para>
+/// <para>
+/// The metadata loop appends, deletes and closes. <see cref="Flush"/> and <see cref="WriteSnapshot"/> block on the
+/// disk, so they run on other threads. Neither may run concurrently with itself.
+/// </para>
+/// <para>
+/// An <see cref="IOException"/> means that the metadata directory has failed, and the process exits. Corrupt data
+/// throws <see cref="MalformedMessageException"/>, and the node does not start.
+/// </para>
 /// </remarks>
 public sealed partial class MetadataLog : IDisposable
 {
@@ -48,6 +54,8 @@ public sealed partial class MetadataLog : IDisposable
         Reserve = context.Reserve ?? new(context.Files, logDirectory);
         _context = context with { Reserve = Reserve };
         _limits = limits;
+
+        // One stalled write is enough for the timer to report the disk as saturated.
         Writes = new(context.Time, stalledMax: 1);
         Directory = Path.Combine(logDirectory, DirectoryName);
         context.Files.CreateDirectory(Directory);
@@ -55,7 +63,7 @@ public sealed partial class MetadataLog : IDisposable
         _snapshotFiles.DeleteLeftovers();
         _snapshotList = _snapshotFiles.List();
         Bootstrap = ReadBootstrap(logDirectory);
-        var latest = LatestSnapshot;
+        var snapshotEnd = LatestSnapshot?.EndOffset ?? Offset.Zero;
         _log = PartitionLog.Open(
             _context,
             Directory,
@@ -63,14 +71,14 @@ public sealed partial class MetadataLog : IDisposable
             Uuid.MetadataTopic,
             SettingsOf(limits),
             logStartOffset: Offset.Zero,
-            recoveryPoint: latest?.EndOffset ?? Offset.Zero,
+            recoveryPoint: snapshotEnd,
             cleanShutdown: false
         );
         // A snapshot ahead of the log came from another node, or the log's tail was lost. The log restarts at the
         // snapshot's end.
-        if (latest is { } snapshot && snapshot.EndOffset > _log.LogEndOffset)
-            _log.TruncateFullyAndStartAt(snapshot.EndOffset);
-        else if ((latest?.EndOffset ?? Offset.Zero) < _log.LogStartOffset)
+        if (snapshotEnd > _log.LogEndOffset)
+            _log.TruncateFullyAndStartAt(snapshotEnd);
+        else if (snapshotEnd < _log.LogStartOffset)
             throw new MalformedMessageException(
                 $"{Directory}: the log starts at {_log.LogStartOffset}, but no snapshot covers the earlier offsets; records are missing"
             );
@@ -143,6 +151,7 @@ public sealed partial class MetadataLog : IDisposable
         var voters = fullReplay.LastVoters is { } recorded
             ? new VoterSet(fullReplay.KRaftVersionLevel, recorded)
             : null;
+
         var image = fullReplay.Fork().BuildImage(out _);
         return new LoadedMetadata(image, voters, fullReplay.OpenTransaction is not null, fullReplay.RecordCount)
         {
@@ -183,7 +192,9 @@ public sealed partial class MetadataLog : IDisposable
         );
     }
 
-    /// <summary>Times appends, flushes and writes of the quorum state.</summary>
+    /// <summary>
+    /// Times appends, flushes and writes of the quorum state, so that the node can detect a slow disk.
+    /// </summary>
     internal DiskActivity Writes { get; }
 
     /// <summary>

@@ -70,8 +70,8 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
                 if (_openTransactionRecords is not { } ended)
                     throw new MalformedMessageException("The metadata log ends a transaction that it did not begin");
                 _openTransactionRecords = null;
-                foreach (var held in ended)
-                    _delta.Replay(held);
+                foreach (var transactionRecord in ended)
+                    _delta.Replay(transactionRecord);
                 break;
             case AbortTransactionRecord:
                 if (_openTransactionRecords is null)
@@ -102,7 +102,8 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
 
     public void OnEndOfBatch(in BatchHeader header)
     {
-        if (!_inSnapshot && (_batchKRaftVersion is not null || _batchVoters is not null))
+        var hasVoterChange = _batchKRaftVersion is not null || _batchVoters is not null;
+        if (hasVoterChange && !_inSnapshot)
             _voterChanges.Add(new VoterChange(header.NextOffset - 1, _batchKRaftVersion, _batchVoters));
         _batchKRaftVersion = null;
         _batchVoters = null;

@@ -10,10 +10,10 @@ namespace Ottla.Metadata.Log;
 /// <see cref="SegmentScan"/>.
 /// </summary>
 /// <remarks>After a crash at any step, the next <see cref="SegmentScan"/> finds the same usable records.</remarks>
-/// <param name="keepsCopies">
-/// Whether the removed bytes are kept in `.damaged` files, because they may hold records that no other node has.
+/// <param name="keepsBackups">
+/// Whether the removed bytes are backed up in `.damaged` files, because they may hold records that no other node has.
 /// </param>
-internal sealed class UnusableFiles(IFileSystem files, string directory, bool keepsCopies)
+internal sealed class UnusableFiles(IFileSystem files, string directory, bool keepsBackups)
 {
     public const string CopySuffix = ".damaged";
 
@@ -33,7 +33,7 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
     public void Remove(string path)
     {
         _hasRemovedData = true;
-        if (keepsCopies)
+        if (keepsBackups)
             files.Rename(path, path + CopySuffix);
         else
             files.DeleteFile(path);
@@ -52,7 +52,7 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
 
         foreach (var segment in scan.SegmentBytes.Keys)
         {
-            if (usable is null || !IsInRange(segment, usable))
+            if (usable is null || !HoldsPartOfRange(segment, usable))
                 Remove(PathOf(segment));
         }
 
@@ -65,16 +65,15 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
     }
 
     /// <summary>
-    /// Whether the segment with this base offset holds a part of the range, once a segment begins exactly at the
-    /// range's start.
+    /// Whether a segment must be kept. At this point, the range's first segment is named after the range's first
+    /// offset. For example, offsets 41 to 149 of segment 0 are now in segment 41, so segment 0 is not needed.
     /// </summary>
-    private static bool IsInRange(long segmentBaseOffset, IntactRange range)
+    private static bool HoldsPartOfRange(long segmentBaseOffset, IntactRange range)
     {
         var firstSegment = range.Start.Offset.Value;
 
-        // If the range was offsets 41 to 149 of segment 0, it has been copied to segment 41. Its end still names
-        // segment 0, but the copy is now both the first and the last segment.
-        var lastSegment = Math.Max(firstSegment, range.End.SegmentBaseOffset);
+        var isSingleSegment = range.Start.SegmentBaseOffset == range.End.SegmentBaseOffset;
+        var lastSegment = isSingleSegment ? firstSegment : range.End.SegmentBaseOffset;
         return segmentBaseOffset >= firstSegment && segmentBaseOffset <= lastSegment;
     }
 
@@ -83,7 +82,7 @@ internal sealed class UnusableFiles(IFileSystem files, string directory, bool ke
         if (end.Position == segmentBytes)
             return;
         var path = PathOf(end.SegmentBaseOffset);
-        if (keepsCopies)
+        if (keepsBackups)
             CopyTail(path, end.Position, PathOf(end.Offset.Value) + CopySuffix);
 
         _hasRemovedData = true;

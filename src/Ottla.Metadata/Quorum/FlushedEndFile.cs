@@ -28,7 +28,7 @@ internal sealed class FlushedEndFile
     private readonly IFileSystem _files;
     private readonly DiskReserve? _reserve;
     private readonly string _path;
-    private bool _isEndLost;
+    private bool _isLogShorterThanFlushedEnd;
 
     public FlushedEndFile(IFileSystem files, DiskReserve? reserve, string directory)
     {
@@ -64,7 +64,7 @@ internal sealed class FlushedEndFile
     /// How far the log was flushed before damage removed its tail. Null if nothing was lost, or once the log has been
     /// flushed that far again.
     /// </summary>
-    public LogPoint? LostEnd => _isEndLost ? FlushedEnd : null;
+    public LogPoint? LostEnd => _isLogShorterThanFlushedEnd ? FlushedEnd : null;
 
     /// <summary>
     /// Creates the file if it is missing. Must be called before the first append. A crash can leave invalid bytes
@@ -79,19 +79,20 @@ internal sealed class FlushedEndFile
     /// <summary>Records a completed flush. The stored position never moves back here.</summary>
     public void RecordFlush(LogPoint flushed, bool isSoleVoter)
     {
-        // A flush that ends exactly at LostEnd is recorded too, because the log has regained its former length and
-        // LostEnd must be cleared.
-        if (flushed < FlushedEnd || (flushed == FlushedEnd && !_isEndLost))
+        var hasAdvanced = flushed > FlushedEnd;
+        var hasRegainedLostRecords = _isLogShorterThanFlushedEnd && flushed == FlushedEnd;
+        if (!hasAdvanced && !hasRegainedLostRecords)
             return;
         FlushedEnd = flushed;
-        _isEndLost = false;
+        _isLogShorterThanFlushedEnd = false;
         try
         {
             _files.Overwrite(_path, Encode(flushed, isSoleVoter));
         }
         catch (IOException fault) when (DiskFault.IsFull(fault) || DiskFault.IsShortage(fault))
         {
-            // The next flush tries again.
+            // Disk space or another resource has run out. The older value is still true, and the next flush tries
+            // again.
         }
     }
 
@@ -103,7 +104,7 @@ internal sealed class FlushedEndFile
     {
         Invariant.That(lost >= FlushedEnd);
         WriteDurably(lost, isSoleVoter: false);
-        _isEndLost = true;
+        _isLogShorterThanFlushedEnd = true;
     }
 
     /// <summary>
@@ -113,7 +114,7 @@ internal sealed class FlushedEndFile
     /// </summary>
     public void ResetBeforeTruncation()
     {
-        if (!_isEndLost && FlushedEnd != LogPoint.Start)
+        if (!_isLogShorterThanFlushedEnd && FlushedEnd != LogPoint.Start)
             WriteDurably(LogPoint.Start, isSoleVoter: false);
     }
 

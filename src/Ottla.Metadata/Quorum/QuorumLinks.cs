@@ -15,14 +15,14 @@ namespace Ottla.Metadata.Quorum;
 /// </summary>
 /// <remarks>
 /// Thread-safe. Requests use the negotiated version, and a response's bytes are copied before its buffer is returned.
-/// Links stay open until there are <see cref="CountMax"/> of them; then all are closed and reopened on demand.
+/// Links stay open until there are <see cref="LinksMax"/> of them; then all are closed and reopened on demand.
 /// </remarks>
 public sealed class QuorumLinks(NetworkPlatform platform, string clientId, QuorumOptions settings) : IQuorumPeers
 {
     /// <summary>Allows two links each for more voters and bootstrap servers than any quorum has.</summary>
-    private const int CountMax = 128;
+    private const int LinksMax = 128;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<(NodeAddress Address, bool IsForFetches), NodeLink> _links = [];
     private bool _isDisposed;
 
@@ -34,7 +34,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
     public async ValueTask<QuorumReply> Ask(QuorumPeer peer, QuorumRequest request)
     {
         var isFetch = request is QuorumRequest.Fetch or QuorumRequest.FetchSnapshot;
-        if (LinkTo(new NodeAddress(peer.Endpoint.Host, peer.Endpoint.Port), isFetch) is not { } link)
+        if (GetOrCreateLink(new NodeAddress(peer.Endpoint.Host, peer.Endpoint.Port), isFetch) is not { } link)
             return QuorumReply.Failed(RequestFailure.Disconnected);
         return request switch
         {
@@ -102,22 +102,22 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
 
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isDisposed = true;
             CloseAll();
         }
     }
 
-    private NodeLink? LinkTo(NodeAddress address, bool isForFetches)
+    private NodeLink? GetOrCreateLink(NodeAddress address, bool isForFetches)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed)
                 return null;
             if (_links.TryGetValue((address, isForFetches), out var known))
                 return known;
-            if (_links.Count >= CountMax)
+            if (_links.Count >= LinksMax)
                 CloseAll();
             // Keep the reconnect backoff short, because a follower detects a dead leader by a refused reconnect.
             var link = new NodeLink(
@@ -148,7 +148,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
         NodeLink link,
         Api<TRequest, TResponse> api,
         Func<short, TRequest> request,
-        Func<TResponse, QuorumAnswer?> read
+        Func<TResponse, QuorumAnswer?> convertResponse
     )
         where TRequest : Protocol.Wire.IRequest<TRequest>
         where TResponse : Protocol.Wire.IResponse<TResponse>
@@ -156,7 +156,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
         using var response = await link.Send(api, request).ConfigureAwait(false);
         return response.Error is { } error
             ? QuorumReply.Failed(ToRequestFailure(error.Failure))
-            : QuorumReply.Of(read(response.Message));
+            : QuorumReply.Of(convertResponse(response.Message));
     }
 
     private static RequestFailure ToRequestFailure(LinkFailure failure) =>

@@ -19,7 +19,7 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
     /// <summary>
     /// A meter has a weight of 1, plus 1 for every 64 characters of its client ID, because long IDs take more memory.
     /// </summary>
-    private const int CharsPerMeter = 64;
+    private const int ClientIdCharsPerWeightUnit = 64;
 
     /// <summary>Below this total weight, expired meters are not worth removing.</summary>
     private const int SweepWeightMin = 64;
@@ -27,7 +27,7 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
     private readonly Dictionary<TKey, (TMeter Meter, long UsedMs)> _meters = [];
 
     /// <summary>The total weight of all meters.</summary>
-    private int _weight;
+    private int _totalWeight;
     private int _sweepAtWeight = SweepWeightMin;
     private long _lastSweepMs;
     private TMeter? _overflowMeter;
@@ -60,22 +60,22 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
         }
 
         // At the limit, every unknown key would trigger a sweep, so sweep only once per expiry period.
-        var isFullAndRecentlySwept = _weight >= CountMax && nowMs - _lastSweepMs < lastsMs;
-        if (_weight >= _sweepAtWeight && !isFullAndRecentlySwept)
+        var isFullAndRecentlySwept = _totalWeight >= CountMax && nowMs - _lastSweepMs < lastsMs;
+        if (_totalWeight >= _sweepAtWeight && !isFullAndRecentlySwept)
             Sweep(nowMs);
-        if (_weight >= CountMax)
+        if (_totalWeight >= CountMax)
             return _overflowMeter ??= make();
         var meter = make();
         _meters.Add(key, (meter, nowMs));
-        _weight += WeightOf(key);
+        _totalWeight += WeightOf(key);
         return meter;
     }
 
-    private int WeightOf(TKey key) => 1 + (ClientIdLength?.Invoke(key) ?? 0) / CharsPerMeter;
+    private int WeightOf(TKey key) => 1 + (ClientIdLength?.Invoke(key) ?? 0) / ClientIdCharsPerWeightUnit;
 
     /// <summary>
-    /// Removes expired meters. To amortize the cost, it runs when their number has doubled or, at the limit, once per
-    /// expiry period.
+    /// Removes expired meters. To amortize the cost, it runs when the total weight has doubled or, at the limit, once
+    /// per expiry period.
     /// </summary>
     private void Sweep(long nowMs)
     {
@@ -84,10 +84,10 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
             if (nowMs - usedMs < lastsMs)
                 continue;
             _meters.Remove(key);
-            _weight -= WeightOf(key);
+            _totalWeight -= WeightOf(key);
         }
 
         _lastSweepMs = nowMs;
-        _sweepAtWeight = Math.Min(CountMax, Math.Max(SweepWeightMin, _weight * 2));
+        _sweepAtWeight = Math.Min(CountMax, Math.Max(SweepWeightMin, _totalWeight * 2));
     }
 }

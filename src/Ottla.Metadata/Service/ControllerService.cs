@@ -24,13 +24,18 @@ namespace Ottla.Metadata.Service;
 /// once they are committed, and then responds.
 /// </summary>
 /// <remarks>
-/// The metadata loop owns all state. <see cref="Image"/> and <see cref="Leader"/> are volatile references that any
-/// thread may read. Flushes and snapshots block on the disk, so each has its own loop and decisions continue meanwhile.
-/// All appends during one flush share the next (group commit).
-/// A response, even one without records, is sent when all metadata that it is based on is committed and published.
-/// <see cref="QuorumDriver"/> runs the quorum, and <see cref="ReplicatedMetadata"/> maintains the images.
-/// Failure: an exception on a loop means a failed metadata directory or a bug.
-/// <see cref="ControllerServiceOptions.Fault"/> then ends the process, as Kafka halts.
+/// <para>
+/// <see cref="QuorumDriver"/> runs the Raft quorum, and <see cref="ReplicatedMetadata"/> maintains the images. A
+/// response, even one without records, is sent once all metadata that it is based on is committed and published.
+/// </para>
+/// <para>
+/// The metadata loop owns all state, but any thread may read <see cref="Image"/> and <see cref="Leader"/>. Flushes and
+/// snapshots block on the disk, so each has its own loop, and requests are handled meanwhile.
+/// </para>
+/// <para>
+/// An exception on a loop means a failed metadata directory or a bug. <see cref="ControllerServiceOptions.Fault"/> then
+/// ends the process, as Kafka halts.
+/// </para>
 /// </remarks>
 [SuppressMessage(
     "Design",
@@ -57,7 +62,7 @@ public sealed class ControllerService
     private IReadOnlySet<Uuid>? _mentionedTopicIds;
     private bool _isStarted;
     private bool _isStopping;
-    private bool _isFinished;
+    private bool _isClosingLog;
 
     private ControllerService(
         ControllerServiceOptions options,
@@ -75,13 +80,13 @@ public sealed class ControllerService
         _metadata = new ReplicatedMetadata(options, log, loaded, lists);
         _loop = new EventLoop("metadata", options.Fault, options.Loops);
         var node = CreateQuorumNode(options, log, loaded, flushedEndFile);
-        _quorum = new QuorumDriver(options, log, _metadata, node, _loop, OnCommitted, OnQuorumFinished)
+        _quorum = new QuorumDriver(options, log, _metadata, node, _loop, OnCommitted, CloseLogAfterQuorumShutdown)
         {
             FlushedEndFile = flushedEndFile,
             DamageReporter = damage,
             SnapshotNeeded = () => _snapshotScheduler!.MaybeWriteSnapshot(Image),
         };
-        _snapshotScheduler = new SnapshotScheduler(options, log, _loop, VotersAt, _quorum.OnLogTrimmed);
+        _snapshotScheduler = new SnapshotScheduler(options, log, _loop, VotersForSnapshotAt, _quorum.OnLogTrimmed);
     }
 
     /// <summary>The committed metadata. Any thread may read it.</summary>
@@ -197,6 +202,8 @@ public sealed class ControllerService
             _quorum.RunWithSingleFlush(() =>
             {
                 StartQuorum();
+
+                // Nothing awaits this result. The broker's registration follows it in the log, and so completes later.
                 var controllerRegistration = NewCompletion<ControllerRegistrationResponse>();
                 _metadata.Decide(
                     controller => controller.Controllers.RegisterController(self.ToControllerRequest()),
@@ -268,11 +275,11 @@ public sealed class ControllerService
     /// <summary>
     /// Reports that another node's process is dead, because its endpoint no longer has a listener. Thread-safe.
     /// </summary>
-    public void ConfirmedDead(BrokerId node) => _loop.Post(() => Step(new QuorumInput.ConfirmedDead(node)));
+    public void ConfirmedDead(BrokerId node) => _loop.Post(() => StepQuorum(new QuorumInput.ConfirmedDead(node)));
 
     /// <summary>Reports that the quorum leader of this epoch has stopped responding. Thread-safe.</summary>
     internal void ReportUnresponsiveLeader(LeaderEpoch epoch) =>
-        _loop.Post(() => Step(new QuorumInput.LeaderSilent(epoch)));
+        _loop.Post(() => StepQuorum(new QuorumInput.LeaderSilent(epoch)));
 
     /// <summary>
     /// Resigns the quorum leadership. Returns false if this node is not the leader, or no other voter could take over.
@@ -284,7 +291,7 @@ public sealed class ControllerService
             if (_quorum.Node.Role != QuorumRole.Leader)
                 return false;
             // This input makes the leader resign if the other voters can elect a successor.
-            Step(new QuorumInput.DiskDegraded());
+            StepQuorum(new QuorumInput.DiskDegraded());
             return _quorum.Node.Role != QuorumRole.Leader;
         });
 
@@ -321,9 +328,9 @@ public sealed class ControllerService
             _isStopping = true;
             _metadata.Resign();
             if (_isStarted)
-                Step(new QuorumInput.Stopped());
+                StepQuorum(new QuorumInput.Stopped());
             else
-                OnQuorumFinished();
+                CloseLogAfterQuorumShutdown();
         });
         await _closed.Task.ConfigureAwait(false);
     }
@@ -459,7 +466,7 @@ public sealed class ControllerService
     }
 
     /// <summary>The voters to store in a snapshot. Null for static voters, which are not stored.</summary>
-    private VoterSet? VotersAt(Offset end) =>
+    private VoterSet? VotersForSnapshotAt(Offset end) =>
         _quorum.Node.VotersAt(end) is { KRaftVersion: >= 1 } voters ? voters : null;
 
     private void StartQuorum()
@@ -473,10 +480,10 @@ public sealed class ControllerService
         if (isController)
             _quorum.FlushedEndFile.EnsureExists(IsSoleVoter);
 
-        Step(new QuorumInput.Started());
+        StepQuorum(new QuorumInput.Started());
     }
 
-    private void Step(QuorumInput input)
+    private void StepQuorum(QuorumInput input)
     {
         _quorum.Step(input);
         PublishLeader();
@@ -560,12 +567,12 @@ public sealed class ControllerService
     /// Closes the log after the quorum has stopped. If a flush is still running, this is called again when it
     /// completes.
     /// </summary>
-    private void OnQuorumFinished()
+    private void CloseLogAfterQuorumShutdown()
     {
         _quorum.Dispose();
-        if (_isFinished || !_quorum.HasNoFlushInProgress)
+        if (_isClosingLog || !_quorum.HasNoFlushInProgress)
             return;
-        _isFinished = true;
+        _isClosingLog = true;
         _snapshotScheduler.Stop(() =>
         {
             _log.Dispose();

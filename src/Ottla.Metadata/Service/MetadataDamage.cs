@@ -30,9 +30,9 @@ internal sealed class MetadataDamage(ILogger logger)
         }
     }
 
-    public void ReportFound(string text, string consequence, bool awaitsCopy = false)
+    public void ReportFound(string text, string consequence, bool awaitsRefetch = false)
     {
-        AwaitsCopy |= awaitsCopy;
+        AwaitsCopy |= awaitsRefetch;
         ServiceMessages.DamageFound(logger, text, consequence);
         Publish(DamageEventKind.Found, text);
     }

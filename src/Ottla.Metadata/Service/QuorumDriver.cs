@@ -19,12 +19,14 @@ namespace Ottla.Metadata.Service;
 /// on the disk, the network and the timer.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop, which also performs appends, truncations and writes of the quorum state. Flushes run one
-/// at a time on a separate loop, so all appends during one flush share the next. Responses from peers are posted to the
-/// metadata loop.
-/// An observer does not flush, because it can fetch lost records again. One timer is set to the earliest deadline; a
-/// sole voter needs none.
-/// Failure: disk errors and bugs go to the loop's fault handler. The node rejects invalid messages from peers.
+/// <para>
+/// Owned by the metadata loop, which also performs appends, truncations and writes of the quorum state. Responses from
+/// peers are posted to that loop. Disk errors and bugs go to its fault handler.
+/// </para>
+/// <para>
+/// Flushes run one at a time on a separate loop, so all appends during one flush share the next. An observer does not
+/// flush, because it can fetch lost records again.
+/// </para>
 /// </remarks>
 internal sealed class QuorumDriver : IDisposable
 {
@@ -32,9 +34,9 @@ internal sealed class QuorumDriver : IDisposable
     private readonly MetadataLog _log;
     private readonly ReplicatedMetadata _metadata;
     private readonly EventLoop _loop;
-    private readonly EventLoop _flusher;
+    private readonly EventLoop _flushLoop;
     private readonly Action<Offset> _onCommitted;
-    private readonly Action _onFinished;
+    private readonly Action _onShutdownComplete;
     private readonly Queue<QuorumInput> _inputs = new();
     private readonly Dictionary<long, InboundRequest> _pendingRequests = [];
     private readonly long _startTimestamp;
@@ -60,7 +62,7 @@ internal sealed class QuorumDriver : IDisposable
     /// <summary>
     /// Whether damage that was found while serving a fetch still awaits the snapshot that replaces it.
     /// </summary>
-    private bool _isReplacingFiles;
+    private bool _isAwaitingRepairSnapshot;
     private SnapshotDownload? _download;
 
     public QuorumDriver(
@@ -70,7 +72,7 @@ internal sealed class QuorumDriver : IDisposable
         QuorumNode node,
         EventLoop loop,
         Action<Offset> onCommitted,
-        Action onFinished
+        Action onShutdownComplete
     )
     {
         _options = options;
@@ -78,9 +80,11 @@ internal sealed class QuorumDriver : IDisposable
         _metadata = metadata;
         Node = node;
         _loop = loop;
-        _flusher = new EventLoop("metadata-flush", options.Fault, options.Loops);
+        _flushLoop = new EventLoop("metadata-flush", options.Fault, options.Loops);
         _onCommitted = onCommitted;
-        _onFinished = onFinished;
+        _onShutdownComplete = onShutdownComplete;
+
+        // Steps run one at a time, so one stalled step is enough for the timer to report the disk as saturated.
         Steps = new(options.Context.Time, stalledMax: 1);
         _startTimestamp = options.Context.Time.GetTimestamp();
     }
@@ -169,20 +173,24 @@ internal sealed class QuorumDriver : IDisposable
         var id = ++_lastRequestId;
         if (_isClosed)
         {
-            respond(new QuorumAnswer.Done(ErrorCode.NotLeaderOrFollower), WireRecords.Empty);
+            respond(NotLeaderResponse(), WireRecords.Empty);
             return id;
         }
 
         _pendingRequests[id] = new InboundRequest(request, respond);
-        Step(new QuorumInput.Asked(id, request));
+        var requestReceived = new QuorumInput.Asked(id, request);
+        Step(requestReceived);
         return id;
     }
 
     /// <summary>Drops a request whose sender no longer waits.</summary>
     public void CancelRequest(long id)
     {
-        if (_pendingRequests.Remove(id))
-            Step(new QuorumInput.AskerLeft(id));
+        if (!_pendingRequests.Remove(id))
+            return;
+
+        var requestCanceled = new QuorumInput.AskerLeft(id);
+        Step(requestCanceled);
     }
 
     /// <summary>
@@ -210,9 +218,11 @@ internal sealed class QuorumDriver : IDisposable
         _timer?.Dispose();
         _download?.Dispose();
         foreach (var inbound in _pendingRequests.Values)
-            inbound.Respond(new QuorumAnswer.Done(ErrorCode.NotLeaderOrFollower), WireRecords.Empty);
+            inbound.Respond(NotLeaderResponse(), WireRecords.Empty);
         _pendingRequests.Clear();
     }
+
+    private static QuorumAnswer.Done NotLeaderResponse() => new(ErrorCode.NotLeaderOrFollower);
 
     private void Perform(QuorumOutput output)
     {
@@ -242,12 +252,7 @@ internal sealed class QuorumDriver : IDisposable
                 OpenEpoch(open);
                 break;
             case QuorumOutput.AppendVoters append:
-                // With WithLevel, a KRaftVersion record precedes the Voters record.
-                AppendAndReport(
-                    () => _metadata.AppendVoters(append.Voters, append.WithLevel),
-                    append.Voters,
-                    recordsBeforeVoters: append.WithLevel ? 1 : 0
-                );
+                AppendVoters(append.Voters, includeKRaftVersionRecord: append.WithLevel);
                 break;
             case QuorumOutput.StoreSnapshotPart part:
                 StoreSnapshotPart(part);
@@ -261,17 +266,25 @@ internal sealed class QuorumDriver : IDisposable
                 ServiceMessages.LeaderKnown(_options.Context.Logger, changed.Leader.Value, changed.Epoch.Value);
                 break;
             case QuorumOutput.LeaderChanged or QuorumOutput.LeadershipReady:
+                // Neither the loss of the leader nor a leader's first commit needs I/O.
                 break;
             case QuorumOutput.Notice notice:
                 ServiceMessages.QuorumNotice(_options.Context.Logger, notice.Text);
                 break;
             case QuorumOutput.Finished:
-                _onFinished();
+                _onShutdownComplete();
                 break;
             default:
                 throw new InvariantException($"The quorum's driver does not know {output.GetType()}");
         }
     }
+
+    private void AppendVoters(VoterSet voters, bool includeKRaftVersionRecord) =>
+        AppendAndReport(
+            () => _metadata.AppendVoters(voters, includeKRaftVersionRecord),
+            voters,
+            recordsBeforeVoters: includeKRaftVersionRecord ? 1 : 0
+        );
 
     private void OpenEpoch(QuorumOutput.OpenEpoch open) =>
         // LeaderChange and KRaftVersion precede the Voters record, if there is one.
@@ -287,6 +300,7 @@ internal sealed class QuorumDriver : IDisposable
     /// </summary>
     private void AppendAndReport(Action append, VoterSet? voters, int recordsBeforeVoters)
     {
+        // Only a leader accepts the Appended input that is queued below.
         Invariant.That(_inputs.Count == 0 || Node.Role == QuorumRole.Leader);
         var change = voters is null
             ? null
@@ -333,7 +347,8 @@ internal sealed class QuorumDriver : IDisposable
     {
         if (!_pendingRequests.Remove(output.Id, out var inbound))
             return;
-        switch (output.With)
+        var response = output.With;
+        switch (response)
         {
             case QuorumAnswer.Fetched fetched when fetched.ReadFrom != Offset.None:
                 RespondToFetch(inbound, fetched);
@@ -342,7 +357,7 @@ internal sealed class QuorumDriver : IDisposable
                 RespondToFetchSnapshot(inbound, part);
                 break;
             default:
-                inbound.Respond(output.With, WireRecords.Empty);
+                inbound.Respond(response, WireRecords.Empty);
                 break;
         }
     }
@@ -388,7 +403,7 @@ internal sealed class QuorumDriver : IDisposable
         if (_log.DamagedOffset is not null)
             return;
         _log.DamagedOffset = damagedOffset;
-        _isReplacingFiles = true;
+        _isAwaitingRepairSnapshot = true;
         DamageReporter.ReportFound(problem, "A new snapshot replaces the damaged files.");
         SnapshotNeeded();
     }
@@ -396,9 +411,9 @@ internal sealed class QuorumDriver : IDisposable
     private void ReportCompletedRepairs()
     {
         // The log clears its damaged offset when it deletes the files that contain it.
-        if (_isReplacingFiles && _log.DamagedOffset is null)
+        if (_isAwaitingRepairSnapshot && _log.DamagedOffset is null)
         {
-            _isReplacingFiles = false;
+            _isAwaitingRepairSnapshot = false;
             DamageReporter.ReportRepaired(
                 $"the damaged files were replaced, and the log now starts at offset {_log.LogStartOffset}"
             );
@@ -473,8 +488,9 @@ internal sealed class QuorumDriver : IDisposable
         if (_isFlushing || _isFlushDeferred || _isClosed || !Node.HasToFlush)
             return;
         _isFlushing = true;
-        var (end, truncationCountAtStart) = (new LogPoint(_log.LogEndOffset, _log.LatestEpoch), _truncationCount);
-        _flusher.Post(() =>
+        var end = new LogPoint(_log.LogEndOffset, _log.LatestEpoch);
+        var truncationCountAtStart = _truncationCount;
+        _flushLoop.Post(() =>
         {
             _log.Flush();
             _loop.Post(() => OnFlushed(end, truncationCountAtStart));
@@ -503,7 +519,7 @@ internal sealed class QuorumDriver : IDisposable
         }
         // The shutdown has waited for this flush.
         if (_isClosed)
-            _onFinished();
+            _onShutdownComplete();
     }
 
     private void SetTimer()

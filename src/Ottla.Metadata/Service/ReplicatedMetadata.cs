@@ -13,22 +13,25 @@ using Ottla.Security;
 namespace Ottla.Metadata.Service;
 
 /// <summary>
-/// Maintains this node's committed image, which brokers and clients see. On the leader it also owns the controller,
-/// whose image includes uncommitted records. A decision is the result of a controller operation: the records to append
-/// and the response to send (Kafka's ControllerResult). The reserve is disk space that is set aside in advance, so that
-/// essential records can still be written when the disk is full.
+/// Maintains this node's committed metadata image, which brokers and clients see. On the quorum leader it also owns the
+/// active controller, whose image includes uncommitted records.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop; only <see cref="Image"/> may be read by any thread. The quorum driver calls
-/// <see cref="Commit"/> when the high watermark advances, <see cref="BecomeLeader"/> and <see cref="Resign"/> when
-/// leadership changes, <see cref="OnTruncated"/> after a truncation, and <see cref="ReloadFromSnapshot"/> after a
-/// snapshot has replaced the log. The leader appends and replays its decisions immediately, and publishes them on
-/// commit without reading them again. Other nodes read the log up to the high watermark.
+/// <para>
+/// The leader appends and replays each decision (the records and the response of one operation, Kafka's
+/// ControllerResult) immediately, and publishes it on commit without reading it again. Other nodes read the log up to
+/// the high watermark.
+/// </para>
+/// <para>
 /// A decision is computed and encoded before the append, so a failure there returns an error and changes nothing. From
-/// the append on, a failure is fatal and goes to the loop's fault handler, because the log and the controller's image
-/// would diverge.
-/// On a full disk the log uses the directory's reserve, and requests that do not help recovery are rejected. If the
-/// reserve runs out for one of the controller's own decisions, the node exits so that another controller takes over.
+/// the append on, a failure is fatal, because the log and the controller's image would diverge.
+/// </para>
+/// <para>
+/// On a full disk, the log uses space that was set aside in advance (the reserve), and requests that do not help
+/// recovery are rejected. If the reserve runs out for one of the controller's own decisions, the node exits so that
+/// another controller takes over.
+/// </para>
+/// <para>Owned by the metadata loop, and driven by <see cref="QuorumDriver"/>.</para>
 /// </remarks>
 internal sealed class ReplicatedMetadata
 {
@@ -64,7 +67,7 @@ internal sealed class ReplicatedMetadata
     /// The records of a transaction that the previous leader left open. They are kept in case this node resigns before
     /// its abort record, which ends at <see cref="_abortEndOffset"/>, is committed.
     /// </summary>
-    private IReadOnlyList<object>? _openTransaction;
+    private IReadOnlyList<object>? _previousLeadersOpenTransaction;
     private Offset _abortEndOffset;
     private bool _hasPublished;
     private bool _isDiskFull;
@@ -120,16 +123,16 @@ internal sealed class ReplicatedMetadata
         // The records of earlier epochs that are not published yet await their commit like this leader's own.
         if (image.Provenance.EndOffset > Image.Provenance.EndOffset)
             _pendingCommits.Add(new PendingCommits.Entry(image.Provenance.EndOffset, delta, image, Waiter: null));
-        OpenEpoch(opening);
-        _openTransaction = fullReplay.OpenTransaction;
-        if (_openTransaction is not null)
-            AppendOwnDecision(FeatureControl.AbortOpenTransaction());
+        AppendLeaderChange(opening);
+        _previousLeadersOpenTransaction = fullReplay.OpenTransaction;
+        if (_previousLeadersOpenTransaction is not null)
+            AppendWithoutRequest(FeatureControl.AbortOpenTransaction());
         _abortEndOffset = ActiveController.NextOffset;
         if (ActiveController.Image.IsEmpty)
         {
             IReadOnlyList<VersionedRecord> bootstrap =
                 _log.Bootstrap.Records.Count > 0 ? _log.Bootstrap.Records : BootstrapRecords.Latest();
-            AppendOwnDecision(ActiveController.Features.Bootstrap(bootstrap));
+            AppendWithoutRequest(ActiveController.Features.Bootstrap(bootstrap));
         }
     }
 
@@ -145,10 +148,10 @@ internal sealed class ReplicatedMetadata
         if (Image.Provenance.EndOffset > _committedReplay.End.EndOffset)
         {
             var isAbortUncommitted = Image.Provenance.EndOffset < _abortEndOffset;
-            _committedReplay.ContinueFrom(Image, isAbortUncommitted ? _openTransaction : null);
+            _committedReplay.ContinueFrom(Image, isAbortUncommitted ? _previousLeadersOpenTransaction : null);
         }
 
-        _openTransaction = null;
+        _previousLeadersOpenTransaction = null;
     }
 
     public void OnTruncated()
@@ -187,21 +190,15 @@ internal sealed class ReplicatedMetadata
     /// </summary>
     public void Commit(Offset highWatermark)
     {
-        // A follower or observer reads the newly committed records from the log.
         if (ActiveController is null)
         {
-            if (highWatermark <= _committedReplay.End.EndOffset && _hasPublished)
-                return;
-            _startupReplay = null;
-            _log.ReplayUpTo(_committedReplay, highWatermark);
-            var image = _committedReplay.BuildImage(out var delta);
-            Publish(delta, image);
+            PublishFromLog(highWatermark);
             return;
         }
 
         ActiveController.Committed = highWatermark;
         if (!_hasPublished)
-            PublishFirst(highWatermark);
+            PublishInitialImage(highWatermark);
         while (_pendingCommits.TakeCommitted(highWatermark) is { } next)
         {
             // A request without records has no delta. Also skip the changes that the first published image already
@@ -226,10 +223,22 @@ internal sealed class ReplicatedMetadata
         foreach (var decision in decisions)
         {
             if (decision.Records.Count > 0)
-                AppendOwnDecision(decision);
+                AppendWithoutRequest(decision);
         }
 
         return controller.Periodic.NextMs;
+    }
+
+    /// <summary>On a follower or observer, reads the newly committed records from the log and publishes them.</summary>
+    private void PublishFromLog(Offset highWatermark)
+    {
+        if (highWatermark <= _committedReplay.End.EndOffset && _hasPublished)
+            return;
+
+        _startupReplay = null;
+        _log.ReplayUpTo(_committedReplay, highWatermark);
+        var image = _committedReplay.BuildImage(out var delta);
+        Publish(delta, image);
     }
 
     private MetadataReplay ReplayToLogEnd()
@@ -245,7 +254,7 @@ internal sealed class ReplicatedMetadata
         return replay;
     }
 
-    private void OpenEpoch(EpochOpening opening)
+    private void AppendLeaderChange(EpochOpening opening)
     {
         var now = UnixNowMs();
         var end = _log.Append(opening, _epoch, now);
@@ -274,9 +283,14 @@ internal sealed class ReplicatedMetadata
         EncodedRecords encoded;
         try
         {
-            (controller.NowMs, controller.Payer) = (ElapsedMs, context.Payer);
+            controller.NowMs = ElapsedMs;
+
+            // The payer is the client whose mutation quota (KIP-599) is charged.
+            controller.Payer = context.Payer;
             controller.BeginRequest(context.Principal ?? Principal.Anonymous, now);
             decision = decide(controller);
+
+            // Reject metadata that would exceed the nodes' memory limits.
             if (controller.Limits.Admit(decision.Records) is { IsOk: false } limitError)
             {
                 completion.SetResult(new(limitError.Code, limitError.Message, null));
@@ -364,7 +378,7 @@ internal sealed class ReplicatedMetadata
     /// <summary>
     /// Appends and replays a decision that no request waits for: one at the start of an epoch, or from a periodic task.
     /// </summary>
-    private void AppendOwnDecision(MetadataDecision<Done> decision)
+    private void AppendWithoutRequest(MetadataDecision<Done> decision)
     {
         var now = UnixNowMs();
         var encoded = _log.Encode(decision.Records, decision.IsAtomic, _epoch, now);
@@ -380,7 +394,7 @@ internal sealed class ReplicatedMetadata
     /// Publishes everything committed so far as one image: the existing log, and the records that this node added on
     /// becoming leader.
     /// </summary>
-    private void PublishFirst(Offset highWatermark)
+    private void PublishInitialImage(Offset highWatermark)
     {
         if (_pendingCommits.LastCommittedChange(highWatermark) is { Delta: { } delta, Image: var image })
             Publish(delta, image);

@@ -97,12 +97,12 @@ internal sealed class StartupCheck
     /// longer reaches it.
     /// </returns>
     /// <exception cref="MalformedMessageException">This node is the sole voter, and records are missing.</exception>
-    public static FlushedEndFile Run(ControllerServiceOptions options, MetadataDamage damage)
+    public static FlushedEndFile Run(ControllerServiceOptions options, MetadataDamage reporter)
     {
         var directory = Path.Combine(options.MetadataLogDir, MetadataLog.DirectoryName);
         var flushed = new FlushedEndFile(options.Context.Files, options.Context.Reserve, directory);
         if (options.Context.Files.DirectoryExists(directory))
-            new StartupCheck(options, directory, flushed).Repair(damage);
+            new StartupCheck(options, directory, flushed).Repair(reporter);
 
         return flushed;
     }
@@ -142,7 +142,7 @@ internal sealed class StartupCheck
             _durableEnd = end;
     }
 
-    private void Repair(MetadataDamage damage)
+    private void Repair(MetadataDamage reporter)
     {
         // A damaged bootstrap file is removed like a damaged snapshot, unless it is still needed. Only a controller
         // that has never held any metadata needs it.
@@ -152,13 +152,13 @@ internal sealed class StartupCheck
 
         var isLossAccepted = _files.FileExists(AcceptLossPath);
         if (_scan.UsableEnd >= _durableEnd)
-            RepairWithoutLoss(damage);
+            RepairWithoutLoss(reporter);
         else if (isLossAccepted)
-            AcceptLoss(damage);
+            AcceptLoss(reporter);
         else if (IsSoleVoter)
             throw SoleVoterLossException();
         else
-            PrepareToFetch(damage);
+            PrepareToRefetchFromLeader(reporter);
 
         if (!isLossAccepted)
             return;
@@ -166,13 +166,13 @@ internal sealed class StartupCheck
         _files.FlushDirectory(_directory);
     }
 
-    private void RepairWithoutLoss(MetadataDamage damage)
+    private void RepairWithoutLoss(MetadataDamage reporter)
     {
-        RemoveUnusable(keepsCopies: false);
+        RemoveUnusable(keepsBackups: false);
         if (DescribeCause() is { } cause)
         {
-            damage.ReportFound(cause, "No records are missing.");
-            damage.ReportRepaired("the damaged part was removed, because other files hold the same metadata");
+            reporter.ReportFound(cause, "No records are missing.");
+            reporter.ReportRepaired("the damaged part was removed, because other files hold the same metadata");
         }
         else if (_scan.LastValidEnd > _scan.UsableEnd || _scan.FirstInvalid is not null)
         {
@@ -180,29 +180,30 @@ internal sealed class StartupCheck
         }
     }
 
-    private void AcceptLoss(MetadataDamage damage)
+    private void AcceptLoss(MetadataDamage reporter)
     {
-        RemoveUnusable(keepsCopies: true);
+        RemoveUnusable(keepsBackups: true);
         _flushedEndFile.ResetBeforeTruncation();
-        damage.ReportLost(
+        reporter.ReportLost(
             $"{DescribeDamage()}. The rest was discarded as requested, "
                 + $"and its remaining bytes are in the {UnusableFiles.CopySuffix} files"
         );
     }
 
-    private void PrepareToFetch(MetadataDamage damage)
+    private void PrepareToRefetchFromLeader(MetadataDamage reporter)
     {
         var consequence = "This node fetches the rest from the active controller.";
         if (IsController)
         {
+            // This node may have helped to commit the lost records, so its votes must still take them into account.
             _flushedEndFile.RecordLostEnd(_durableEnd);
             consequence +=
                 " Until then it does not campaign, and votes only for nodes that have those records. "
                 + $"If no voter has them, give them up: create the file {AcceptLossPath} and restart.";
         }
 
-        RemoveUnusable(keepsCopies: true);
-        damage.ReportFound(DescribeDamage(), consequence, awaitsCopy: true);
+        RemoveUnusable(keepsBackups: true);
+        reporter.ReportFound(DescribeDamage(), consequence, awaitsRefetch: true);
     }
 
     private MalformedMessageException SoleVoterLossException() =>
@@ -211,14 +212,15 @@ internal sealed class StartupCheck
                 + $"To start without the later metadata, which loses the topics that were created since, create the file {AcceptLossPath}."
         );
 
-    private void RemoveUnusable(bool keepsCopies)
+    private void RemoveUnusable(bool keepsBackups)
     {
-        var unusable = new UnusableFiles(_files, _directory, keepsCopies);
+        var remover = new UnusableFiles(_files, _directory, keepsBackups);
         foreach (var path in _damagedSnapshots)
-            unusable.Remove(path);
+            remover.Remove(path);
 
-        // If the disk is full, the copies that this makes may use the reserved space.
-        DiskReserve.Run(_options.Context.Reserve, isVital: true, () => unusable.KeepOnlyUsableRange(_scan));
+        // If the disk is full, the new segment and backup files may use the disk space that the node reserves for
+        // emergencies.
+        DiskReserve.Run(_options.Context.Reserve, isVital: true, () => remover.KeepOnlyUsableRange(_scan));
     }
 
     private string DescribeDamage() =>

@@ -13,18 +13,24 @@ namespace Ottla.Metadata.Control.Balancer;
 
 /// <summary>
 /// The controller's automatic balancer (`ottla.balancer.enable`). When brokers join or leave, it computes a plan of
-/// moves (partition reassignments) and runs them in throttled batches. It uses two sets of brokers:
-/// - Eligible brokers: all uncordoned brokers, except fenced ones that have no replicas and were not in the last
-/// rebalance.
-/// - Target brokers, which should have replicas: the eligible brokers without a drain marker. That is a config that
-/// `ottla rebalance --drain` sets for a broker that it empties.
+/// moves (partition reassignments) and runs them in throttled batches.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop and driven by <see cref="PeriodicControl"/>. A rebalance starts only when the eligible
-/// brokers differ from the brokers of the last rebalance, which are stored in a cluster-wide config. Load never starts
-/// a rebalance, so the balancer cannot oscillate or undo an operator's later reassignment. The plan is kept only in
-/// memory: after a failover, the next controller finds <see cref="BalancerState.IsMoving"/>, waits for the running
-/// batch, and plans the rest.
+/// <para>
+/// A rebalance starts when the eligible brokers differ from those of the last rebalance, which are stored in a
+/// cluster-wide config. Every uncordoned broker is eligible, unless it is fenced, has no replicas and was not in the
+/// last rebalance. Load never starts a rebalance, so the balancer cannot oscillate or undo an operator's later
+/// reassignment.
+/// </para>
+/// <para>
+/// Replicas move to the target brokers. These are the eligible brokers, except those that `ottla rebalance --drain` has
+/// marked with a config (the drain marker).
+/// </para>
+/// <para>
+/// Owned by the metadata loop and driven by <see cref="PeriodicControl"/>. The plan is kept only in memory: after a
+/// failover, the next controller finds <see cref="BalancerState.IsMoving"/>, waits for the running batch, and plans the
+/// rest.
+/// </para>
 /// </remarks>
 internal sealed class BalancerControl(
     ControlState state,
@@ -37,7 +43,7 @@ internal sealed class BalancerControl(
     /// The check interval while a rebalance is pending or running. A check reads all partitions. An idle balancer wakes
     /// only when a broker changes.
     /// </summary>
-    private const long PollMs = 500;
+    private const long CheckIntervalMs = 500;
 
     private readonly MoveThrottles _throttles = new();
     private BalancerSettings _settings = state.Settings.Balancer;
@@ -48,8 +54,8 @@ internal sealed class BalancerControl(
     /// </summary>
     private IReadOnlyDictionary<string, string>? _clusterConfigs;
 
-    /// <summary>The balancer is enabled, or has stored state to clean up.</summary>
-    private bool _isNeeded;
+    /// <summary>A disabled balancer still ticks until it has cleaned up its stored state.</summary>
+    private bool _isEnabledOrHasStoredState;
     private long _appliedBytesPerSecond;
     private string? _lastWarning;
     private ClusterImage? _clusterAtLastTick;
@@ -58,7 +64,7 @@ internal sealed class BalancerControl(
     private long _targetBrokersSinceMs;
 
     /// <summary>The offline broker that was last logged, so that the message is not repeated.</summary>
-    private int? _awaitedBroker;
+    private int? _lastLoggedOfflineBroker;
 
     /// <summary>The rest of the plan; null if a new plan is needed.</summary>
     private MoveQueue? _remainingMoves;
@@ -82,7 +88,7 @@ internal sealed class BalancerControl(
         get
         {
             RefreshSettings();
-            if (!_isNeeded)
+            if (!_isEnabledOrHasStoredState)
                 return long.MaxValue;
             return ReferenceEquals(_clusterAtLastTick, state.Image.Cluster) ? _nextTickMs : state.NowMs;
         }
@@ -96,7 +102,10 @@ internal sealed class BalancerControl(
     public IEnumerable<IReadOnlyList<VersionedRecord>> Tick(Action<string> log)
     {
         var view = new BalancerView(state.Image);
-        (_clusterAtLastTick, _nextTickMs) = (state.Image.Cluster, long.MaxValue);
+        _clusterAtLastTick = state.Image.Cluster;
+
+        // Balance schedules another tick if work remains.
+        _nextTickMs = long.MaxValue;
         var clearedDrains = ClearDrainsOfUnregisteredBrokers(view);
         if (clearedDrains.Count > 0)
             yield return clearedDrains;
@@ -113,7 +122,7 @@ internal sealed class BalancerControl(
             return;
         _clusterConfigs = current;
         _settings = state.Settings.Balancer.With(current);
-        _isNeeded = _settings.IsEnabled || current.Keys.Any(StateConfigs.Balancer.Matches);
+        _isEnabledOrHasStoredState = _settings.IsEnabled || current.Keys.Any(StateConfigs.Balancer.Matches);
         _nextTickMs = state.NowMs;
     }
 
@@ -129,13 +138,15 @@ internal sealed class BalancerControl(
 
     private IEnumerable<IReadOnlyList<VersionedRecord>> CancelRebalance(BalancerView view, Action<string> log)
     {
-        (_targetBrokers, _remainingMoves, _lastBatch) = (null, null, null);
+        _targetBrokers = null;
+        _remainingMoves = null;
+        _lastBatch = null;
         if (!view.StoredState.IsMoving)
             yield break;
         var cancellations = CancelReassignments(view.RunningBalancerMoves().Select(move => move.Partition));
         yield return cancellations;
         // An empty batch removes all of the balancer's throttles.
-        yield return ThrottleRecords(view, [], log);
+        yield return UpdateThrottles(view, [], log);
         yield return BalancerState.Stopped.RecordsFor(state.Image);
         Invariant.That(!BalancerState.Of(state.Image).IsMoving);
         log(
@@ -162,11 +173,11 @@ internal sealed class BalancerControl(
             && (view.EligibleBrokers.SequenceEqual(view.LastBalancedBrokers) || state.Image.Topics.Count == 0);
         if (hasNothingToMove)
         {
-            yield return StateRecords(view, isMoving: false);
+            yield return StoreState(view, isMoving: false);
             yield break;
         }
 
-        _nextTickMs = state.NowMs + PollMs;
+        _nextTickMs = state.NowMs + CheckIntervalMs;
         var running = view.Partitions().Where(found => found.Registration.IsReassigning).ToList();
         var steps = running.Count > 0 ? SuperviseRunningMoves(view, running, log) : AdvancePlan(view, log);
         foreach (var records in steps)
@@ -188,7 +199,7 @@ internal sealed class BalancerControl(
             yield break;
 
         if (_appliedBytesPerSecond != _settings.BytesPerSecond)
-            yield return ThrottleRecords(view, view.RunningBalancerMoves(), log);
+            yield return UpdateThrottles(view, view.RunningBalancerMoves(), log);
         yield return CancelMovesToLeavingBrokers(view, running);
     }
 
@@ -204,11 +215,11 @@ internal sealed class BalancerControl(
             yield return ElectPreferred(finished);
         }
 
-        var batch = CanMove(view, log) ? TakeNextBatch(view, log) : [];
+        var batch = AreTargetBrokersReady(view, log) ? TakeNextBatch(view, log) : [];
         if (batch.Count > 0)
         {
-            yield return StateRecords(view, isMoving: true);
-            yield return ThrottleRecords(view, batch, log);
+            yield return StoreState(view, isMoving: true);
+            yield return UpdateThrottles(view, batch, log);
             _lastBatch = batch;
             yield return Reassign(batch.Select(move => (move.Partition, (IReadOnlyList<int>?)move.To)));
             yield break;
@@ -217,7 +228,7 @@ internal sealed class BalancerControl(
         // Nothing moves now, so remove the throttles of the previous batch or the previous controller.
         var mayHaveThrottles = view.StoredState.IsMoving && (_lastBatch is null || _lastBatch.Count > 0);
         if (mayHaveThrottles)
-            yield return ThrottleRecords(view, batch: [], log);
+            yield return UpdateThrottles(view, batch: [], log);
         _lastBatch = batch;
 
         var isPlanFinished = _remainingMoves is { Count: 0 };
@@ -238,7 +249,7 @@ internal sealed class BalancerControl(
         // Internal topics that have gained replicas can now have a higher minimum ISR.
         foreach (var target in InternalTopicReplicas.WithLowMinIsr(state.Image, state.Settings.Static))
             yield return RaiseMinIsr(target, log);
-        yield return StateRecords(view, isMoving: false);
+        yield return StoreState(view, isMoving: false);
         log($"The rebalance for brokers {string.Join(", ", view.TargetBrokers)} is complete.");
     }
 
@@ -246,7 +257,7 @@ internal sealed class BalancerControl(
     /// Whether the target brokers have been unchanged for the configured delay, and none is offline or demoted (avoided
     /// as a leader). Logs the broker that the rebalance waits for.
     /// </summary>
-    private bool CanMove(BalancerView view, Action<string> log)
+    private bool AreTargetBrokersReady(BalancerView view, Action<string> log)
     {
         if (state.NowMs - _targetBrokersSinceMs < _settings.DelayMs)
             return false;
@@ -254,12 +265,12 @@ internal sealed class BalancerControl(
             .TargetBrokers.Where(id => !state.Image.Cluster.IsActive(id))
             .Select(id => (int?)id)
             .FirstOrDefault();
-        if (offline is not null && offline != _awaitedBroker)
+        if (offline is not null && offline != _lastLoggedOfflineBroker)
             log(
                 $"The rebalance waits for broker {offline}, which is offline. "
                     + "Start it, or unregister it if it is permanently lost."
             );
-        _awaitedBroker = offline;
+        _lastLoggedOfflineBroker = offline;
         if (offline is not null)
             return false;
         var demoted = state.Demotions.InEffect.FirstOrDefault(demotion =>
@@ -328,13 +339,13 @@ internal sealed class BalancerControl(
     private bool HasReplicas(TopicPartition partition, IReadOnlyList<int> replicas) =>
         state.Image.Topics.Find(partition)?.Replicas.SequenceEqual(replicas) ?? false;
 
-    private List<VersionedRecord> StateRecords(BalancerView view, bool isMoving) =>
+    private List<VersionedRecord> StoreState(BalancerView view, bool isMoving) =>
         new BalancerState(view.EligibleBrokers, isMoving).RecordsFor(state.Image);
 
     /// <summary>
     /// Returns the config records that throttle exactly this batch of moves, and remembers the rate as applied.
     /// </summary>
-    private List<VersionedRecord> ThrottleRecords(BalancerView view, List<PartitionMove> batch, Action<string> log)
+    private List<VersionedRecord> UpdateThrottles(BalancerView view, List<PartitionMove> batch, Action<string> log)
     {
         _appliedBytesPerSecond = _settings.BytesPerSecond;
         var changes = _throttles.Update(view.Throttles(), batch, _appliedBytesPerSecond, ReplicasOf);
