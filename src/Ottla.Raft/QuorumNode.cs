@@ -11,15 +11,17 @@ namespace Ottla.Raft.Quorum;
 /// One node of the metadata quorum, as a state machine without I/O (KRaft: KIP-595, 630, 853, 996, 1166, 1186).
 /// </summary>
 /// <remarks>
-/// Owned by the metadata event loop. No method blocks, reads a clock or accesses a file. The time is passed in with
-/// each input, randomness comes from the injected generator, writes and requests are outputs, and their completions are
-/// inputs. So the simulator runs the same code.
-/// The owner executes the outputs in order, before the next input. Appends and truncations count as done when they are
-/// output. A state save or log flush counts only when an input confirms it: a vote or epoch is sent only when it is
-/// durable, a voter fetches only from a durable log end, and the leader's own log counts toward the high watermark up
-/// to its flushed offset.
-/// Messages from peers are validated, and invalid ones are logged and ignored. <see cref="Invariant"/> checks only for
-/// local bugs.
+/// <para>
+/// The owner, the metadata event loop, passes each event to <see cref="Step"/> with the current time, and executes the
+/// returned outputs in order before the next input. No method blocks, reads a clock or accesses a file, so the
+/// simulator runs the same code.
+/// </para>
+/// <para>
+/// Appends and truncations count as done when they are output. A state save or log flush counts only when an input
+/// confirms it. So a vote or epoch is sent only when it is durable, a voter fetches only from a durable log end, and
+/// the leader's own log counts toward the high watermark up to its flushed offset.
+/// </para>
+/// <para>Invalid messages from peers are logged and ignored. <see cref="Invariant"/> checks only for local bugs.</para>
 /// </remarks>
 public sealed class QuorumNode
 {
@@ -32,10 +34,10 @@ public sealed class QuorumNode
     private readonly QuorumCore _core;
     private readonly ElectionManager _elections;
     private readonly EpochManager _epochs;
-    private readonly Follower _follower;
+    private readonly Follower _followerRole;
     private readonly VoterSelfRegistration _selfRegistration;
     private readonly VoterChangeHandler _voterChanges;
-    private readonly Leadership _leadership;
+    private readonly Leadership _leaderRole;
     private bool _isStarted;
 
     /// <param name="settings">Timeouts and limits.</param>
@@ -48,9 +50,9 @@ public sealed class QuorumNode
         _elections = new ElectionManager(_core);
         _epochs = new EpochManager(_core);
         _selfRegistration = new VoterSelfRegistration(_core);
-        _follower = new Follower(_core, _selfRegistration);
+        _followerRole = new Follower(_core, _selfRegistration);
         _voterChanges = new VoterChangeHandler(_core);
-        _leadership = new Leadership(_core, _voterChanges);
+        _leaderRole = new Leadership(_core, _voterChanges);
     }
 
     public QuorumRole Role => _core.Role;
@@ -69,7 +71,7 @@ public sealed class QuorumNode
     /// <summary>
     /// Whether this node leads, or had all committed records after its last fetch from the current leader.
     /// </summary>
-    public bool IsCaughtUp => Role == QuorumRole.Leader || (HasActiveLeader && _follower.CaughtUpEpoch == Epoch);
+    public bool IsCaughtUp => Role == QuorumRole.Leader || (HasActiveLeader && _followerRole.CaughtUpEpoch == Epoch);
 
     /// <summary>The latest voter set, whether committed or not.</summary>
     public VoterSet Voters => _core.Voters;
@@ -114,7 +116,7 @@ public sealed class QuorumNode
     /// Returns the progress of all replicas for DescribeQuorum, or null if this node is not the leader. Times use the
     /// clock of <see cref="Step"/>.
     /// </summary>
-    public QuorumDescription? Describe(long now) => _leadership.Describe(now);
+    public QuorumDescription? Describe(long now) => _leaderRole.Describe(now);
 
     /// <summary>Processes one input and returns the outputs to execute.</summary>
     /// <param name="now">The time in milliseconds on a monotonic clock.</param>
@@ -150,11 +152,11 @@ public sealed class QuorumNode
             case QuorumInput.StateSaved saved:
                 _core.Outbox.OnStateSaved(saved.Version);
                 break;
-            case QuorumInput.Asked received:
-                HandleRequest(received.Id, received.Request);
+            case QuorumInput.Asked inboundRequest:
+                HandleRequest(inboundRequest.Id, inboundRequest.Request);
                 break;
-            case QuorumInput.AskerLeft abandoned:
-                _core.WaitingFetches.Remove(abandoned.Id);
+            case QuorumInput.AskerLeft canceledRequest:
+                _core.WaitingFetches.Remove(canceledRequest.Id);
                 break;
             case QuorumInput.Answered responded:
                 HandleResponse(responded.Id, responded.Answer);
@@ -163,7 +165,7 @@ public sealed class QuorumNode
                 HandleRequestFailure(failed.Id, failed.Failure);
                 break;
             case QuorumInput.Appended appended:
-                _leadership.OnAppended(appended);
+                _leaderRole.OnAppended(appended);
                 break;
             case QuorumInput.LogFlushed flushed:
                 OnLogFlushed(flushed.End);
@@ -172,22 +174,22 @@ public sealed class QuorumNode
                 OnLogTrimmed(trimmed);
                 break;
             case QuorumInput.SnapshotPartStored stored:
-                _follower.OnSnapshotPartStored(stored);
+                _followerRole.OnSnapshotPartStored(stored);
                 break;
             case QuorumInput.SnapshotLoaded loaded:
-                _follower.OnSnapshotLoaded(loaded);
+                _followerRole.OnSnapshotLoaded(loaded);
                 break;
             case QuorumInput.SnapshotRefused refused:
-                _follower.OnSnapshotRejected(refused.Snapshot);
+                _followerRole.OnSnapshotRejected(refused.Snapshot);
                 break;
             case QuorumInput.ConfirmedDead dead:
                 _core.OnNodeConfirmedDead(dead.Node);
                 break;
             case QuorumInput.LeaderSilent silent:
-                _follower.HandleUnresponsiveLeader(silent.Epoch);
+                _followerRole.HandleUnresponsiveLeader(silent.Epoch);
                 break;
             case QuorumInput.DiskDegraded:
-                _leadership.ResignIfReplaceable();
+                _leaderRole.ResignIfReplaceable();
                 break;
             case QuorumInput.Stopped:
                 _core.BeginShutdown();
@@ -232,16 +234,16 @@ public sealed class QuorumNode
                 if (_core.MayCampaign && !_core.IsStopping && _core.IsDueOrScheduleWakeup(_core.NextCampaignMs))
                     _core.StartCampaign();
                 else
-                    _follower.PollFetch();
+                    _followerRole.PollFetch();
                 break;
             case QuorumRole.Prospective or QuorumRole.Candidate:
                 _elections.Poll();
                 break;
             case QuorumRole.Leader:
-                _leadership.Poll();
+                _leaderRole.Poll();
                 break;
             case QuorumRole.Follower:
-                _follower.Poll();
+                _followerRole.Poll();
                 break;
             case QuorumRole.Resigned:
                 _epochs.PollResigned();
@@ -276,10 +278,10 @@ public sealed class QuorumNode
                 _epochs.HandleEndEpoch(requestId, end);
                 break;
             case QuorumRequest.Fetch fetch:
-                _leadership.HandleFetchRequest(requestId, fetch);
+                _leaderRole.HandleFetchRequest(requestId, fetch);
                 break;
             case QuorumRequest.FetchSnapshot snapshot:
-                _leadership.HandleFetchSnapshotRequest(requestId, snapshot);
+                _leaderRole.HandleFetchSnapshotRequest(requestId, snapshot);
                 break;
             case QuorumRequest.AskVersions:
                 _core.Respond(requestId, new QuorumAnswer.Versions(ErrorCode.None, VoterSet.SupportedKRaftVersions));
@@ -334,10 +336,10 @@ public sealed class QuorumNode
                 _elections.HandleVoteResponse(sent, voted);
                 break;
             case QuorumAnswer.Fetched fetched when sent.Request is QuorumRequest.Fetch:
-                _follower.HandleFetchResponse(sent, fetched);
+                _followerRole.HandleFetchResponse(sent, fetched);
                 break;
             case QuorumAnswer.SnapshotPart part when sent.Request is QuorumRequest.FetchSnapshot:
-                _follower.HandleFetchSnapshotResponse(sent, part);
+                _followerRole.HandleFetchSnapshotResponse(sent, part);
                 break;
             case QuorumAnswer.Versions versions when sent.Request is QuorumRequest.AskVersions:
                 _voterChanges.HandleApiVersionsResponse(sent, versions);
@@ -357,7 +359,7 @@ public sealed class QuorumNode
         switch (sent.Request)
         {
             case QuorumRequest.BeginEpoch begin:
-                _leadership.HandleBeginEpochResponse(sent.To.Id, begin.Epoch, done.Error);
+                _leaderRole.HandleBeginEpochResponse(sent.To.Id, begin.Epoch, done.Error);
                 break;
             case QuorumRequest.EndEpoch:
                 _core.UnacknowledgedVoters.Remove(sent.To.Id.Value);
@@ -384,7 +386,7 @@ public sealed class QuorumNode
         switch (sent.Request)
         {
             case QuorumRequest.Fetch or QuorumRequest.FetchSnapshot:
-                _follower.HandleFetchFailure(sent, failure);
+                _followerRole.HandleFetchFailure(sent, failure);
                 break;
             case QuorumRequest.AskVersions:
                 _voterChanges.HandleApiVersionsFailure(failure);
@@ -401,7 +403,7 @@ public sealed class QuorumNode
         _core.Log.MarkFlushed(Offset.Min(end, _core.Log.EndOffset));
         _core.NeedsRepoll = true;
         if (Role == QuorumRole.Leader)
-            _leadership.AdvanceHighWatermark();
+            _leaderRole.AdvanceHighWatermark();
     }
 
     private void OnLogTrimmed(QuorumInput.LogTrimmed trimmed)

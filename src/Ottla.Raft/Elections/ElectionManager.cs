@@ -43,7 +43,7 @@ internal sealed class ElectionManager(QuorumCore core)
         var hasLostPreVote = tally.IsPreVote && tally.IsLost;
         if (hasLostPreVote || core.CampaignDeadline <= core.NowMs)
         {
-            HandleLostRound();
+            EndFailedCampaign();
             return;
         }
 
@@ -76,7 +76,7 @@ internal sealed class ElectionManager(QuorumCore core)
     /// Ends a pre-vote or election that was lost or has timed out. The node follows the known leader again unless that
     /// is gone. Otherwise it becomes unattached and campaigns again later.
     /// </summary>
-    private void HandleLostRound()
+    private void EndFailedCampaign()
     {
         var wasCandidate = core.Role == QuorumRole.Candidate;
         var hasLiveRemoteLeader =
@@ -96,7 +96,7 @@ internal sealed class ElectionManager(QuorumCore core)
         // Ignore a response that belongs to an earlier round.
         if (core.VoteTally is not { } tally || tally.IsPreVote != vote.IsPreVote || vote.Epoch != core.Epoch)
             return;
-        // UNSUPPORTED_VERSION is not a failure here. That response is counted below like any other.
+        // A voter that responds with UNSUPPORTED_VERSION is reachable, so its response is tallied below.
         if (response.Error is not (ErrorCode.None or ErrorCode.UnsupportedVersion))
         {
             // The endpoint belongs to another cluster or another voter, so treat the voter as unreachable.

@@ -10,32 +10,25 @@ namespace Ottla.Raft.Following;
 /// The fetch logic of a follower or observer. It fetches from the leader, or from other nodes to discover the leader.
 /// </summary>
 /// <remarks>
-/// After a failure, fetches alternate between the leader and other nodes, which may know a newer leader.
-/// <c>FetchFailures</c> drives that: an even count selects the leader, and an odd count another node. It is reset to 0
-/// when the leader responds, and when this node becomes a follower.
-/// The leader is "gone" once this node knows that it is dead or has resigned.
-/// The leader's responses are validated first. An invalid response is logged and ignored, so a faulty leader cannot
-/// crash its followers.
+/// <para>
+/// After a failure, fetches alternate between the leader and other nodes, which may know a newer leader. The leader is
+/// "gone" once this node knows that it is dead or has resigned. A voter then campaigns (pre-vote, then election)
+/// without waiting for the fetch timeout.
+/// </para>
+/// <para>
+/// An invalid response from the leader is logged and ignored, so a faulty leader cannot crash its followers.
+/// </para>
+/// <para>
+/// This class does no I/O. It updates the offsets in <see cref="QuorumCore"/>, and queues the appends, truncations and
+/// requests in the outbox for the node's owner to perform.
+/// </para>
 /// </remarks>
 internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegistration)
 {
-    /// <summary>The <c>FetchFailures</c> value that sends the next fetch to another node.</summary>
-    private const int TryOtherNodeNext = 1;
-
-    /// <summary>
-    /// The <c>FetchFailures</c> value that records a failure, but sends the next fetch to the leader again.
-    /// </summary>
-    private const int RetryLeaderNext = 2;
-
     private int _nextPeerIndex;
 
     /// <summary>The epoch of the last fetch, if it brought everything that the leader had committed.</summary>
     public LeaderEpoch? CaughtUpEpoch { get; private set; }
-
-    /// <summary>
-    /// Whether the alternation between the leader and other nodes selects the leader for the next fetch.
-    /// </summary>
-    private bool IsLeadersTurn => int.IsEvenInteger(core.FetchFailures);
 
     public void Poll()
     {
@@ -92,7 +85,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
             return;
         // Abandon the fetch regardless of when it was sent.
         core.InFlight.AbandonFetch(long.MaxValue);
-        core.FetchFailures = TryOtherNodeNext;
+        core.HasFetchFailed = true;
+        core.NextFetchSkipsLeader = true;
     }
 
     public void PollFetch()
@@ -109,7 +103,7 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         if (!hasBackoffEnded)
             return;
 
-        var fetchFromLeader = core.Role == QuorumRole.Follower && !core.LeaderIsGone && IsLeadersTurn;
+        var fetchFromLeader = core.Role == QuorumRole.Follower && !core.LeaderIsGone && !core.NextFetchSkipsLeader;
         QuorumPeer? target = fetchFromLeader ? new QuorumPeer(core.Leader, core.LeaderEndpoint!) : NextDiscoveryPeer();
         if (target is not { } peer)
             return;
@@ -180,12 +174,13 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
         if (core.InFlight.Fetch is not null)
             return;
         var hasLostContactWithLeader = core.HasFetchedFromLeader && WasSentToLeader(sent);
-        var isFirstDisconnect = failure == RequestFailure.Disconnected && core.FetchFailures == 0;
+        var isFirstDisconnect = failure == RequestFailure.Disconnected && !core.HasFetchFailed;
         if (hasLostContactWithLeader && isFirstDisconnect)
         {
             // A process that exits breaks its connections. Retry the leader once, immediately, to see whether it is
             // still running.
-            core.FetchFailures = RetryLeaderNext;
+            core.HasFetchFailed = true;
+            core.NextFetchSkipsLeader = false;
             core.FetchNotBefore = core.NowMs;
             return;
         }
@@ -241,8 +236,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
             core.Outage.RecordFailure(sent.To, OutageReporter.Describe(response.Error));
 
         // The leader that the response names was applied before this call. If that made this node a follower, it also
-        // reset the failure count, and the first fetch from the new leader needs no backoff.
-        var hasDiscoveredLeader = core.Role == QuorumRole.Follower && core.FetchFailures == 0 && !WasSentToLeader(sent);
+        // cleared HasFetchFailed, and the first fetch from the new leader needs no backoff.
+        var hasDiscoveredLeader = core.Role == QuorumRole.Follower && !core.HasFetchFailed && !WasSentToLeader(sent);
         if (!hasDiscoveredLeader)
             ScheduleFetchRetry();
     }
@@ -251,7 +246,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
     private void RecordLeaderContact()
     {
         core.HasFetchedFromLeader = true;
-        core.FetchFailures = 0;
+        core.HasFetchFailed = false;
+        core.NextFetchSkipsLeader = false;
         core.FetchNotBefore = core.NowMs;
         core.FetchDeadline = core.NowMs + core.Settings.FetchTimeoutMs;
     }
@@ -438,7 +434,8 @@ internal sealed class Follower(QuorumCore core, VoterSelfRegistration selfRegist
 
     private void ScheduleFetchRetry()
     {
-        core.FetchFailures++;
+        core.HasFetchFailed = true;
+        core.NextFetchSkipsLeader = !core.NextFetchSkipsLeader;
         core.FetchNotBefore = core.NowMs + core.Settings.RetryBackoffMs;
     }
 }

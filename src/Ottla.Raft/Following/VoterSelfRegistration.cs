@@ -1,6 +1,7 @@
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Messages;
 using Ottla.Raft.Quorum;
+using Ottla.Raft.Voters;
 
 namespace Ottla.Raft.Following;
 
@@ -40,13 +41,7 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
         {
             _hasBeenVoter = true;
 
-            // With static voters (kraft.version 0) the leader keeps reports in memory, so each epoch needs a new one.
-            // With dynamic voters, a report is needed only if this node's entry in the log is outdated. Voter.Says
-            // returns true if two entries have the same details.
-            var isUpToDate =
-                core.Voters.KRaftVersion == 0
-                    ? _reportedEpoch == core.Epoch
-                    : core.Voters.Find(localVoter.Id)!.Says(localVoter);
+            var isUpToDate = LeaderHasCurrentDetails(localVoter);
             var isIncomplete = localVoter.DirectoryId.IsZero || localVoter.Endpoints.Count == 0;
             return isUpToDate || isIncomplete ? null : new QuorumRequest.UpdateVoter(core.Epoch, localVoter);
         }
@@ -59,6 +54,18 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
         // removed so that the node is not counted twice. But if this process was a voter before, the entry belongs to a
         // second running process with the same ID, and the two would keep removing each other.
         return _hasBeenVoter ? null : new QuorumRequest.RemoveVoter(registered.Key);
+    }
+
+    private bool LeaderHasCurrentDetails(Voter localVoter)
+    {
+        // With static voters (kraft.version 0), the leader keeps the details only in memory, so each new leader needs
+        // them again.
+        if (core.Voters.KRaftVersion == 0)
+            return _reportedEpoch == core.Epoch;
+
+        var entryInLog = core.Voters.Find(localVoter.Id)!;
+        var hasSameDetails = entryInLog.Says(localVoter);
+        return hasSameDetails;
     }
 
     public void HandleResponse(QuorumAnswer.Done response)

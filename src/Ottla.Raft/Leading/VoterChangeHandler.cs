@@ -12,7 +12,7 @@ namespace Ottla.Raft.Leading;
 /// </summary>
 /// <remarks>
 /// The pending change has up to three stages:
-/// 1. Only when adding a voter: waiting for its ApiVersions response (<c>Voters</c> is null).
+/// 1. Only when adding a voter: waiting for its ApiVersions response (<c>NewVoters</c> is null).
 /// 2. Waiting for the new voter set to be appended (<c>RecordOffset</c> is negative).
 /// 3. Waiting for that record to be committed.
 /// </remarks>
@@ -131,10 +131,8 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
     public void HandleApiVersionsResponse(SentRequest sent, QuorumAnswer.Versions versions)
     {
-        if (
-            core.PendingVoterChange is not { Request: QuorumRequest.AddVoter add, Voters: null }
-            || sent.To.Id != add.Voter.Id
-        )
+        var add = AddVoterAwaitingApiVersions();
+        if (add is null || sent.To.Id != add.Voter.Id)
             return;
 
         if (versions.Error != ErrorCode.None)
@@ -157,7 +155,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
                 $"Aborted add voter operation for {add.Voter.Key} since it is lagging behind"
             );
         else
-            AppendVoters(core.PendingVoterChange, core.Voters.With(add.Voter with { KRaftVersions = versions.KRaft }));
+            AppendVoters(core.PendingVoterChange!, core.Voters.With(add.Voter with { KRaftVersions = versions.KRaft }));
     }
 
     /// <summary>
@@ -177,12 +175,18 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
     public void HandleApiVersionsFailure(RequestFailure failure)
     {
-        if (core.PendingVoterChange is { Request: QuorumRequest.AddVoter add, Voters: null })
+        if (AddVoterAwaitingApiVersions() is { } add)
             core.CompletePendingVoterChange(
                 ErrorCode.RequestTimedOut,
                 $"New voter {add.Voter.Key} is not ready to receive requests ({OutageReporter.Describe(failure)})"
             );
     }
+
+    /// <summary>
+    /// Returns the pending AddRaftVoter request if it still waits for the new voter's ApiVersions response.
+    /// </summary>
+    private QuorumRequest.AddVoter? AddVoterAwaitingApiVersions() =>
+        core.PendingVoterChange is { Voters: null } pending ? pending.Request as QuorumRequest.AddVoter : null;
 
     private void HandleRemoveVoter(long requestId, QuorumRequest.RemoveVoter remove)
     {
@@ -348,7 +352,11 @@ internal sealed class VoterChangeHandler(QuorumCore core)
     public void OnAppended(VoterChange change)
     {
         // The first batch of an epoch can also contain a voter set, without a pending change.
-        if (core.PendingVoterChange is not { Voters: not null, RecordOffset.Value: < 0 } pending)
+        if (core.PendingVoterChange is not { } pending)
+            return;
+
+        var isAwaitingAppend = pending.Voters is not null && pending.RecordOffset < Offset.Zero;
+        if (!isAwaitingAppend)
             return;
         core.PendingVoterChange = pending with { RecordOffset = change.At };
         // With AckWhenCommitted=false (KIP-1186), the response is sent now instead of after the commit.

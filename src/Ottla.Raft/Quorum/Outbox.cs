@@ -13,7 +13,7 @@ namespace Ottla.Raft.Quorum;
 /// </remarks>
 internal sealed class Outbox
 {
-    private readonly Queue<(long Version, QuorumOutput Output)> _held = new();
+    private readonly Queue<(long Version, QuorumOutput Output)> _heldUntilSaved = new();
     private List<QuorumOutput> _ready = [];
     private bool _isStateDirty;
 
@@ -26,7 +26,7 @@ internal sealed class Outbox
     /// <summary>
     /// The highest version for which a save was requested. Later steps have left the state unchanged.
     /// </summary>
-    private long _requestedVersion;
+    private long _saveRequestedVersion;
 
     /// <summary>
     /// Notes that the quorum state may change in this step. Later outputs are held until it is saved or turns out to be
@@ -42,6 +42,7 @@ internal sealed class Outbox
 
     public void Add(QuorumOutput output)
     {
+        // These are requests, responses, the leader's control records and the completion of the shutdown.
         var isExternallyVisible =
             output
             is QuorumOutput.Send
@@ -50,7 +51,7 @@ internal sealed class Outbox
                 or QuorumOutput.AppendVoters
                 or QuorumOutput.Finished;
         if (isExternallyVisible && _savedVersion < _latestVersion)
-            _held.Enqueue((_latestVersion, output));
+            _heldUntilSaved.Enqueue((_latestVersion, output));
         else
             _ready.Add(output);
     }
@@ -59,7 +60,7 @@ internal sealed class Outbox
     /// <param name="version">The version of the saved state.</param>
     public void OnStateSaved(long version)
     {
-        Invariant.That(version > _savedVersion && version <= _requestedVersion);
+        Invariant.That(version > _savedVersion && version <= _saveRequestedVersion);
         ReleaseThrough(version);
     }
 
@@ -73,13 +74,13 @@ internal sealed class Outbox
         Invariant.That(state is null || _isStateDirty);
         if (state is not null)
         {
-            _requestedVersion = _latestVersion;
+            _saveRequestedVersion = _latestVersion;
             _ready.Add(new QuorumOutput.SaveState(_latestVersion, state));
         }
 
         // A step can mark the state dirty without changing it. Its version is never saved, so its outputs wait only
         // for the earlier saves.
-        var areAllSavesDone = _savedVersion >= _requestedVersion;
+        var areAllSavesDone = _savedVersion >= _saveRequestedVersion;
         if (areAllSavesDone)
             ReleaseThrough(_latestVersion);
         _isStateDirty = false;
@@ -94,7 +95,7 @@ internal sealed class Outbox
     private void ReleaseThrough(long version)
     {
         _savedVersion = version;
-        while (_held.TryPeek(out var next) && next.Version <= version)
-            _ready.Add(_held.Dequeue().Output);
+        while (_heldUntilSaved.TryPeek(out var next) && next.Version <= version)
+            _ready.Add(_heldUntilSaved.Dequeue().Output);
     }
 }

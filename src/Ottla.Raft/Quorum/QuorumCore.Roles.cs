@@ -44,9 +44,12 @@ internal sealed partial class QuorumCore
     public long FetchNotBefore { get; set; }
 
     /// <summary>
-    /// Counts failed fetches. An even count sends the next fetch to the leader, an odd one to another node.
+    /// Whether a fetch has failed since the leader last responded, or since this node became its follower.
     /// </summary>
-    public int FetchFailures { get; set; }
+    public bool HasFetchFailed { get; set; }
+
+    /// <summary>Whether the next fetch goes to another node, which may know a newer leader.</summary>
+    public bool NextFetchSkipsLeader { get; set; }
 
     /// <summary>The earliest time for the next request that updates this node's own entry in the voter set.</summary>
     public long NextSelfRegistrationMs { get; set; }
@@ -125,7 +128,8 @@ internal sealed partial class QuorumCore
         LostElectionCount = 0;
         Role = QuorumRole.Follower;
         FetchNotBefore = NowMs;
-        FetchFailures = 0;
+        HasFetchFailed = false;
+        NextFetchSkipsLeader = false;
         FetchDeadline = NowMs + Settings.FetchTimeoutMs;
         NextSelfRegistrationMs = NowMs + Settings.RetryBackoffMs;
     }

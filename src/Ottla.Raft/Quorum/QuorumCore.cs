@@ -14,6 +14,10 @@ namespace Ottla.Raft.Quorum;
 /// Owned by the node's event loop and shared by the role handlers: <see cref="ElectionManager"/>,
 /// <see cref="EpochManager"/>, the follower and the leader. Only this class changes the epoch, vote and leader, and
 /// each change is saved before another node can observe it.
+/// <para>
+/// The class does no I/O. The node handles one input at a time (a step), and queues the resulting requests, responses
+/// and disk writes in <see cref="Outbox"/>.
+/// </para>
 /// </remarks>
 internal sealed partial class QuorumCore
 {
@@ -209,8 +213,23 @@ internal sealed partial class QuorumCore
             _logEndBeforeLoss = null;
         PublishLeaderChange();
         CheckInvariants();
+        var state = BuildQuorumState();
+        var stateJson = state.ToString();
+        if (stateJson == _savedStateJson)
+            return Outbox.Drain(state: null, IsStillValid);
+        Outbox.MarkStateDirty();
+        _savedStateJson = stateJson;
+        return Outbox.Drain(state, IsStillValid);
+    }
+
+    /// <summary>
+    /// Builds the contents of Kafka's `quorum-state` file: data version 0 for static voters, and 1 for dynamic voters
+    /// (KIP-853).
+    /// </summary>
+    private QuorumState BuildQuorumState()
+    {
         var isDynamic = Voters.KRaftVersion >= 1;
-        var state = new QuorumState(
+        return new QuorumState(
             DataVersion: isDynamic ? (short)1 : (short)0,
             Leader: Leader,
             Epoch: Epoch,
@@ -220,12 +239,6 @@ internal sealed partial class QuorumCore
             AppliedOffset: 0,
             VoterIds: isDynamic ? [] : [.. Voters.Voters.Select(voter => voter.Id.Value)]
         );
-        var stateJson = state.ToString();
-        if (stateJson == _savedStateJson)
-            return Outbox.Drain(state: null, IsStillValid);
-        Outbox.MarkStateDirty();
-        _savedStateJson = stateJson;
-        return Outbox.Drain(state, IsStillValid);
     }
 
     /// <summary>Whether an earlier output still applies. A leader may have resigned since.</summary>

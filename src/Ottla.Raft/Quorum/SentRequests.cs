@@ -10,55 +10,56 @@ namespace Ottla.Raft.Quorum;
 /// </remarks>
 internal sealed class SentRequests(QuorumOptions settings)
 {
-    private readonly List<SentRequest> _sent = [];
-    private readonly SortedDictionary<int, long> _backoffUntil = [];
+    private readonly List<SentRequest> _requests = [];
+    private readonly SortedDictionary<int, long> _backoffEndMsByVoter = [];
     private long _lastId;
 
     /// <summary>The Fetch or FetchSnapshot request in flight, if any.</summary>
-    public SentRequest? Fetch => _sent.Find(sent => sent.Request is QuorumRequest.Fetch or QuorumRequest.FetchSnapshot);
+    public SentRequest? Fetch =>
+        _requests.Find(sent => sent.Request is QuorumRequest.Fetch or QuorumRequest.FetchSnapshot);
 
     /// <summary>The voter change request in flight, if any.</summary>
     public SentRequest? VoterChangeRequest =>
-        _sent.Find(sent =>
+        _requests.Find(sent =>
             sent.Request is QuorumRequest.UpdateVoter or QuorumRequest.AddVoter or QuorumRequest.RemoveVoter
         );
 
-    public long NextDeadline => _sent.Count == 0 ? long.MaxValue : _sent.Min(sent => sent.DeadlineMs);
+    public long NextDeadline => _requests.Count == 0 ? long.MaxValue : _requests.Min(sent => sent.DeadlineMs);
 
     public SentRequest Add(QuorumPeer to, QuorumRequest request, long now)
     {
         var sent = new SentRequest(++_lastId, to, request, now + settings.RequestTimeoutMs);
-        _sent.Add(sent);
+        _requests.Add(sent);
         return sent;
     }
 
     /// <returns>The request, or null if it is no longer tracked.</returns>
     public SentRequest? Remove(long id)
     {
-        var index = _sent.FindIndex(sent => sent.Id == id);
+        var index = _requests.FindIndex(sent => sent.Id == id);
         if (index < 0)
             return null;
-        var sent = _sent[index];
-        _sent.RemoveAt(index);
+        var sent = _requests[index];
+        _requests.RemoveAt(index);
         return sent;
     }
 
-    public SentRequest? FirstExpired(long now) => _sent.Find(sent => sent.DeadlineMs <= now);
+    public SentRequest? FirstExpired(long now) => _requests.Find(sent => sent.DeadlineMs <= now);
 
     /// <summary>
     /// Returns the earliest time for the next Vote, BeginQuorumEpoch or EndQuorumEpoch request to the voter: the end of
     /// its backoff, 0 if it has none, or <see cref="long.MaxValue"/> while such a request is in flight.
     /// </summary>
     public long NextSendTimeMs(BrokerId voter) =>
-        _sent.Exists(sent => sent.To.Id == voter && IsElectionRequest(sent.Request))
+        _requests.Exists(sent => sent.To.Id == voter && IsElectionRequest(sent.Request))
             ? long.MaxValue
-            : _backoffUntil.GetValueOrDefault(voter.Value);
+            : _backoffEndMsByVoter.GetValueOrDefault(voter.Value);
 
-    public void BackOff(BrokerId voter, long until) => _backoffUntil[voter.Value] = until;
+    public void BackOff(BrokerId voter, long until) => _backoffEndMsByVoter[voter.Value] = until;
 
     /// <summary>Stops waiting for a fetch that was sent before the given time.</summary>
     public void AbandonFetch(long sentBefore) =>
-        _sent.RemoveAll(sent =>
+        _requests.RemoveAll(sent =>
             sent.Request is (QuorumRequest.Fetch or QuorumRequest.FetchSnapshot) && SentAtMs(sent) < sentBefore
         );
 
@@ -67,8 +68,8 @@ internal sealed class SentRequests(QuorumOptions settings)
     /// <summary>Discards all requests and backoffs. Called when the epoch or the role changes.</summary>
     public void Clear()
     {
-        _sent.Clear();
-        _backoffUntil.Clear();
+        _requests.Clear();
+        _backoffEndMsByVoter.Clear();
     }
 
     private static bool IsElectionRequest(QuorumRequest request) =>

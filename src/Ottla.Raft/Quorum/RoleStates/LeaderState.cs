@@ -5,10 +5,17 @@ namespace Ottla.Raft.Quorum.RoleStates;
 
 /// <summary>The leader's view of the other replicas in one epoch, and the high watermark derived from it.</summary>
 /// <remarks>
-/// Owned by the node's event loop. The replicas, one per node, are in a list sorted by key, so that no behavior depends
-/// on hash order. The high watermark is the offset that a majority of the latest voter set holds durably; the leader's
-/// own log counts up to its flushed offset. It is unknown until it covers a record of this epoch, because a record of
-/// an older epoch can be overwritten even if a majority has it.
+/// <para>
+/// The high watermark is the offset that a majority of the latest voter set holds durably. It is unknown until it
+/// covers a record of this epoch, because a record of an older epoch can be overwritten even if a majority has it.
+/// </para>
+/// <para>
+/// A replica's key is its node ID and directory ID (KIP-853). A static voter, from `controller.quorum.voters`, has a
+/// zero directory ID in the voter set.
+/// </para>
+/// <para>
+/// Owned by the node's event loop. The replicas are sorted by key, so that no behavior depends on hash order.
+/// </para>
 /// </remarks>
 internal sealed class LeaderState
 {
