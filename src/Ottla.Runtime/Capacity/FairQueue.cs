@@ -14,25 +14,33 @@ namespace Ottla.Runtime.Capacity;
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores hold no system resources.")]
 internal sealed class FairQueue(int runningMax, int perHolderMax)
 {
-    private readonly SemaphoreSlim _slots = new(runningMax);
+    private readonly SemaphoreSlim _sharedSlots = new(runningMax);
     private readonly Dictionary<string, HolderQueue> _holders = [];
 
     /// <exception cref="OperationCanceledException">The token was cancelled before the job started.</exception>
     public async Task<T> Run<T>(string holder, Func<Task<T>> job, CancellationToken cancellationToken)
     {
-        var own = Join(holder);
+        var holderQueue = RegisterJob(holder);
         try
         {
-            return await RunIn(own.Slots, () => RunIn(_slots, job, cancellationToken), cancellationToken)
+            return await RunInSlot(
+                    holderQueue.Slots,
+                    () => RunInSlot(_sharedSlots, job, cancellationToken),
+                    cancellationToken
+                )
                 .ConfigureAwait(false);
         }
         finally
         {
-            Leave(holder, own);
+            UnregisterJob(holder, holderQueue);
         }
     }
 
-    private static async Task<T> RunIn<T>(SemaphoreSlim slots, Func<Task<T>> job, CancellationToken cancellationToken)
+    private static async Task<T> RunInSlot<T>(
+        SemaphoreSlim slots,
+        Func<Task<T>> job,
+        CancellationToken cancellationToken
+    )
     {
         await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
@@ -45,7 +53,7 @@ internal sealed class FairQueue(int runningMax, int perHolderMax)
         }
     }
 
-    private HolderQueue Join(string holder)
+    private HolderQueue RegisterJob(string holder)
     {
         lock (_holders)
         {
@@ -56,7 +64,7 @@ internal sealed class FairQueue(int runningMax, int perHolderMax)
         }
     }
 
-    private void Leave(string holder, HolderQueue queue)
+    private void UnregisterJob(string holder, HolderQueue queue)
     {
         lock (_holders)
         {

@@ -60,14 +60,14 @@ internal sealed class StateKind
     public string Noun { get; }
 
     /// <summary>
-    /// The estimated size of an ordinary item. A quarter of it is for names and other data of variable length.
+    /// The estimated size of a typical item. A quarter of it is for names and other data of variable length.
     /// </summary>
     public int ItemBytes { get; }
 
     public string ConfigName => $"ottla.limits.{Name}.max";
 
     /// <summary>
-    /// The estimated size of one item. An item with much variable data counts as several ordinary ones.
+    /// The estimated size of one item. An item with much variable data counts as several typical ones.
     /// </summary>
     public long SizeOf(long variableBytes) => ItemBytes + Math.Max(0, variableBytes - ItemBytes / 4);
 

@@ -6,28 +6,34 @@ namespace Ottla.Runtime.Capacity;
 
 /// <summary>
 /// Tracks and limits one kind of in-memory state that clients create, such as groups or producer IDs, so that they
-/// cannot exhaust the node's heap. At the limit, new items are rejected. The reserve is a further 25 % above the limit,
-/// which only existing groups or partitions may use to grow, so that running applications keep working. It is
-/// thread-safe.
+/// cannot exhaust the node's heap.
 /// </summary>
 /// <remarks>
-/// The components that own the state report all of it, even above the limit, and check for room before they accept more
-/// from a client. Usage is tracked in bytes, but configured and shown in "ordinary items" of
-/// <see cref="StateKind.ItemBytes"/> each.
-/// Sizes are estimates and not measurements of the heap, so decisions do not depend on garbage and are the same after a
-/// restart.
-/// Checking and adding are separate steps, so each thread can exceed the limit by one request.
+/// <para>
+/// At the limit, new items are refused. Existing groups or partitions may still grow into a reserve of 25 % above the
+/// limit, so that running applications keep working.
+/// </para>
+/// <para>
+/// The components that own the state check for room before they accept more from a client, and report all that they
+/// hold, even above the limit. The class is thread-safe, but these are separate steps, so each thread can exceed the
+/// limit by one request.
+/// </para>
+/// <para>
+/// Usage is tracked in estimated bytes, so decisions do not depend on garbage and are the same after a restart. It is
+/// configured and shown as a number of items of <see cref="StateKind.ItemBytes"/> each.
+/// </para>
 /// </remarks>
 internal sealed partial class StateLimit
 {
     private const int WarningPercent = 80;
 
-    /// <summary>
-    /// The reserve is a quarter of the limit. One group or partition may hold a quarter of the remaining reserve.
-    /// </summary>
+    /// <summary>The reserve is a quarter of the limit.</summary>
     private const int ReserveDivisor = 4;
 
-    private readonly bool _isConfigured;
+    /// <summary>One group or partition may hold a quarter of the unused reserve.</summary>
+    private const int ReserveShareDivisor = 4;
+
+    private readonly bool _hasConfiguredLimit;
     private readonly ILogger _log;
     private readonly SparseLog _warningLogThrottle;
     private readonly SparseLog _refusalLogThrottle;
@@ -40,7 +46,7 @@ internal sealed partial class StateLimit
     internal StateLimit(StateKind kind, int? configuredMaxItems, long heapBytes, TimeProvider time, ILogger log)
     {
         (Kind, _log) = (kind, log);
-        _isConfigured = configuredMaxItems is not null;
+        _hasConfiguredLimit = configuredMaxItems is not null;
         DefaultMaxItems = kind.DefaultMax(heapBytes);
         _maxBytes = (long)(configuredMaxItems ?? DefaultMaxItems) * kind.ItemBytes;
         _warningLogThrottle = new SparseLog(time, TimeSpan.FromMinutes(1));
@@ -50,7 +56,7 @@ internal sealed partial class StateLimit
 
     public StateKind Kind { get; }
 
-    /// <summary>The limit that is derived from the heap, in ordinary items.</summary>
+    /// <summary>The limit that is derived from the heap, in items of typical size.</summary>
     public int DefaultMaxItems { get; }
 
     public long MaxBytes => Volatile.Read(ref _maxBytes);
@@ -70,10 +76,10 @@ internal sealed partial class StateLimit
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>The limit, in ordinary items.</summary>
+    /// <summary>The limit, in items of typical size.</summary>
     public long MaxItems => MaxBytes / Kind.ItemBytes;
 
-    /// <summary>The usage, in ordinary items.</summary>
+    /// <summary>The usage, in items of typical size.</summary>
     public long UsedItems => UsedBytes / Kind.ItemBytes;
 
     public long Refusals => Volatile.Read(ref _refusals);
@@ -110,7 +116,7 @@ internal sealed partial class StateLimit
     public bool HasRoomToGrow(long bytes, long heldBytes)
     {
         var reserveLeft = MaxBytes + ReserveBytes + ExemptBytes - UsedBytes;
-        return HasRoom(bytes) || heldBytes + bytes <= reserveLeft / ReserveDivisor;
+        return HasRoom(bytes) || heldBytes + bytes <= reserveLeft / ReserveShareDivisor;
     }
 
     /// <summary>Reports that the state has grown, or shrunk if <paramref name="bytes"/> is negative.</summary>
@@ -134,7 +140,7 @@ internal sealed partial class StateLimit
     public void ScaleDefaultLimit(double fraction)
     {
         Invariant.That(fraction is > 0 and <= 1);
-        if (!_isConfigured)
+        if (!_hasConfiguredLimit)
             Volatile.Write(ref _maxBytes, (long)Math.Ceiling(DefaultMaxItems * fraction) * Kind.ItemBytes);
     }
 

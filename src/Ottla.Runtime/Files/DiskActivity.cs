@@ -29,8 +29,11 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// </summary>
     private const int BytesPerStall = 100 << 10;
 
-    /// <summary>Smaller writes are not counted, so that they do not contend for the counter.</summary>
-    private const int CountedBytesMin = 4 << 10;
+    /// <summary>
+    /// Smaller writes are left out of the byte count of <see cref="TakeSample"/>, so that they do not contend for that
+    /// counter.
+    /// </summary>
+    private const int SampledWriteBytesMin = 4 << 10;
 
     /// <summary>A power of two, because slot numbers wrap around with a mask.</summary>
     private const int SlotCount = 64;
@@ -67,7 +70,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private long _bytesSinceSample;
 
     /// <summary>The timestamp until which IsSaturated returns false without scanning the slots.</summary>
-    private long _unsaturatedUntil;
+    private long _nextSaturationScanAt;
 
     /// <summary>
     /// Whether an operation's age restarts at each fsync that it completes, so that an operation with many slow fsyncs
@@ -80,7 +83,10 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     public long SlowCount => Volatile.Read(ref _slowCount);
 
-    /// <summary>So many operations are stalled that further ones should not occupy a thread.</summary>
+    /// <summary>
+    /// Whether at least <c>stalledMax</c> operations are stalled. Callers should then not block another thread on this
+    /// disk.
+    /// </summary>
     /// <remarks>
     /// Every append checks this, and the slots are in other cores' caches, so a negative result is cached for a
     /// millisecond.
@@ -90,16 +96,19 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         get
         {
             var now = time.GetTimestamp();
-            if (now < Volatile.Read(ref _unsaturatedUntil))
+            if (now < Volatile.Read(ref _nextSaturationScanAt))
                 return false;
             if (CountOlderThan(Stall) >= stalledMax)
                 return true;
-            Volatile.Write(ref _unsaturatedUntil, now + (time.TimestampFrequency / 1000));
+            Volatile.Write(ref _nextSaturationScanAt, now + (time.TimestampFrequency / 1000));
             return false;
         }
     }
 
-    /// <summary>So many operations hang that further ones cannot expect a thread.</summary>
+    /// <summary>
+    /// Whether at least <c>stalledMax</c> operations have been running for <see cref="Hang"/> or longer, so that a new
+    /// operation may never get a thread.
+    /// </summary>
     public bool IsHung => CountOlderThan(Hang) >= stalledMax;
 
     /// <summary>An operation stalled within the last second.</summary>
@@ -166,7 +175,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// <inheritdoc cref="Begin()"/>
     public Operation Begin(long bytes)
     {
-        if (bytes >= CountedBytesMin)
+        if (bytes >= SampledWriteBytesMin)
             Interlocked.Add(ref _bytesSinceSample, bytes);
         return Begin() with { IsEmpty = bytes == 0 };
     }
@@ -261,7 +270,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// </summary>
     public readonly struct Operation(DiskActivity? activity, int slot, long started) : IDisposable
     {
-        /// <summary>A timestamp above zero.</summary>
+        /// <summary>The timestamp at which the operation began. It is 0 only in the default value.</summary>
         public long Started => started;
 
         /// <summary>Whether the operation transfers no bytes.</summary>

@@ -7,13 +7,17 @@ namespace Ottla.Runtime.Files;
 /// An in-memory file system, for brokers without persistent data and for tests that simulate a power failure.
 /// </summary>
 /// <remarks>
-/// It is thread-safe: one lock guards the directory tree, and each file has a lock for its bytes.
+/// <para>
 /// With <c>canCrash</c>, it tracks unflushed changes, and <see cref="Crash"/> may discard anything that a file system
-/// does not guarantee. A name is durable once its parent directory is flushed, and bytes once their file is. Of a
-/// directory's unflushed changes, a prefix survives. Each unflushed page of a file, and its length, independently
-/// survives in any of its versions, and lost pages in the middle read as zeros. Real journaling file systems usually,
-/// but not always, keep more.
-/// A killed process loses no writes. To simulate one, release its locks and reopen the files.
+/// does not guarantee. Real journaling file systems usually, but not always, keep more.
+/// </para>
+/// <para>
+/// A file's name is durable once its directory is flushed. Of a directory's unflushed changes, only the first few may
+/// survive. A file's bytes are durable once the file is flushed. Each unflushed page, and the length, independently
+/// reverts to any of its versions, so a lost page in the middle reads as zeros.
+/// </para>
+/// <para>A killed process loses no writes. To simulate one, release its locks and reopen the files.</para>
+/// <para>It is thread-safe: one lock guards the directory tree, and each file has a lock for its bytes.</para>
 /// </remarks>
 public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = MemoryFileSystem.PageBytesDefault)
     : IFileSystem

@@ -8,13 +8,19 @@ namespace Ottla.Runtime.Loops;
 /// Connections can defer work to the end of the turn, so that the work of several connections is done in one batch.
 /// </summary>
 /// <remarks>
-/// A turn is called shared if it serves several sockets, which is when batching can help. For example, if three
-/// connections deliver Produce requests for one partition, their records can be written together at the end.
+/// <para>
+/// Batching is allowed only if several sockets share the turn. For example, if three connections deliver Produce
+/// requests for one partition, their records can be written together at the end.
+/// </para>
+/// <para>
 /// At the end, the batched work (<see cref="AtEnd"/>) runs first, and then the continuations (<see cref="Resume"/>).
 /// Only the turn's own thread adds to these queues. If that thread blocks, another thread runs the remaining items with
 /// <see cref="RunNext"/>, so items may run concurrently.
-/// Code gets the turn from its connection (<see cref="Network.IByteStream.Turn"/>), so that a simulated network can
-/// provide turns too.
+/// </para>
+/// <para>
+/// A thread reuses one instance for all its turns. Code gets it from its connection
+/// (<see cref="Network.IByteStream.Turn"/>), so that a simulated network can provide turns too.
+/// </para>
 /// </remarks>
 public sealed class Turn
 {
@@ -23,26 +29,28 @@ public sealed class Turn
 
     private readonly int _ownerThreadId = Environment.CurrentManagedThreadId;
     private readonly Lock _gate = new();
-    private readonly Queue<Action> _work = [];
+    private readonly Queue<Action> _batchedWork = [];
     private readonly Queue<Action> _continuations = [];
     private volatile int _pendingCount;
-    private bool _isShared;
+    private bool _allowsBatching;
 
-    /// <summary>The turn that the calling thread is in, shared or not.</summary>
+    /// <summary>The turn that the calling thread is in, or null.</summary>
     public static Turn? Current => _current;
 
     /// <summary>This turn if the calling thread runs it and it serves several sockets; otherwise null.</summary>
-    public Turn? IfShared => Environment.CurrentManagedThreadId == _ownerThreadId && _isShared ? this : null;
+    public Turn? IfShared => Environment.CurrentManagedThreadId == _ownerThreadId && _allowsBatching ? this : null;
 
     /// <summary>Await this to continue after the turn's batched work.</summary>
     public TurnEnd Ended => new(this);
 
     internal bool HasWork => _pendingCount > 0;
 
+    /// <summary>Starts a turn on the thread that created this instance.</summary>
+    /// <param name="isShared">Whether several sockets are ready.</param>
     public void Begin(bool isShared)
     {
         Invariant.That(Environment.CurrentManagedThreadId == _ownerThreadId);
-        (_isShared, _current) = (isShared, this);
+        (_allowsBatching, _current) = (isShared, this);
     }
 
     /// <summary>
@@ -50,8 +58,8 @@ public sealed class Turn
     /// </summary>
     public void AtEnd(Action work)
     {
-        Invariant.That(_isShared);
-        Add(_work, work);
+        Invariant.That(_allowsBatching);
+        Add(_batchedWork, work);
     }
 
     /// <summary>
@@ -82,18 +90,18 @@ public sealed class Turn
             .GetAwaiter()
             .UnsafeOnCompleted(continuation);
 
-    public void End() => End(beforeEach: null);
+    public void End() => RunDeferredWorkAndEnd(beforeEachItem: null);
 
     /// <summary>Runs all deferred items, including the continuations that they add, and leaves the turn.</summary>
-    /// <param name="beforeEach">
+    /// <param name="beforeEachItem">
     /// Called before each item. The poller counts these calls to detect a blocked thread.
     /// </param>
-    internal void End(Action? beforeEach)
+    internal void RunDeferredWorkAndEnd(Action? beforeEachItem)
     {
-        _isShared = false;
+        _allowsBatching = false;
         while (HasWork)
         {
-            beforeEach?.Invoke();
+            beforeEachItem?.Invoke();
             RunNext();
         }
 
@@ -106,10 +114,10 @@ public sealed class Turn
         Action? next;
         lock (_gate)
         {
-            var queue = _work.Count > 0 ? _work : _continuations;
+            var queue = _batchedWork.Count > 0 ? _batchedWork : _continuations;
             if (!queue.TryDequeue(out next))
                 return;
-            _pendingCount = _work.Count + _continuations.Count;
+            _pendingCount = _batchedWork.Count + _continuations.Count;
         }
 
         next();
@@ -120,7 +128,7 @@ public sealed class Turn
         lock (_gate)
         {
             queue.Enqueue(item);
-            _pendingCount = _work.Count + _continuations.Count;
+            _pendingCount = _batchedWork.Count + _continuations.Count;
         }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class ConnectionBudget(long limit)
         lock (_gate)
         {
             while (_usedAmount + amount > limit && _evictableByAddress.Count > 0)
-                evicted.Add(ReleaseVictim());
+                evicted.Add(ReleaseNextLeaseToEvict());
 
             if (_usedAmount + amount <= limit)
             {
@@ -55,7 +55,7 @@ internal sealed class ConnectionBudget(long limit)
         {
             if (_evictableByAddress.Count == 0)
                 return false;
-            victim = ReleaseVictim();
+            victim = ReleaseNextLeaseToEvict();
         }
 
         victim.Connection.Close();
@@ -63,8 +63,8 @@ internal sealed class ConnectionBudget(long limit)
     }
 
     /// <summary>
-    /// Protects a lease from eviction, if it fits into the protected share. Otherwise the lease becomes the most
-    /// recently used evictable one of its address.
+    /// Protects a lease from eviction, or makes it the most recently used evictable lease of its address. A lease that
+    /// does not fit into the protected share stays evictable even if protection was requested.
     /// </summary>
     internal void SetProtected(ConnectionLease lease, bool isProtected)
     {
@@ -75,7 +75,8 @@ internal sealed class ConnectionBudget(long limit)
             RemoveFromEvictable(lease);
             // A lease is protected by being in no evictable list, so this amount already includes it.
             var protectedAmount = _usedAmount - _evictableAmount;
-            if (isProtected && protectedAmount <= limit * 3 / 4)
+            var fitsProtectedShare = protectedAmount <= limit * 3 / 4;
+            if (isProtected && fitsProtectedShare)
                 return;
             if (!_evictableByAddress.TryGetValue(lease.Address, out var usage))
                 _evictableByAddress[lease.Address] = usage = new();
@@ -99,7 +100,7 @@ internal sealed class ConnectionBudget(long limit)
         }
     }
 
-    private ConnectionLease ReleaseVictim()
+    private ConnectionLease ReleaseNextLeaseToEvict()
     {
         // Among addresses that hold the same amount, choose the one with the least recently used lease.
         var largest = _evictableByAddress.Values.MaxBy(usage => (usage.Amount, -usage.Oldest.LastUsed))!;

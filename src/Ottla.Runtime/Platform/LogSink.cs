@@ -35,7 +35,7 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
     /// </summary>
     public const string AuditCategory = "Audit";
 
-    private const int AuditCharsWaitingMax = 16 << 20;
+    private const int QueuedAuditCharsMax = 16 << 20;
 
     /// <summary>Long enough for any message with names of topics and directories; a longer one is cut.</summary>
     private const int LineCharsMax = 4_000;
@@ -101,7 +101,7 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
     /// </summary>
     private bool AdjustQueueSize(Line line, int change) =>
         line.IsAudit
-            ? Interlocked.Add(ref _queuedAuditChars, change * line.Message.Length) <= AuditCharsWaitingMax
+            ? Interlocked.Add(ref _queuedAuditChars, change * line.Message.Length) <= QueuedAuditCharsMax
             : Interlocked.Add(ref _queuedLineCount, change) <= WaitingMax;
 
     /// <summary>

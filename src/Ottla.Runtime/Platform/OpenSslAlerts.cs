@@ -82,30 +82,30 @@ internal sealed unsafe partial class OpenSslAlerts : IDisposable
 
     /// <summary>OpenSSL calls this for each certificate of the chain, and ends the handshake if it returns 0.</summary>
     [UnmanagedCallersOnly]
-    private static int OnVerify(int _, nint store)
+    private static int OnVerify(int _, nint verifyContext)
     {
-        var sslHandle = GetData(store, SslDataIndex());
+        var sslHandle = GetData(verifyContext, SslDataIndex());
         if (!_handshakesBySslHandle.TryGetValue(sslHandle, out var handshake))
             return 0;
         // The first call has already verified the whole chain.
         if (handshake._isAccepted)
             return 1;
-        var result = handshake.Verify(store);
+        var result = handshake.Verify(verifyContext);
         handshake._isAccepted = result == CertificateVerifyResult.Accepted;
         if (handshake._isAccepted)
             return 1;
-        SetError(store, (int)result);
+        SetError(verifyContext, (int)result);
         return 0;
     }
 
-    private CertificateVerifyResult Verify(nint store)
+    private CertificateVerifyResult Verify(nint verifyContext)
     {
         X509Certificate2Collection presented = [];
         try
         {
-            var stack = GetPresented(store);
-            for (var index = 0; index < Count(stack); index++)
-                presented.Add(new X509Certificate2(ItemOf(stack, index)));
+            var stack = GetPresentedCertificates(verifyContext);
+            for (var index = 0; index < StackCount(stack); index++)
+                presented.Add(new X509Certificate2(StackItemAt(stack, index)));
             return _verify(presented);
         }
 #pragma warning disable CA1031 // An exception that reaches native code ends the process.
@@ -128,17 +128,17 @@ internal sealed unsafe partial class OpenSslAlerts : IDisposable
     private static partial int SslDataIndex();
 
     [LibraryImport(Crypto, EntryPoint = "X509_STORE_CTX_get_ex_data")]
-    private static partial nint GetData(nint store, int index);
+    private static partial nint GetData(nint verifyContext, int index);
 
     [LibraryImport(Crypto, EntryPoint = "X509_STORE_CTX_get0_untrusted")]
-    private static partial nint GetPresented(nint store);
+    private static partial nint GetPresentedCertificates(nint verifyContext);
 
     [LibraryImport(Crypto, EntryPoint = "X509_STORE_CTX_set_error")]
-    private static partial void SetError(nint store, int error);
+    private static partial void SetError(nint verifyContext, int error);
 
     [LibraryImport(Crypto, EntryPoint = "OPENSSL_sk_num")]
-    private static partial int Count(nint stack);
+    private static partial int StackCount(nint stack);
 
     [LibraryImport(Crypto, EntryPoint = "OPENSSL_sk_value")]
-    private static partial nint ItemOf(nint stack, int index);
+    private static partial nint StackItemAt(nint stack, int index);
 }

@@ -180,7 +180,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     ) =>
         _usesOwnPoller
             ? PolledConnector.Connect(to, options, GetOrStartPoller(), cancellation)
-            : ConnectUnpolled(to, options, cancellation);
+            : ConnectWithDotNetSocket(to, options, cancellation);
 
     /// <summary>
     /// Sets TCP_NODELAY and the buffer sizes. Call it before listening or connecting, because the TCP handshake derives
@@ -204,6 +204,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 
     private static async ValueTask<IPAddress[]> ResolveForConnect(string host, int port, CancellationToken cancellation)
     {
+        // Handle the common host directly, because the framework's parser would be JIT-compiled on first use.
         if (host == "127.0.0.1")
             return [IPAddress.Loopback];
         if (IPAddress.TryParse(host, out var address))
@@ -222,7 +223,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
     }
 
-    private static async ValueTask<IByteStream> ConnectUnpolled(
+    private static async ValueTask<IByteStream> ConnectWithDotNetSocket(
         IPEndPoint to,
         TcpOptions options,
         CancellationToken cancellation

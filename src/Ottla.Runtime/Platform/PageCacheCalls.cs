@@ -8,10 +8,11 @@ namespace Ottla.Runtime.Platform;
 /// </summary>
 internal static partial class PageCacheCalls
 {
-    private const uint WaitBefore = 1;
-    private const uint Write = 2;
-    private const int DontNeed = 4;
+    private const uint SyncRangeWaitBefore = 1;
+    private const uint SyncRangeWrite = 2;
+    private const int FadviseDontNeed = 4;
 
+    // errno values: EPERM, EINTR, ENOMEM, EACCES, EINVAL, ESPIPE, ENOSYS and EOPNOTSUPP.
     private const int NotPermitted = 1;
     private const int Interrupted = 4;
     private const int OutOfMemory = 12;
@@ -30,7 +31,7 @@ internal static partial class PageCacheCalls
 
     private static bool IsAvailable => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
-    /// <summary>Some file systems accept a writeback, but do nothing.</summary>
+    /// <summary>Whether the file is on a file system on which sync_file_range succeeds but writes nothing.</summary>
     public static bool IgnoresWriteback(SafeHandle file)
     {
         Span<long> status = stackalloc long[StatfsWords];
@@ -62,7 +63,7 @@ internal static partial class PageCacheCalls
     {
         if (!IsAvailable)
             return false;
-        while (SyncFileRange(file, position, length, waits ? WaitBefore : Write) != 0)
+        while (SyncFileRange(file, position, length, waits ? SyncRangeWaitBefore : SyncRangeWrite) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
             if (AllowsFallback(error, waits))
@@ -81,7 +82,7 @@ internal static partial class PageCacheCalls
     public static void Drop(SafeHandle file, long position, long length)
     {
         if (IsAvailable)
-            _ = Advise(file, position, length, DontNeed);
+            _ = Advise(file, position, length, FadviseDontNeed);
     }
 
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]

@@ -16,21 +16,21 @@ internal sealed partial class WakeSignal
     /// <summary>Twice the size of sem_t in glibc and musl.</summary>
     private const int SemaphoreWords = 8;
 
-    private readonly long[] _posix = GC.AllocateArray<long>(SemaphoreWords, pinned: true);
-    private readonly SemaphoreSlim? _portable;
+    private readonly long[] _posixSemaphore = GC.AllocateArray<long>(SemaphoreWords, pinned: true);
+    private readonly SemaphoreSlim? _fallbackSemaphore;
 
     public WakeSignal()
     {
         if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess || !TryInitialize())
-            _portable = new(0);
+            _fallbackSemaphore = new(0);
     }
 
     public void Release()
     {
-        if (_portable is not null)
-            _portable.Release();
+        if (_fallbackSemaphore is not null)
+            _fallbackSemaphore.Release();
         else
-            _ = Post(_posix);
+            _ = Post(_posixSemaphore);
     }
 
     /// <summary>
@@ -38,10 +38,10 @@ internal sealed partial class WakeSignal
     /// </summary>
     public bool Wait(TimeSpan timeout)
     {
-        if (_portable is not null)
-            return _portable.Wait(timeout);
+        if (_fallbackSemaphore is not null)
+            return _fallbackSemaphore.Wait(timeout);
         ReadOnlySpan<long> deadline = [(DateTimeOffset.UtcNow + timeout).ToUnixTimeSeconds(), 0];
-        while (WaitUntil(_posix, deadline) != 0)
+        while (WaitUntil(_posixSemaphore, deadline) != 0)
         {
             if (Marshal.GetLastPInvokeError() != Interrupted)
                 return false;
@@ -54,7 +54,7 @@ internal sealed partial class WakeSignal
     {
         try
         {
-            return Initialize(_posix, shared: 0, value: 0) == 0;
+            return Initialize(_posixSemaphore, shared: 0, value: 0) == 0;
         }
         catch (EntryPointNotFoundException)
         {

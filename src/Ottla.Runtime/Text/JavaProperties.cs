@@ -13,9 +13,10 @@ public sealed record PropertyEntry(string Name, string Value, string RawValue, i
 
 /// <summary>Reads and writes Java's properties format.</summary>
 /// <remarks>
-/// Comments start with # or !. A name ends at `=`, `:` or whitespace. A backslash at the end of a line joins it with the next, whose leading
-/// whitespace is dropped. The escapes are \t, \n, \r, \f and \uXXXX; any other escaped character stands for itself. An entry with an
-/// invalid escape is returned with its fault, so that the caller can report all faults of a file at once.
+/// Comments start with # or !. A name ends at `=`, `:` or whitespace. A backslash at the end of a line joins it with
+/// the next, whose leading whitespace is dropped. The escapes are \t, \n, \r, \f and \uXXXX; any other escaped
+/// character stands for itself. An entry with an invalid escape is returned with its fault, so that the caller can
+/// report all faults of a file at once.
 /// </remarks>
 public static class JavaProperties
 {
@@ -53,12 +54,13 @@ public static class JavaProperties
         return text.ToString();
     }
 
-    private static string TrimLeadingWhitespace(string line)
+    private static string TrimLeadingWhitespace(string line) => line[SkipBlanks(line, 0)..];
+
+    private static int SkipBlanks(string line, int position)
     {
-        var from = 0;
-        while (from < line.Length && IsBlank(line[from]))
-            from++;
-        return line[from..];
+        while (position < line.Length && IsBlank(line[position]))
+            position++;
+        return position;
     }
 
     /// <summary>
@@ -82,13 +84,11 @@ public static class JavaProperties
         }
 
         nameEnd = Math.Min(nameEnd, line.Length);
-        var valueStart = nameEnd;
-        while (valueStart < line.Length && IsBlank(line[valueStart]))
-            valueStart++;
-        if (valueStart < line.Length && line[valueStart] is ('=' or ':'))
-            valueStart++;
-        while (valueStart < line.Length && IsBlank(line[valueStart]))
-            valueStart++;
+        var valueStart = SkipBlanks(line, nameEnd);
+        var hasSeparator = valueStart < line.Length && line[valueStart] is ('=' or ':');
+        if (hasSeparator)
+            valueStart = SkipBlanks(line, valueStart + 1);
+
         string? fault = null;
         var name = Unescape(line.AsSpan(0, nameEnd), ref fault);
         var value = Unescape(line.AsSpan(valueStart), ref fault);

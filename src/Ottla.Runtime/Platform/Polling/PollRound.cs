@@ -5,18 +5,19 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Runtime.Platform.Polling;
 
 /// <summary>
-/// The state of one polling thread. In each round, the thread waits for epoll events and then runs a
-/// <see cref="Turn"/>: it delivers the events, and runs the work that their handlers deferred.
+/// The state of one thread that polls sockets. The thread repeatedly waits for epoll events and then runs a
+/// <see cref="Turn"/>: it delivers the events to their sockets, and runs the work that the handlers deferred.
 /// </summary>
 /// <remarks>
-/// A watchdog checks the counters to detect that a handler has blocked the thread. Another thread can then finish the
-/// round (<see cref="Finish"/>). Each event and each deferred item is taken by exactly one of the two threads.
+/// A watchdog reads the two counters to detect that a handler has blocked the thread. Another thread then takes over
+/// the rest of the turn (<see cref="Finish"/>). Each event and each deferred item is taken by exactly one of the two
+/// threads.
 /// </remarks>
 internal sealed class PollRound
 {
     /// <summary>
-    /// The maximum number of events per round. More would save nothing, and would delay the deferred work of the
-    /// round's first sockets.
+    /// The maximum number of events per turn. More would save nothing, and would delay the deferred work of the turn's
+    /// first sockets.
     /// </summary>
     private const int EventsMax = 256;
 
@@ -25,33 +26,33 @@ internal sealed class PollRound
     private readonly byte[] _events = new byte[EventsMax * PollCalls.EventBytes];
     private readonly Turn _turn = new();
     private readonly Lock _gate = new();
-    private readonly Action _countStep;
+    private readonly Action _countProgress;
     private volatile int _eventCount;
     private volatile int _nextEvent;
-    private volatile int _turns;
-    private volatile int _steps;
+    private volatile int _turnBoundaryCount;
+    private volatile int _progressCount;
 
     /// <summary>Call it on the polling thread, because a turn belongs to the thread that creates it.</summary>
     public PollRound(Descriptor epoll, ConcurrentDictionary<long, PolledSocket> sockets)
     {
         _epoll = epoll;
         _sockets = sockets;
-        _countStep = () => _steps++;
+        _countProgress = () => _progressCount++;
     }
 
     /// <summary>Incremented when a turn begins and when it ends, so it is odd while a turn is running.</summary>
-    public int Turns => _turns;
+    public int Turns => _turnBoundaryCount;
 
     /// <summary>
     /// A progress counter for the watchdog. It grows with each turn, delivered event and deferred item.
     /// </summary>
-    public int Steps => _steps;
+    public int Steps => _progressCount;
 
     /// <summary>Whether events or deferred items are waiting for the running handler to return.</summary>
     public bool HasWork => _nextEvent < _eventCount || _turn.HasWork;
 
     /// <summary>The counters at the last check of <see cref="PollerWatchdog"/>.</summary>
-    public (int Turns, int Steps) LastObserved { get; set; }
+    public (int TurnBoundaries, int Progress) LastObserved { get; set; }
 
     /// <summary>
     /// Calls epoll_wait, and returns the number of events. That is 0 after a timeout, a signal or the poller's
@@ -74,44 +75,44 @@ internal sealed class PollRound
         }
     }
 
-    /// <summary>Serves the events of the last wait.</summary>
+    /// <summary>Runs a turn for the events of the last wait.</summary>
     public void Serve(int count, PollerWatchdog watchdog)
     {
         lock (_gate)
             (_nextEvent, _eventCount) = (0, count);
-        RunTurn(this, isShared: count > 1, watchdog);
+        RunTurn(this, allowsBatching: count > 1, watchdog);
     }
 
-    /// <summary>Serves what is left of a round whose thread is blocked.</summary>
-    public void Finish(PollRound blocked, PollerWatchdog watchdog) => RunTurn(blocked, isShared: false, watchdog);
+    /// <summary>Handles the remaining events and deferred work of a blocked thread.</summary>
+    public void Finish(PollRound blocked, PollerWatchdog watchdog) => RunTurn(blocked, allowsBatching: false, watchdog);
 
     /// <summary>Delivers events on this thread, and then runs the deferred work.</summary>
-    /// <param name="source">The round that has received the events: this one, or that of a blocked thread.</param>
-    /// <param name="isShared">
+    /// <param name="source">The thread that has received the events: this one, or a blocked one.</param>
+    /// <param name="allowsBatching">
     /// Whether several sockets are ready, so that their handlers may defer work to batch it.
     /// </param>
-    private void RunTurn(PollRound source, bool isShared, PollerWatchdog watchdog)
+    private void RunTurn(PollRound source, bool allowsBatching, PollerWatchdog watchdog)
     {
-        _steps++;
-        _turns++;
+        _progressCount++;
+        _turnBoundaryCount++;
         watchdog.OnTurnStarted();
-        _turn.Begin(isShared);
+        _turn.Begin(allowsBatching);
         while (source.TryTakeEvent(out var events, out var id))
         {
-            _steps++;
+            _progressCount++;
             if (_sockets.TryGetValue(id, out var socket))
                 socket.Deliver(events, _turn);
         }
 
-        // When finishing a blocked thread's round, also run the work that its turn has deferred.
+        // When taking over from a blocked thread, also run the work that its turn has deferred.
         while (source != this && source._turn.HasWork)
         {
-            _steps++;
+            _progressCount++;
             source._turn.RunNext();
         }
 
-        _turn.End(beforeEach: _countStep);
-        _turns++;
+        _turn.RunDeferredWorkAndEnd(beforeEachItem: _countProgress);
+        _turnBoundaryCount++;
     }
 
     private bool TryTakeEvent(out uint events, out long id)

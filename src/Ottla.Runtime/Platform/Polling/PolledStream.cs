@@ -35,15 +35,15 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     private readonly Action _retryReceive;
     private ManualResetValueTaskSourceCore<int> _receiveResult;
     private Memory<byte> _receiveBuffer;
-    private volatile Turn? _turn;
+    private volatile Turn? _turnOfLastEvent;
     private CancellationTokenSource? _peerClosedSource;
     private CancellationTokenSource? _peerGoneSource;
 
     /// <summary>The peer has finished sending, but may still receive.</summary>
-    private volatile bool _peerClosed;
+    private volatile bool _hasPeerFinishedSending;
 
     /// <summary>The connection is closed in both directions, or has failed.</summary>
-    private volatile bool _peerGone;
+    private volatile bool _isFullyDisconnected;
     private volatile bool _isClosedLocally;
     private long _bytesReceived;
     private long _bytesSent;
@@ -64,10 +64,10 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     public long Moved => Volatile.Read(ref _bytesReceived) + Volatile.Read(ref _bytesSent);
 
     /// <summary>
-    /// The last turn (one pass of the poller over the ready sockets) that had an event for this socket.
-    /// <see cref="Loops.Turn.IfShared"/> makes it null for callers outside that turn.
+    /// The poller's current pass over the ready sockets, in which a handler can batch its work with that of other
+    /// connections. Null if the caller does not run in that pass, or no other socket is ready.
     /// </summary>
-    public Turn? Turn => _turn?.IfShared;
+    public Turn? Turn => _turnOfLastEvent?.IfShared;
 
     public CancellationToken PeerClosed
     {
@@ -75,7 +75,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         {
             var source = LazyInitializer.EnsureInitialized(ref _peerClosedSource, static () => new());
             // Check after publishing the source, because an earlier close found no source to cancel.
-            if (_peerClosed || _isClosedLocally)
+            if (_hasPeerFinishedSending || _isClosedLocally)
                 source.Cancel();
             return source.Token;
         }
@@ -86,7 +86,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         get
         {
             var source = LazyInitializer.EnsureInitialized(ref _peerGoneSource, static () => new());
-            if (_peerGone || _isClosedLocally)
+            if (_isFullyDisconnected || _isClosedLocally)
                 source.Cancel();
             return source.Token;
         }
@@ -128,14 +128,14 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     public void OnEvents(uint events, Turn turn)
     {
         const uint EndOfInputEvents = PollCalls.EpollPeerClosed | PollCalls.EpollHangUp | PollCalls.EpollError;
-        _turn = turn;
+        _turnOfLastEvent = turn;
         if ((events & EndOfInputEvents) != 0)
         {
-            _peerClosed = true;
-            _peerGone |= (events & (PollCalls.EpollHangUp | PollCalls.EpollError)) != 0;
+            _hasPeerFinishedSending = true;
+            _isFullyDisconnected |= (events & (PollCalls.EpollHangUp | PollCalls.EpollError)) != 0;
             // Write the flags before reading the sources. The token getters do the reverse, so one side always cancels.
             Interlocked.MemoryBarrier();
-            if (_peerGone)
+            if (_isFullyDisconnected)
                 _peerGoneSource?.Cancel();
             _peerClosedSource?.Cancel();
         }
@@ -204,7 +204,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
 
         // Edge-triggered epoll raises no new event for data that did not fit the buffer, or for an end of stream that
         // it has already reported. In these cases the next receive must not wait.
-        var mayStillBeReadable = count == _receiveBuffer.Length || count == 0 || _peerClosed;
+        var mayStillBeReadable = count == _receiveBuffer.Length || count == 0 || _hasPeerFinishedSending;
         if (mayStillBeReadable)
             _readable.MarkReady();
         _receiveBuffer = default;

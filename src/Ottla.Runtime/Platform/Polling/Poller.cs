@@ -6,14 +6,19 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Runtime.Platform.Polling;
 
 /// <summary>
-/// Polls all sockets of a transport with epoll, and runs their continuations. Each polling thread has a
-/// <see cref="PollRound"/>, which holds the events of its last wait. One pass over them is a turn.
+/// Polls all sockets of a transport with epoll, and runs their continuations on the polling threads. One pass of a
+/// thread over the ready sockets is called a turn.
 /// </summary>
 /// <remarks>
-/// One thread, the leader, serves all sockets while it keeps up, because fewer threads find more sockets ready per
-/// call. <see cref="PollerWatchdog"/> monitors it. If it is overloaded, helper threads wait on the same epoll set for a
-/// while. If a thread blocks, another one delivers its remaining events and, if it was the leader, replaces it. A
-/// socket with slow handlers is served by worker threads (<see cref="PolledSocket"/>).
+/// <para>
+/// One thread, the primary, serves all sockets while it keeps up, because fewer threads find more sockets ready per
+/// call. If <see cref="PollerWatchdog"/> finds the primary overloaded, helper threads wait on the same epoll set for a
+/// while.
+/// </para>
+/// <para>
+/// If a handler blocks a thread, another thread delivers the remaining events, and replaces a blocked primary. A socket
+/// with slow handlers is served by worker threads (<see cref="PolledSocket"/>).
+/// </para>
 /// </remarks>
 internal sealed class Poller : IDisposable
 {
@@ -21,9 +26,9 @@ internal sealed class Poller : IDisposable
     private const int HelperDurationMs = 2 * PollerWatchdog.PeriodMs;
 
     /// <summary>
-    /// How long <see cref="Dispose"/> waits for the leader. Its turn may be running code that waits for the caller.
+    /// How long <see cref="Dispose"/> waits for the primary. Its turn may be running code that waits for the caller.
     /// </summary>
-    private const int StopMsMax = 1_000;
+    private const int StopTimeoutMs = 1_000;
 
     /// <summary>
     /// Each thread pool has this many threads in addition to one per processor, so that this many can block without
@@ -37,9 +42,12 @@ internal sealed class Poller : IDisposable
     private readonly Descriptor _epoll = PollCalls.NewEpoll();
     private readonly Descriptor _wakeUp = PollCalls.NewEventFd();
     private readonly ConcurrentDictionary<long, PolledSocket> _sockets = new();
-    private readonly WorkerThreads _pollers = new("poller", Environment.ProcessorCount + BlockedThreadsMax);
-    private readonly WorkerThreads _workers = new("poller-worker", Environment.ProcessorCount + BlockedThreadsMax);
-    private readonly TaskCompletionSource _leaderStopped = new();
+    private readonly WorkerThreads _pollingThreadPool = new("poller", Environment.ProcessorCount + BlockedThreadsMax);
+    private readonly WorkerThreads _slowHandlerPool = new(
+        "poller-worker",
+        Environment.ProcessorCount + BlockedThreadsMax
+    );
+    private readonly TaskCompletionSource _primaryStopped = new();
     private readonly Lock _gate = new();
     private readonly PollerWatchdog _watchdog;
     private readonly int _helpersMax;
@@ -51,16 +59,16 @@ internal sealed class Poller : IDisposable
     public Poller(int helpersMax)
     {
         _helpersMax = helpersMax;
-        _watchdog = new(StartHelper, TakeOverBlockedRound);
+        _watchdog = new(StartHelper, TakeOverFromBlockedThread);
         PollCalls.Watch(_epoll, _wakeUp, WakeUpId, PollCalls.EpollIn);
-        _pollers.Post(() =>
+        _pollingThreadPool.Post(() =>
         {
             _watchdog.Start();
-            Poll(isLeader: true, blockedRound: null);
+            Poll(isPrimary: true, blockedThread: null);
         });
     }
 
-    /// <summary>The processor time of the leading thread.</summary>
+    /// <summary>The processor time of the primary thread.</summary>
     public TimeSpan LeaderCpuTime => _watchdog.LeaderCpuTime;
 
     /// <summary>
@@ -69,7 +77,7 @@ internal sealed class Poller : IDisposable
     public long Add(IPolled polled, SafeHandle descriptor)
     {
         var id = Interlocked.Increment(ref _lastId);
-        _sockets[id] = new(polled, _workers);
+        _sockets[id] = new(polled, _slowHandlerPool);
         try
         {
             ObjectDisposedException.ThrowIf(_stopping, this);
@@ -109,57 +117,57 @@ internal sealed class Poller : IDisposable
         }
 
         _watchdog.Dispose();
-        _pollers.StopWhenIdle();
-        _workers.StopWhenIdle();
+        _pollingThreadPool.StopWhenIdle();
+        _slowHandlerPool.StopWhenIdle();
         // A caller inside a turn is a polling thread, and could be waiting for itself.
         if (Turn.Current is null)
-            _leaderStopped.Task.Wait(StopMsMax);
+            _primaryStopped.Task.Wait(StopTimeoutMs);
         foreach (var socket in _sockets.Values)
             socket.Target.Dispose();
     }
 
     /// <summary>
-    /// Runs one polling thread: the leader, a temporary helper, or a thread that takes over from a blocked one.
+    /// Runs one polling thread: the primary, a temporary helper, or a thread that takes over from a blocked one.
     /// </summary>
-    /// <param name="isLeader">
-    /// Whether to poll until the poller stops or another thread replaces this one as the leader.
+    /// <param name="isPrimary">
+    /// Whether to poll until the poller stops or another thread replaces this one as the primary.
     /// </param>
-    /// <param name="blockedRound">
-    /// The round of a blocked thread, whose remaining events this thread delivers first.
+    /// <param name="blockedThread">
+    /// A blocked thread, whose remaining events this thread delivers first.
     /// </param>
     /// <param name="helperDurationMs">
-    /// How long a thread that is not the leader polls. With 0, it only delivers the blocked thread's events.
+    /// How long a thread that is not the primary polls. With 0, it only delivers the blocked thread's events.
     /// </param>
-    private void Poll(bool isLeader, PollRound? blockedRound, int helperDurationMs = 0)
+    private void Poll(bool isPrimary, PollRound? blockedThread, int helperDurationMs = 0)
     {
         lock (_gate)
             _pollingThreadCount++;
-        var round = new PollRound(_epoll, _sockets);
-        _watchdog.Add(round, isLeader);
-        if (blockedRound is not null)
-            round.Finish(blockedRound, _watchdog);
+        var thread = new PollRound(_epoll, _sockets);
+        _watchdog.Add(thread, isPrimary);
+        if (blockedThread is not null)
+            thread.Finish(blockedThread, _watchdog);
         var startedAt = Stopwatch.GetTimestamp();
         while (!_stopping)
         {
-            var keepsPolling = isLeader
-                ? _watchdog.IsLeader(round)
+            var keepsPolling = isPrimary
+                ? _watchdog.IsLeader(thread)
                 : Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds < helperDurationMs;
             if (!keepsPolling)
                 break;
-            var eventCount = round.Wait(isLeader ? Timeout.Infinite : PollerWatchdog.PeriodMs);
-            round.Serve(eventCount, _watchdog);
+            var eventCount = thread.Wait(isPrimary ? Timeout.Infinite : PollerWatchdog.PeriodMs);
+            thread.Serve(eventCount, _watchdog);
         }
 
-        _watchdog.Remove(round);
+        _watchdog.Remove(thread);
         OnThreadExit();
-        // A thread that is still the leader leaves the loop only when the poller stops.
-        if (_watchdog.TryClearLeader(round))
-            _leaderStopped.SetResult();
+        // A thread that is still the primary leaves the loop only when the poller stops.
+        if (_watchdog.TryClearLeader(thread))
+            _primaryStopped.SetResult();
     }
 
     /// <summary>
     /// Closes the descriptors when the last polling thread exits. Closing the eventfd earlier would remove a wake-up
-    /// that a former leader may not have seen yet.
+    /// that a former primary may not have seen yet.
     /// </summary>
     private void OnThreadExit()
     {
@@ -173,20 +181,20 @@ internal sealed class Poller : IDisposable
     }
 
     /// <summary>
-    /// Starts a temporary helper thread, unless the limit is reached. The watchdog calls it when the leader is
+    /// Starts a temporary helper thread, unless the limit is reached. The watchdog calls it when the primary is
     /// overloaded.
     /// </summary>
     private void StartHelper()
     {
         var isWithinLimit = Interlocked.Increment(ref _helperCount) <= _helpersMax;
-        var hasStarted = isWithinLimit && _pollers.TryPost(RunHelper);
+        var hasStarted = isWithinLimit && _pollingThreadPool.TryPost(RunHelper);
         if (!hasStarted)
             Interlocked.Decrement(ref _helperCount);
     }
 
     private void RunHelper()
     {
-        Poll(isLeader: false, blockedRound: null, HelperDurationMs);
+        Poll(isPrimary: false, blockedThread: null, HelperDurationMs);
         Interlocked.Decrement(ref _helperCount);
     }
 
@@ -194,15 +202,15 @@ internal sealed class Poller : IDisposable
     /// Starts a thread that delivers the remaining events of a blocked thread. If no thread is free, the watchdog's
     /// next check retries.
     /// </summary>
-    private void TakeOverBlockedRound(PollRound round)
+    private void TakeOverFromBlockedThread(PollRound thread)
     {
-        // A blocked leader must always be replaced. A blocked helper matters only if it still has work to deliver.
-        if (!_watchdog.IsLeader(round) && !round.HasWork)
+        // A blocked primary must always be replaced. A blocked helper matters only if it still has work to deliver.
+        if (!_watchdog.IsLeader(thread) && !thread.HasWork)
             return;
-        _pollers.TryPost(() =>
+        _pollingThreadPool.TryPost(() =>
         {
-            var replacesLeader = _watchdog.TryClearLeader(round);
-            Poll(isLeader: replacesLeader, blockedRound: round);
+            var replacesPrimary = _watchdog.TryClearLeader(thread);
+            Poll(isPrimary: replacesPrimary, blockedThread: thread);
         });
     }
 }

@@ -1,19 +1,18 @@
 namespace Ottla.Runtime.Platform.Polling;
 
-/// <summary>Checks every few milliseconds whether the polling threads keep up.</summary>
+/// <summary>Checks every few milliseconds whether the threads that poll sockets keep up.</summary>
 /// <remarks>
-/// The leader is the thread that normally serves all sockets. A turn is one pass over the ready sockets, and a step is
-/// one event or deferred item in it.
-/// The watchdog checks only while there is work, and on its own thread, because a pool thread would spin for more work
-/// after each check, which costs more than the check.
+/// <para>The primary is the thread that normally serves all sockets. A turn is one pass over the ready sockets.</para>
+/// <para>
+/// The watchdog sleeps while all threads are idle. It has its own thread, because a pool thread would spin for more
+/// work after each check, which costs more than the check.
+/// </para>
 /// </remarks>
 /// <param name="onOverloaded">
-/// Called when the leader's turn lasted a whole period, or it used a processor nearly all of that time.
+/// Called when one turn of the primary lasted a whole period, or the primary used a processor for nearly all of that
+/// time.
 /// </param>
-/// <param name="onBlocked">
-/// Called for each polling thread that stayed in one step for a whole period. The argument is the thread's round, which
-/// holds its events and its progress counters.
-/// </param>
+/// <param name="onBlocked">Called for each thread that stayed in one handler for a whole period.</param>
 internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBlocked) : IDisposable
 {
     /// <summary>
@@ -28,67 +27,69 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
     private readonly AutoResetEvent _workStarted = new(false);
     private readonly Lock _gate = new();
 
-    /// <summary>The progress of each polling thread. It is copied on write, so that checks need no lock.</summary>
-    private volatile PollRound[] _rounds = [];
-    private PollRound? _leader;
-    private int _leaderCpuClock;
+    /// <summary>The monitored threads. The array is copied on write, so that checks need no lock.</summary>
+    private volatile PollRound[] _threads = [];
+    private PollRound? _primary;
+    private int _primaryCpuClock;
 
     /// <summary>
-    /// The CPU time of former leaders, minus the current leader's CPU time when it became the leader.
+    /// The CPU time of former primaries, minus the current primary's CPU time when it became the primary.
     /// </summary>
-    private long _cpuOffset;
+    private long _cpuOffsetNanoseconds;
     private long _cpuAtLastCheck;
-    private volatile bool _isChecking;
+    private volatile bool _isAwake;
     private volatile bool _stopping;
 
-    /// <summary>The total CPU time that threads have used while they were the leader. Any thread may read it.</summary>
-    public TimeSpan LeaderCpuTime => TimeSpan.FromMicroseconds(LeaderCpuNanoseconds / 1000);
+    /// <summary>
+    /// The total CPU time that threads have used while they were the primary. Any thread may read it.
+    /// </summary>
+    public TimeSpan LeaderCpuTime => TimeSpan.FromMicroseconds(PrimaryCpuNanoseconds / 1000);
 
-    private long LeaderCpuNanoseconds
+    private long PrimaryCpuNanoseconds
     {
         get
         {
             lock (_gate)
-                return _cpuOffset + PollCalls.CpuNanoseconds(_leaderCpuClock);
+                return _cpuOffsetNanoseconds + PollCalls.CpuNanoseconds(_primaryCpuClock);
         }
     }
 
     public void Start() => new Thread(Run) { IsBackground = true, Name = "poller-watch" }.Start();
 
     /// <summary>Starts monitoring a polling thread. That thread itself must call this.</summary>
-    public void Add(PollRound round, bool isLeader)
+    public void Add(PollRound thread, bool isPrimary)
     {
         lock (_gate)
         {
-            _rounds = [.. _rounds, round];
-            if (!isLeader)
+            _threads = [.. _threads, thread];
+            if (!isPrimary)
                 return;
-            (_leader, _leaderCpuClock) = (round, PollCalls.CpuClockOfThisThread());
-            _cpuOffset -= PollCalls.CpuNanoseconds(_leaderCpuClock);
+            (_primary, _primaryCpuClock) = (thread, PollCalls.CpuClockOfThisThread());
+            _cpuOffsetNanoseconds -= PollCalls.CpuNanoseconds(_primaryCpuClock);
         }
     }
 
-    public void Remove(PollRound round)
+    public void Remove(PollRound thread)
     {
         lock (_gate)
-            _rounds = Array.FindAll(_rounds, other => other != round);
+            _threads = Array.FindAll(_threads, other => other != thread);
     }
 
-    /// <summary>Clears the leader if it is this round's thread, and returns whether it was.</summary>
-    public bool TryClearLeader(PollRound round)
+    /// <summary>Clears the primary if it is this thread, and returns whether it was.</summary>
+    public bool TryClearLeader(PollRound thread)
     {
         lock (_gate)
         {
-            if (_leader != round)
+            if (_primary != thread)
                 return false;
-            _cpuOffset = LeaderCpuNanoseconds;
-            _leader = null;
-            _leaderCpuClock = 0; // No clock, which reads as 0.
+            _cpuOffsetNanoseconds = PrimaryCpuNanoseconds;
+            _primary = null;
+            _primaryCpuClock = 0; // No clock, which reads as 0.
             return true;
         }
     }
 
-    public bool IsLeader(PollRound round) => Volatile.Read(ref _leader) == round;
+    public bool IsLeader(PollRound thread) => Volatile.Read(ref _primary) == thread;
 
     /// <summary>Wakes the watchdog if it is sleeping.</summary>
     public void OnTurnStarted()
@@ -96,9 +97,9 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
         // The caller has just incremented its turn counter. The barrier orders that write before the read of the flag.
         // Check clears the flag and then reads the counters, so at least one side sees the other's write.
         Interlocked.MemoryBarrier();
-        if (_isChecking)
+        if (_isAwake)
             return;
-        _isChecking = true;
+        _isAwake = true;
         _workStarted.Set();
     }
 
@@ -126,24 +127,24 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
     /// </summary>
     private bool Check()
     {
-        var cpu = LeaderCpuNanoseconds;
+        var cpu = PrimaryCpuNanoseconds;
         var isOverloaded = cpu - _cpuAtLastCheck >= OverloadedCpuNanoseconds;
         var isActive = false;
         _cpuAtLastCheck = cpu;
-        foreach (var round in _rounds)
+        foreach (var thread in _threads)
         {
-            var before = round.LastObserved;
-            round.LastObserved = (round.Turns, round.Steps);
-            var now = round.LastObserved;
+            var before = thread.LastObserved;
+            thread.LastObserved = (thread.Turns, thread.Steps);
+            var now = thread.LastObserved;
 
             // The counter is incremented at the start and at the end of each turn, so it is odd during a turn.
-            var isInTurn = (now.Turns & 1) == 1;
+            var isInTurn = int.IsOddInteger(now.TurnBoundaries);
             var hasProgressed = now != before;
-            var isInSameTurn = isInTurn && now.Turns == before.Turns;
+            var isInSameTurn = isInTurn && now.TurnBoundaries == before.TurnBoundaries;
             isActive |= isInTurn || hasProgressed;
             if (isInTurn && !hasProgressed)
-                onBlocked(round);
-            else if (isInSameTurn && IsLeader(round))
+                onBlocked(thread);
+            else if (isInSameTurn && IsLeader(thread))
                 isOverloaded = true;
         }
 
@@ -151,13 +152,13 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
             onOverloaded();
         if (isActive)
             return true;
-        _isChecking = false;
+        _isAwake = false;
         Interlocked.MemoryBarrier();
 
         // A turn that began meanwhile saw the flag still set, and so did not wake this thread.
-        var hasNewTurn = Array.Exists(_rounds, round => round.Turns != round.LastObserved.Turns);
+        var hasNewTurn = Array.Exists(_threads, thread => thread.Turns != thread.LastObserved.TurnBoundaries);
         if (hasNewTurn)
-            _isChecking = true;
+            _isAwake = true;
         return hasNewTurn;
     }
 }
