@@ -8,21 +8,27 @@ using Ottla.Security.Tls;
 namespace Ottla.Network.Connections;
 
 /// <summary>
-/// One connection to a peer. Requests are pipelined, and responses are matched to them by correlation ID.
+/// One connection to a peer. Requests are pipelined, and responses are matched to them by correlation ID. The result of
+/// a request is an <c>Answer</c>, which holds either the response or a <see cref="LinkError"/>.
 /// </summary>
 /// <remarks>
-/// Threads: any thread may send. A lock orders the requests, and a caller that finds no send in progress starts the
-/// send loop. One receive loop runs on the thread that polls the socket. Callers continue outside that loop unless
+/// <para>
+/// Any error (closed by the peer, malformed response, request timeout) closes the connection and fails all pending
+/// requests. A connection never reconnects; <see cref="NodeLink"/> opens a new one.
+/// </para>
+/// <para>
+/// Any thread may send. A lock orders the requests, and a caller that finds no send in progress starts the send loop.
+/// The receive loop runs on the thread that polls the socket. Callers continue outside that loop unless
 /// <see cref="LinkOptions.ContinuesInline"/> is set, so a slow caller does not delay others.
-/// Memory: the caller owns a response's frame until it disposes the response. <see cref="InFlightMax"/> bounds the
-/// requests in flight, and <see cref="LinkOptions.AnswerBytesMax"/> bounds a response, whose buffer grows as bytes
-/// arrive.
-/// Failure: any error (closed by the peer, malformed response, request timeout) closes the connection and fails all
-/// pending requests with a <see cref="LinkError"/>. A connection never reconnects; <see cref="NodeLink"/> opens a new
-/// one.
-/// Timeouts: a single timer is set to the earliest deadline of the pending requests.
-/// Quotas: while the peer throttles this client (KIP-219), nothing is sent and the pending deadlines are extended by
-/// the throttle time. Otherwise the throttled requests would time out.
+/// </para>
+/// <para>
+/// The caller owns a response's buffer until it disposes the result. <see cref="InFlightMax"/> bounds the requests in
+/// flight, and <see cref="LinkOptions.AnswerBytesMax"/> bounds the size of a response.
+/// </para>
+/// <para>
+/// A single timer is set to the earliest deadline of the pending requests. While the peer throttles this client
+/// (KIP-219), nothing is sent, and those deadlines are extended so that the throttled requests do not time out.
+/// </para>
 /// </remarks>
 public sealed class Connection : IDisposable
 {
@@ -34,7 +40,7 @@ public sealed class Connection : IDisposable
     private const int InFlightMax = 32;
 
     private readonly IByteStream _stream;
-    private readonly ResponseFrameReader _input;
+    private readonly ResponseFrameReader _frameReader;
     private readonly LinkOptions _options;
     private readonly NetworkPlatform _platform;
     private readonly IConnectionOwner? _owner;
@@ -67,7 +73,7 @@ public sealed class Connection : IDisposable
     )
     {
         _stream = stream;
-        _input = new ResponseFrameReader(
+        _frameReader = new ResponseFrameReader(
             stream,
             options.AnswerBytesMax,
             options.AdmitsAnswer,
@@ -110,7 +116,7 @@ public sealed class Connection : IDisposable
     /// <summary>The API versions that the peer supports.</summary>
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;
 
-    private Resumption CallerResumption
+    private Resumption CallerContinuationMode
     {
         get
         {
@@ -185,7 +191,8 @@ public sealed class Connection : IDisposable
     }
 
     /// <summary>
-    /// Returns the version in which a request is sent, or -1 if the peer supports no compatible version.
+    /// Returns the version in which a request is sent, or -1 if the peer supports no compatible version. An unlisted
+    /// API does not appear in ApiVersions responses, so its highest version is used.
     /// </summary>
     public short VersionOf<TRequest, TResponse>(Api<TRequest, TResponse> api)
         where TRequest : IRequest<TRequest>
@@ -234,7 +241,7 @@ public sealed class Connection : IDisposable
             var sent = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
             if (SerializeRequest(api, version, request, sent, out var frame) is { } versionError)
                 return versionError;
-            if (Enqueue(frame, null) is { } closeReason)
+            if (Enqueue(frame, pending: null) is { } closeReason)
                 return closeReason;
 
             var wasWritten = await sent.Task.ConfigureAwait(false);
@@ -300,19 +307,19 @@ public sealed class Connection : IDisposable
             version,
             Address,
             deadline.EndTimestamp,
-            CallerResumption
+            CallerContinuationMode
         );
         LinkError? error;
         try
         {
-            error = SerializeRequest(api, version, request, null, out var frame) ?? Enqueue(frame, pending);
+            error = SerializeRequest(api, version, request, sent: null, out var frame) ?? Enqueue(frame, pending);
         }
 #pragma warning disable CA1031 // The caller gets it from the task, for example if a string is too long to send.
-        catch (Exception unwritable)
+        catch (Exception serializationError)
 #pragma warning restore CA1031
         {
             _inFlightSlots.Release();
-            return ValueTask.FromException<Answer<TResponse>>(unwritable);
+            return ValueTask.FromException<Answer<TResponse>>(serializationError);
         }
 
         if (error is null)
@@ -588,8 +595,8 @@ public sealed class Connection : IDisposable
     {
         try
         {
-            while (await _input.ReadFrame().ConfigureAwait(false) is { } frame)
-                Dispatch(frame);
+            while (await _frameReader.ReadFrame().ConfigureAwait(false) is { } frame)
+                CompletePendingRequest(frame);
             Abort(new LinkError(LinkFailure.EndOfStream, Address, $"{Address} closed the connection{SaslHint}"));
         }
 #pragma warning disable CA1031 // Reported to all pending requests.
@@ -601,7 +608,7 @@ public sealed class Connection : IDisposable
     }
 
     /// <summary>Completes the pending request that has the response's correlation ID.</summary>
-    private void Dispatch(ResponseFrame frame)
+    private void CompletePendingRequest(ResponseFrame frame)
     {
         var id = BinaryPrimitives.ReadInt32BigEndian(frame.Memory.Span);
         _options.Traffic?.Received(frame.Memory.Length);

@@ -7,13 +7,22 @@ namespace Ottla.Network.Links;
 /// The link to one node. It opens a connection on demand, and reconnects with backoff after a failure.
 /// </summary>
 /// <remarks>
-/// Thread-safe. There is one connection attempt at a time, and each caller waits for it up to its own timeout. A node
-/// responds in request order on a connection, so a long-polling request such as Fetch needs its own link.
-/// Memory: about 2 KiB with an idle connection, and it does not grow.
-/// Failure: errors are returned as <see cref="LinkError"/>, and the caller decides whether to retry. An exception means
+/// <para>
+/// A node responds in request order on a connection, so a long-polling request such as Fetch needs its own link. A link
+/// with an idle connection takes about 2 KiB.
+/// </para>
+/// <para>
+/// Failures are returned, not thrown: an <c>Answer</c> holds a response or a <see cref="LinkError"/>, and an
+/// <see cref="Opened"/> holds a connection or such an error. The caller decides whether to retry. An exception means
 /// cancellation or a bug.
+/// </para>
+/// <para>
 /// The backoff is reset by a response, not by a successful connect, so a peer that accepts and closes immediately is
 /// not retried in a tight loop.
+/// </para>
+/// <para>
+/// Thread-safe. There is one connection attempt at a time, and each caller waits for it up to its own timeout.
+/// </para>
 /// </remarks>
 public sealed class NodeLink : IConnectionOwner, IDisposable
 {
@@ -32,7 +41,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     /// <summary>
     /// Whether the peer accepted the connection in the latest attempt. It selects the text of a timeout error.
     /// </summary>
-    private volatile bool _isAccepted;
+    private volatile bool _didPeerAcceptLastAttempt;
     private int _attemptsSinceResponse;
     private long _lastAttemptEndedAt;
     private long _connectAttemptStartedAt;
@@ -104,9 +113,9 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         where TResponse : IResponse<TResponse>
     {
         var deadline = Deadline.In(_platform.Time, timeoutMs ?? _options.RequestTimeoutMs);
-        var opened = await Open(deadline, cancellation).ConfigureAwait(false);
-        if (opened.Connection is not { } connection)
-            return new(opened.Error!);
+        var result = await Open(deadline, cancellation).ConfigureAwait(false);
+        if (result.Connection is not { } connection)
+            return new(result.Error!);
         var version = connection.VersionOf(api);
         if (version < 0)
             return new(connection.NoCommonVersion(api));
@@ -116,7 +125,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     /// <summary>The open connection, or a new one.</summary>
     public ValueTask<Opened> Open(Deadline deadline, CancellationToken cancellation = default)
     {
-        Task<Opened> opening;
+        Task<Opened> attempt;
         lock (_lock)
         {
             if (_disposalToken.IsCancellationRequested)
@@ -126,12 +135,12 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
             if (_connectAttempt is null)
                 _connectAttemptStartedAt = _platform.Time.GetTimestamp();
             _connectAttempt ??= OpenNewConnection();
-            opening = _connectAttempt;
+            attempt = _connectAttempt;
         }
 
-        return opening.IsCompletedSuccessfully
-            ? new(opening.Result)
-            : WaitForConnection(opening, deadline, cancellation);
+        return attempt.IsCompletedSuccessfully
+            ? new(attempt.Result)
+            : WaitForConnection(attempt, deadline, cancellation);
     }
 
     public void Dispose()
@@ -149,7 +158,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         _disposalSource.Dispose();
     }
 
-    void IConnectionOwner.Accepted() => _isAccepted = true;
+    void IConnectionOwner.Accepted() => _didPeerAcceptLastAttempt = true;
 
     /// <summary>A response has arrived, which resets the reconnect backoff.</summary>
     void IConnectionOwner.Answered()
@@ -161,19 +170,19 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     void IConnectionOwner.Ended(LinkError why) => Ended?.Invoke(why);
 
     private async ValueTask<Opened> WaitForConnection(
-        Task<Opened> opening,
+        Task<Opened> attempt,
         Deadline deadline,
         CancellationToken cancellation
     )
     {
         try
         {
-            return await opening.WaitAsync(deadline.Left, _platform.Time, cancellation).ConfigureAwait(false);
+            return await attempt.WaitAsync(deadline.Left, _platform.Time, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
             var last = Volatile.Read(ref _lastError);
-            var text = _isAccepted
+            var text = _didPeerAcceptLastAttempt
                 ? $"{_address} accepts connections but does not respond"
                 : $"Timed out connecting to {_address}";
             var lastAttempt = last is null ? "" : $"; the last try: {last.Text}";
@@ -189,29 +198,25 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     {
         // The caller holds the lock, and connecting must not run under it.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        Opened opened;
+        Opened result;
         try
         {
             await WaitForReconnectBackoff().ConfigureAwait(false);
-            _isAccepted = false;
-            // The connect timeout doubles after each attempt that timed out, up to the maximum (KIP-601). Any other
-            // result resets it.
-            var doubled = _lastError?.Failure == LinkFailure.TimedOut ? 2L * _connectTimeoutMs : 0;
-            _connectTimeoutMs = (int)
-                Math.Max(_options.ConnectTimeoutMs, Math.Min(doubled, _options.ConnectTimeoutMaxMs));
+            _didPeerAcceptLastAttempt = false;
+            _connectTimeoutMs = NextConnectTimeoutMs();
             var options = _options with { ConnectTimeoutMs = _connectTimeoutMs };
-            opened = await Connection.Open(_address, options, _platform, this, _disposalToken).ConfigureAwait(false);
+            result = await Connection.Open(_address, options, _platform, this, _disposalToken).ConfigureAwait(false);
         }
         catch (Exception closed) when (closed is OperationCanceledException or ObjectDisposedException)
         {
-            opened = new(LinkClosedError());
+            result = new(LinkClosedError());
         }
 #pragma warning disable CA1031 // Reported to all waiting callers and to the platform.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
             _platform.Fault?.Invoke(fault);
-            opened = new(
+            result = new(
                 new LinkError(
                     LinkFailure.Fault,
                     _address,
@@ -221,11 +226,24 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
             );
         }
 
-        RecordOpenResult(opened);
-        return opened;
+        RecordOpenResult(result);
+        return result;
     }
 
-    private void RecordOpenResult(Opened opened)
+    /// <summary>
+    /// The connect timeout doubles after each attempt that timed out, up to the maximum (KIP-601). Any other result
+    /// resets it.
+    /// </summary>
+    private int NextConnectTimeoutMs()
+    {
+        if (_lastError?.Failure != LinkFailure.TimedOut)
+            return Math.Max(_options.ConnectTimeoutMs, 0);
+
+        var doubledMs = (int)Math.Min(2L * _connectTimeoutMs, _options.ConnectTimeoutMaxMs);
+        return Math.Max(_options.ConnectTimeoutMs, doubledMs);
+    }
+
+    private void RecordOpenResult(Opened result)
     {
         bool isDisposed;
         lock (_lock)
@@ -235,14 +253,14 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
             // A successful connect counts too. Only a response resets the backoff.
             _attemptsSinceResponse++;
             _lastAttemptEndedAt = _platform.Time.GetTimestamp();
-            _lastError = opened.Error;
-            if (opened.Connection is { } connection)
+            _lastError = result.Error;
+            if (result.Connection is { } connection)
                 _connection = connection;
         }
 
         // Dispose ran during the attempt, and could not close this connection.
         if (isDisposed)
-            opened.Connection?.Dispose();
+            result.Connection?.Dispose();
     }
 
     private async Task WaitForReconnectBackoff()

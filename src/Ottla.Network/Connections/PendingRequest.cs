@@ -49,24 +49,25 @@ internal sealed class PendingRequest<TRequest, TResponse>(
     short version,
     NodeAddress peer,
     long deadline,
-    Resumption resumption
+    Resumption continuationMode
 ) : PendingRequest(api.Key, deadline)
     where TRequest : IRequest<TRequest>
     where TResponse : IResponse<TResponse>
 {
     /// <summary>
-    /// A follower appends this much in a few hundred microseconds. It covers the batches of 16 KiB that a few
-    /// producers have in flight.
+    /// The largest response that its caller may process on the polling thread, where it delays other sockets. A replica
+    /// fetcher appends this much in a few hundred microseconds, and it covers the 16 KiB batches that a few producers
+    /// have in flight.
     /// </summary>
     private const int SmallResponseBytesMax = 256 << 10;
 
     private readonly TaskCompletionSource<Answer<TResponse>> _response = new(
-        resumption == Resumption.OnThreadPool
+        continuationMode == Resumption.OnThreadPool
             ? TaskCreationOptions.RunContinuationsAsynchronously
             : TaskCreationOptions.None
     );
 
-    private volatile bool _isAbandoned;
+    private volatile bool _hasCallerCanceled;
     private bool _isDelivered;
 
     public Task<Answer<TResponse>> Response => _response.Task;
@@ -108,20 +109,22 @@ internal sealed class PendingRequest<TRequest, TResponse>(
         }
         catch (OperationCanceledException)
         {
-            _isAbandoned = true;
+            _hasCallerCanceled = true;
             if (Response.IsCompletedSuccessfully)
                 (await Response.ConfigureAwait(false)).Dispose();
             throw;
         }
     }
 
-    /// <summary>Only the first outcome counts.</summary>
+    /// <summary>
+    /// Completes the request. A response can race with a timeout or a close, so a second outcome is discarded.
+    /// </summary>
     private void Deliver(Answer<TResponse> outcome, bool isSmall)
     {
         var wasDelivered = Interlocked.Exchange(ref _isDelivered, true);
         if (wasDelivered)
             outcome.Dispose();
-        else if (resumption == Resumption.InTurn)
+        else if (continuationMode == Resumption.InTurn)
             SetResultLater(outcome, isSmall);
         else
             SetResult(outcome);
@@ -138,7 +141,7 @@ internal sealed class PendingRequest<TRequest, TResponse>(
     private void SetResult(Answer<TResponse> outcome)
     {
         _response.SetResult(outcome);
-        if (_isAbandoned)
+        if (_hasCallerCanceled)
             outcome.Dispose();
     }
 }

@@ -15,7 +15,7 @@ internal sealed class ResponseFrameReader(
     IByteStream stream,
     int frameBytesMax,
     Func<int, bool>? hasMemoryFor,
-    ResponseMemory memory,
+    ResponseMemory bufferPool,
     int bufferBytes
 )
 {
@@ -61,7 +61,7 @@ internal sealed class ResponseFrameReader(
         if (hasMemoryFor?.Invoke(length) == false)
             throw new IOException($"not enough memory for a response of {length:N0} bytes");
         _unreadStart += LengthBytes;
-        var frame = new ResponseFrame(length, memory);
+        var frame = new ResponseFrame(length, bufferPool);
         try
         {
             await Fill(frame).ConfigureAwait(false);
@@ -88,7 +88,8 @@ internal sealed class ResponseFrameReader(
             }
             else if (destination.Length < _buffer.Length)
             {
-                // A receive that does not fill its buffer shows that the socket is drained, which saves another one.
+                // Receive the frame's last bytes through the larger read buffer. If that buffer is not filled, the
+                // stream knows that the socket is empty, and skips the next system call.
                 _unreadStart = 0;
                 _unreadEnd = ThrowIfClosed(await stream.Receive(_buffer).ConfigureAwait(false));
                 continue;

@@ -54,13 +54,13 @@ internal sealed class SaslSession(Connection connection, ClientSecurity security
         try
         {
             await connection
-                .SendSaslRequest(_handshake, new() { Mechanism = sasl.Mechanism }, Check)
+                .SendSaslRequest(_handshake, new() { Mechanism = sasl.Mechanism }, ThrowOnError)
                 .ConfigureAwait(false);
             await sasl.Authenticate(connection.Address.Host, Exchange).ConfigureAwait(false);
         }
         catch (SaslException failure)
         {
-            throw Fail(failure);
+            throw AbortConnection(failure);
         }
 
         var nextInMs = (int)Math.Clamp(lifetimeMs * ReauthenticationFraction, LoginIntervalMinMs, int.MaxValue);
@@ -70,14 +70,14 @@ internal sealed class SaslSession(Connection connection, ClientSecurity security
         async Task<byte[]> Exchange(byte[] message)
         {
             var response = await connection
-                .SendSaslRequest(_authenticate, new() { AuthBytes = message }, Check)
+                .SendSaslRequest(_authenticate, new() { AuthBytes = message }, ThrowOnError)
                 .ConfigureAwait(false);
             lifetimeMs = response.SessionLifetimeMs;
             return response.AuthBytes.ToArray();
         }
     }
 
-    private LoginFailedException Fail(SaslException failure)
+    private LoginFailedException AbortConnection(SaslException failure)
     {
         var text = $"SASL {security.Sasl!.Mechanism} authentication failed at {connection.Address}: {failure.Message}";
         security.Failed?.Invoke(text);
@@ -86,13 +86,13 @@ internal sealed class SaslSession(Connection connection, ClientSecurity security
         return new(error);
     }
 
-    private void Check(SaslAuthenticateResponse response)
+    private void ThrowOnError(SaslAuthenticateResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
             ThrowIfRefused(response.ErrorMessage ?? response.ErrorCode.ProtocolName());
     }
 
-    private void Check(SaslHandshakeResponse response) =>
+    private void ThrowOnError(SaslHandshakeResponse response) =>
         ThrowIfRefused(
             response.ErrorCode switch
             {
@@ -107,6 +107,6 @@ internal sealed class SaslSession(Connection connection, ClientSecurity security
     private void ThrowIfRefused(string? reason)
     {
         if (reason is not null)
-            throw Fail(new(reason));
+            throw AbortConnection(new(reason));
     }
 }

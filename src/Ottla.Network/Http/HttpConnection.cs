@@ -22,19 +22,24 @@ internal sealed record DetachedConnection(IByteStream Stream, ReadOnlyMemory<byt
 /// One connection of an <see cref="HttpServer"/>. Its handler owns it, and serves one request at a time.
 /// </summary>
 /// <remarks>
-/// Every wait for the client has a deadline that closes the connection. Reads continue on the thread pool. The slot
-/// counts this connection toward the listener's connection limit. At that limit, a new connection displaces (closes) an
-/// existing one.
+/// Every wait for the client has a deadline that closes the connection. A read completes on the thread that polls
+/// sockets, which must not be held up, so ForceYielding moves the handler to the thread pool after each read.
 /// </remarks>
+/// <param name="slot">
+/// Counts this connection toward the listener's connection limit. At that limit, a new connection evicts an existing
+/// one.
+/// </param>
 internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, TimeProvider time) : IDisposable
 {
-    private readonly ITimer _deadline = time.CreateTimer(
+    private readonly ITimer _closeTimer = time.CreateTimer(
         _ => plain.Close(),
         null,
         HttpLimits.TransferTimeout,
         Timeout.InfiniteTimeSpan
     );
-    private ReadOnlyMemory<byte> _received;
+
+    /// <summary>The bytes received so far for the current request, which <see cref="Detach"/> passes on.</summary>
+    private ReadOnlyMemory<byte> _rawRequestBytes;
     private volatile bool _isDetached;
 
     /// <summary>The handler replaces it with a TLS stream before the first request.</summary>
@@ -48,8 +53,8 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
     /// </exception>
     public async ValueTask<HttpRequestHead?> ReadRequest()
     {
-        _received = await Reader.PeekHead().ConfigureAwait(false);
-        if (_received.IsEmpty)
+        _rawRequestBytes = await Reader.PeekHead().ConfigureAwait(false);
+        if (_rawRequestBytes.IsEmpty)
             return null;
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         slot.MarkUsed();
@@ -72,7 +77,7 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
         return body;
     }
 
-    /// <summary>Keeps new connections from displacing this one until its response is ready.</summary>
+    /// <summary>Keeps new connections from evicting this one until its response is ready.</summary>
     public void Protect() => slot.Protect();
 
     /// <param name="head">The status and the headers.</param>
@@ -107,7 +112,7 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
     public DetachedConnection Detach()
     {
         _isDetached = true;
-        return new(Stream, _received.ToArray(), slot);
+        return new(Stream, _rawRequestBytes.ToArray(), slot);
     }
 
     /// <summary>Closes the connection unless it was detached. Any thread may call this.</summary>
@@ -119,7 +124,7 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
 
     public void Dispose()
     {
-        _deadline.Dispose();
+        _closeTimer.Dispose();
         if (_isDetached)
             return;
 
@@ -142,5 +147,5 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
     }
 
-    private void SetDeadline(TimeSpan timeout) => _deadline.Change(timeout, Timeout.InfiniteTimeSpan);
+    private void SetDeadline(TimeSpan timeout) => _closeTimer.Change(timeout, Timeout.InfiniteTimeSpan);
 }

@@ -16,24 +16,24 @@ namespace Ottla.Network.Http;
 internal sealed class HttpServer(IServerSocket socket, TimeProvider time)
 {
     private readonly ConnectionBudget _slots = new(HttpLimits.ConnectionsMax);
-    private readonly Dictionary<HttpConnection, Task> _open = [];
-    private Task _accepting = Task.CompletedTask;
+    private readonly Dictionary<HttpConnection, Task> _handlersByConnection = [];
+    private Task _acceptLoop = Task.CompletedTask;
 
     public int Port => socket.Port;
 
     /// <param name="serve">Serves one connection, which is closed afterwards.</param>
     /// <param name="logFault">Receives a bug in the handler, which ends only that connection.</param>
     public void Begin(Func<HttpConnection, Task> serve, Action<Exception> logFault) =>
-        _accepting = Accept(serve, logFault);
+        _acceptLoop = Accept(serve, logFault);
 
     /// <summary>Closes the socket and all connections that were not detached, and waits for their handlers.</summary>
     public async Task Stop()
     {
         socket.Dispose();
-        await _accepting.ConfigureAwait(false);
+        await _acceptLoop.ConfigureAwait(false);
         KeyValuePair<HttpConnection, Task>[] open;
-        lock (_open)
-            open = [.. _open];
+        lock (_handlersByConnection)
+            open = [.. _handlersByConnection];
         foreach (var (connection, _) in open)
             connection.Close();
         await Task.WhenAll(open.Select(entry => entry.Value)).ConfigureAwait(false);
@@ -43,14 +43,16 @@ internal sealed class HttpServer(IServerSocket socket, TimeProvider time)
     {
         while (await socket.Accept().ConfigureAwait(false) is { } stream)
         {
+            // At the connection limit, Acquire evicts an existing connection.
             var connection = new HttpConnection(stream, _slots.Acquire(stream)!, time);
-            lock (_open)
-                _open[connection] = Run(connection, serve, logFault);
+            lock (_handlersByConnection)
+                _handlersByConnection[connection] = Run(connection, serve, logFault);
         }
     }
 
     private async Task Run(HttpConnection connection, Func<HttpConnection, Task> serve, Action<Exception> logFault)
     {
+        // Move to the thread pool, because the accept loop calls this under its lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
@@ -68,7 +70,7 @@ internal sealed class HttpServer(IServerSocket socket, TimeProvider time)
         }
 
         connection.Dispose();
-        lock (_open)
-            _open.Remove(connection);
+        lock (_handlersByConnection)
+            _handlersByConnection.Remove(connection);
     }
 }

@@ -4,14 +4,22 @@ namespace Ottla.Network.Links;
 
 /// <summary>Provides the response buffers of one connection, either pooled or allocated per response.</summary>
 /// <remarks>
+/// <para>
+/// Small buffers come from the shared ArrayPool. Large buffers are kept here as spares instead, because ArrayPool
+/// caches per thread, and responses are rented on one thread and returned on others.
+/// </para>
+/// <para>
+/// The length that a peer announces is allocated at once only up to the size of the largest recent response. Beyond
+/// that, the buffer grows as bytes arrive. If every buffer had to grow, a consumer with large responses would copy most
+/// bytes twice.
+/// </para>
+/// <para>
+/// A series of small responses releases the spares and resets that size, so that an idle fetcher does not hold the
+/// memory.
+/// </para>
+/// <para>
 /// Only the receive loop calls <see cref="Rent"/> and <see cref="Grow"/>. Any thread may call <see cref="Return"/>.
-/// Spares are large buffers that were returned and that this connection keeps for reuse. They do not go to the shared
-/// ArrayPool, because it caches per thread, and responses are rented on one thread and returned on others.
-/// The trusted length is the size of the largest response so far. Up to that size, a buffer is allocated at once for
-/// the length that the peer announces. If every buffer had to grow instead, a consumer with large responses would copy
-/// most bytes twice.
-/// A series of small responses releases the spares and resets the trusted length, so that an idle fetcher does not hold
-/// the memory.
+/// </para>
 /// </remarks>
 internal sealed class ResponseMemory(bool isPooled)
 {
@@ -40,7 +48,7 @@ internal sealed class ResponseMemory(bool isPooled)
     private const int SizeStep = 256 << 10;
 
     private readonly List<byte[]> _spares = [];
-    private int _trustedLength = InitialBytes;
+    private int _largestRecentResponseBytes = InitialBytes;
     private int _consecutiveSmallResponses;
 
     /// <summary>
@@ -49,7 +57,7 @@ internal sealed class ResponseMemory(bool isPooled)
     /// </summary>
     public byte[] Rent(int length)
     {
-        var initialSize = Math.Min(length, _trustedLength);
+        var initialSize = Math.Min(length, _largestRecentResponseBytes);
         if (!isPooled)
             return GC.AllocateUninitializedArray<byte>(initialSize);
         if (length <= InitialBytes)
@@ -68,11 +76,11 @@ internal sealed class ResponseMemory(bool isPooled)
     /// <summary>Called by the receive loop when a response has fully arrived.</summary>
     public void OnResponseComplete(int length)
     {
-        _trustedLength = Math.Max(length, _trustedLength);
+        _largestRecentResponseBytes = Math.Max(length, _largestRecentResponseBytes);
         _consecutiveSmallResponses = length > InitialBytes ? 0 : _consecutiveSmallResponses + 1;
         if (_consecutiveSmallResponses < SmallResponsesMax)
             return;
-        (_trustedLength, _consecutiveSmallResponses) = (InitialBytes, 0);
+        (_largestRecentResponseBytes, _consecutiveSmallResponses) = (InitialBytes, 0);
         lock (_spares)
             _spares.Clear();
     }
