@@ -34,7 +34,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>
     /// The committed metadata, which can be ahead of what this broker has applied. Its cluster ID is not used.
     /// </summary>
-    private readonly PublishedMetadata _committed;
+    private readonly PublishedMetadata _committedMetadata;
     private ControllerRegistrationManager? _controllerRegistration;
 
     /// <summary>How many other brokers were in controlled shutdown in the last applied image.</summary>
@@ -58,7 +58,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         (_settings, _host, _localController) = (settings, host, local);
         Incarnation = Uuid.Random(host.Random);
         _platform = security.ToControllers;
-        _committed = new PublishedMetadata("", settings.NodeId);
+        _committedMetadata = new PublishedMetadata("", settings.NodeId);
         Active = new ActiveController();
         _forwardingChannel = CreateChannel("forwarded requests");
         BrokerChannel = CreateChannel("requests of this broker");
@@ -88,7 +88,9 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         );
     }
 
-    /// <summary>The quorum leader, as known to this node's replica of the metadata log.</summary>
+    /// <summary>
+    /// The active controller (the quorum leader), as known to this node's replica of the metadata log.
+    /// </summary>
     public ActiveController Active { get; }
 
     /// <summary>Sends requests to the active controller when that is another node.</summary>
@@ -228,7 +230,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
             _host.Fault,
             _host.Loops
         );
-        _controllerRegistration.OnMetadataCommitted(_committed.Image);
+        _controllerRegistration.OnMetadataCommitted(_committedMetadata.Image);
     }
 
     /// <summary>Called when the quorum leader changes or is lost. The address is null if it is unknown.</summary>
@@ -255,12 +257,12 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     }
 
     /// <summary>Completes when this node knows that the metadata log is committed up to the given end offset.</summary>
-    public Task WaitForCommit(Offset end) => _committed.WaitUntilApplied(end);
+    public Task WaitForCommit(Offset end) => _committedMetadata.WaitUntilApplied(end);
 
     /// <summary>Receives each committed image from this node's replica of the metadata log.</summary>
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
     {
-        _committed.Publish(image);
+        _committedMetadata.Publish(image);
         _controllerRegistration?.OnMetadataCommitted(image);
         Health.OnMetadataCommitted(old, image);
     }

@@ -32,7 +32,7 @@ internal sealed partial class NodeHealth : IDisposable
     private readonly BrokerSettings _settings;
     private readonly NodeSecurity _security;
     private readonly ControllerService _controller;
-    private readonly PublishedMetadata _published;
+    private readonly PublishedMetadata _publishedMetadata;
     private readonly ControllerSearch _controllerSearch;
     private readonly HealthMonitor _monitor;
     private readonly ILogger _log;
@@ -59,7 +59,7 @@ internal sealed partial class NodeHealth : IDisposable
         ControllerSearch search
     )
     {
-        (_settings, _security, _controller, _published, _controllerSearch) = (
+        (_settings, _security, _controller, _publishedMetadata, _controllerSearch) = (
             settings,
             security,
             controller,
@@ -154,7 +154,7 @@ internal sealed partial class NodeHealth : IDisposable
     {
         if (!ReferenceEquals(old.Topics, image.Topics))
             Volatile.Write(ref _topicsChangedOffset, image.Provenance.EndOffset.Value);
-        _monitor.Post((detector, now) => detector.OnMetadataCommitted(image, TargetOf, now));
+        _monitor.Post((detector, now) => detector.OnMetadataCommitted(image, ProbeTargetOf, now));
     }
 
     public void OnControllerChanged(ActiveControllerLocation? controller)
@@ -200,7 +200,7 @@ internal sealed partial class NodeHealth : IDisposable
     public (NodeAddress Address, NetworkPlatform Platform)? RouteTo(BrokerId node, string controllerListener)
     {
         var cluster = _controller.Image.Cluster;
-        if (cluster.Broker(node) is { } broker && TargetOf(broker) is { } target)
+        if (cluster.Broker(node) is { } broker && ProbeTargetOf(broker) is { } target)
             return (target.Address, _security.ToBrokers);
         var controller = cluster.Controllers.Values.FirstOrDefault(registration => registration.Id == node);
         return controller?.Endpoint(controllerListener) is { } endpoint
@@ -223,7 +223,7 @@ internal sealed partial class NodeHealth : IDisposable
                     return;
                 // The update lists partitions that this broker does not lead. Show their leaders to clients, and stop
                 // acting as their leader.
-                _published.OverlayLeaders(update);
+                _publishedMetadata.OverlayLeaders(update);
                 Replicas?.Supersede(update);
             }
         );
@@ -234,7 +234,7 @@ internal sealed partial class NodeHealth : IDisposable
     /// <summary>
     /// Returns where this node can probe the broker, or null if the broker has no listener that this node can use.
     /// </summary>
-    private ProbeTarget? TargetOf(BrokerRegistration broker)
+    private ProbeTarget? ProbeTargetOf(BrokerRegistration broker)
     {
         var listener = _settings.Node.InterBrokerListenerName;
         var endpoint = broker.Endpoint(listener) ?? (broker.Endpoints is [var first, ..] ? first : null);
@@ -262,7 +262,7 @@ internal sealed partial class NodeHealth : IDisposable
             _controller.Writes.TakeSample(),
             Replicas?.SampleDirectories() ?? [],
             Replicas?.SampleFollowers() ?? [],
-            _published.Image.Provenance.EndOffset
+            _publishedMetadata.Image.Provenance.EndOffset
         )
         {
             MetadataCall = MostOverdueMetadataCall,
@@ -297,6 +297,7 @@ internal sealed partial class NodeHealth : IDisposable
                 Unawaited.Watch(ChangeDemotion(_ => DemotionControl.Delete(broker), deletedEvent), _fault);
                 break;
             case HealthAction.QuorumLeaderDead(var leader):
+                // Only a controller takes part in the election of the next quorum leader.
                 if (_settings.Node.IsController)
                     _controller.ConfirmedDead(leader);
                 break;
@@ -313,12 +314,12 @@ internal sealed partial class NodeHealth : IDisposable
                 _controllerSearch.ResetToKnownLeader();
                 break;
             case HealthAction.SetMetadataStale(var isStale):
-                _published.IsStale = isStale;
+                _publishedMetadata.IsStale = isStale;
                 break;
             case HealthAction.SuspendLeadership(var partitions, var isolationEvent):
                 _isolationAlert = isolationEvent.Kind == HealthEventKind.Isolated ? isolationEvent.Text : null;
                 Replicas?.SuspendLeadership(partitions);
-                _published.SuspendLeadership(partitions);
+                _publishedMetadata.SuspendLeadership(partitions);
                 CountAndLog(isolationEvent);
                 break;
             case HealthAction.PublishReplicaHealth(var replicaHealth):

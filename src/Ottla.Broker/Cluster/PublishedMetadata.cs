@@ -24,7 +24,7 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
     /// <summary>
     /// The published image with the leader overlay, but before suspended partitions are shown as leaderless.
     /// </summary>
-    private MetadataImage _baseImage = MetadataImage.Empty;
+    private MetadataImage _imageWithoutSuspensions = MetadataImage.Empty;
     private IReadOnlyList<PartitionRecord> _suspendedPartitions = [];
     private LeaderUpdate? _leaderOverlay;
 
@@ -84,7 +84,7 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
             if (update.Offset <= _image.Provenance.EndOffset)
                 return;
             _leaderOverlay = update;
-            SetImage(update.ApplyTo(_baseImage));
+            SetImage(update.ApplyTo(_imageWithoutSuspensions));
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
         lock (_gate)
         {
             _suspendedPartitions = partitions;
-            SetImage(_baseImage);
+            SetImage(_imageWithoutSuspensions);
         }
     }
 
@@ -148,12 +148,12 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
     }
 
     /// <summary>
-    /// Stores the base image, and publishes it with the suspended partitions shown as leaderless. The caller holds the
+    /// Stores the image, and publishes it with the suspended partitions shown as leaderless. The caller holds the
     /// lock.
     /// </summary>
     private void SetImage(MetadataImage image)
     {
-        _baseImage = image;
+        _imageWithoutSuspensions = image;
         _image =
             _suspendedPartitions.Count == 0
                 ? image

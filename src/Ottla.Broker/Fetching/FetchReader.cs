@@ -21,13 +21,19 @@ namespace Ottla.Broker.Fetching;
 /// idle, and are read only if they change while the fetch waits.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Used by one request, on one thread at a time. File ranges stay open until they are sent or released by
 /// <see cref="ReleaseRecords"/>. A waiting fetch holds none, and only remembers their sizes.
-/// A follower's session can have thousands of partitions of which few have changed. A partition that is unchanged since
-/// the last fetch (<see cref="FetchStateVersion"/>) is neither read nor included in the response.
+/// </para>
+/// <para>
+/// A follower's session can have thousands of partitions of which few have changed. A partition whose state
+/// (<see cref="FetchStateVersion"/>) is the same as at the last fetch is neither read nor included in the response.
+/// </para>
+/// <para>
 /// Besides consumers and followers, a fetch can be a repair: another broker reads records to replace damaged ones in
 /// its own replica. Followers and repairs also get a <see cref="RemovalNotice"/>, a tagged field that reports where
 /// compaction may have removed tombstones and transaction markers.
+/// </para>
 /// </remarks>
 internal sealed class FetchReader(
     FetchPlan plan,
@@ -45,7 +51,7 @@ internal sealed class FetchReader(
     private const int PoolingThreshold = 256;
 
     /// <summary>The number of records at the end of a log that are assumed to be in the page cache.</summary>
-    private const int TailRecords = 10_000;
+    private const int CachedTailRecords = 10_000;
 
     /// <summary>
     /// Remote records are copied into the response, so a response takes no more of them once it has this size.
@@ -99,24 +105,26 @@ internal sealed class FetchReader(
     {
         Results.Clear();
         for (var i = 0; i < _resultCount; i++)
-            UpdateResult(i);
+            ReadAndReplaceResult(i);
     }
 
     /// <summary>
     /// Reads the partitions that have changed. An idle partition of the session is added to the plan first.
     /// </summary>
-    public void ReadWoken(FetchEntry[] woken)
+    public void ReadWoken(FetchEntry[] changedEntries)
     {
-        foreach (var entry in woken)
+        foreach (var entry in changedEntries)
         {
             var index = plan.GetOrAddIndex(entry);
             if (index == _resultCount)
                 AppendEmptyResult();
-            UpdateResult(index);
+            ReadAndReplaceResult(index);
         }
     }
 
-    /// <summary>Starts watching the partitions. One that has changed since it was read is woken immediately.</summary>
+    /// <summary>
+    /// Starts watching the partitions. A change since the partition was read wakes the fetch immediately.
+    /// </summary>
     public void WatchPartitions()
     {
         for (var i = 0; i < _resultCount; i++)
@@ -159,7 +167,7 @@ internal sealed class FetchReader(
                 continue;
             range.Dispose();
             result.Response.Records = Records.Empty;
-            result.IsReleased = true;
+            result.AreRecordsReleased = true;
         }
     }
 
@@ -170,8 +178,8 @@ internal sealed class FetchReader(
     {
         for (var i = 0; i < _resultCount; i++)
         {
-            if (_results[i].IsReleased)
-                UpdateResult(i);
+            if (_results[i].AreRecordsReleased)
+                ReadAndReplaceResult(i);
         }
 
         for (var i = 0; i < _resultCount; i++)
@@ -246,7 +254,7 @@ internal sealed class FetchReader(
             return;
 
         (response.UnknownTags ??= []).Add(RepairTags.WriteDonorNotice(log, from));
-        // The other broker received invalid records from here, so have their segment checked.
+        // The other broker received invalid records from this log, so request a check of the local segment.
         if (source.Repair == RepairRead.AfterInvalidRecords)
             log.Integrity.RequestCheckAt(from.Value);
     }
@@ -271,7 +279,7 @@ internal sealed class FetchReader(
     /// <summary>
     /// Reads one partition of the plan, replaces its previous result, and updates the fetch's totals.
     /// </summary>
-    private void UpdateResult(int index)
+    private void ReadAndReplaceResult(int index)
     {
         ref var result = ref _results[index];
         var entry = plan.Entries[index];
@@ -281,13 +289,13 @@ internal sealed class FetchReader(
             _urgentCount--;
         result.Response?.Records.Source?.Dispose();
         // Keep the partition from the first read: a topic that is recreated during the wait is a different topic.
-        var partition = result.IsRead
+        var partition = result.WasRead
             ? result.Partition
             : finder.Find(entry.Key.Topic, entry.Key.TopicId, usesTopicIds, entry.Key.Partition);
         var isDenied = IsDenied(entry, partition);
         if (isDenied)
             partition = null;
-        var updated = new PartitionResult { IsRead = true, Partition = partition };
+        var updated = new PartitionResult { WasRead = true, Partition = partition };
         if (partition is null)
         {
             updated.Response = ErrorResponse(
@@ -303,7 +311,7 @@ internal sealed class FetchReader(
             // A waiting fetch rereads the partition at each change, and reuses the response of its previous read. An
             // urgent response is not reused, because it may hold an error or a redirection.
             updated.Response = result.IsUrgent ? null : result.Response;
-            ReadInto(ref updated, entry, partition, isFirstRead: !result.IsRead);
+            ReadHostedPartition(ref updated, entry, partition, isFirstRead: !result.WasRead);
         }
 
         MayWait |= partition is not null || updated.IsUrgent;
@@ -316,7 +324,12 @@ internal sealed class FetchReader(
     }
 
     /// <summary>Fills in the result of a partition that this broker hosts.</summary>
-    private void ReadInto(ref PartitionResult updated, FetchEntry entry, Partition partition, bool isFirstRead)
+    private void ReadHostedPartition(
+        ref PartitionResult updated,
+        FetchEntry entry,
+        Partition partition,
+        bool isFirstRead
+    )
     {
         if (usesTopicIds)
             entry.ResolvedTopicName = partition.Topic.Name;
@@ -326,7 +339,13 @@ internal sealed class FetchReader(
         // records.
         if (!isFirstRead || !TrySkipUnchanged(entry, partition))
         {
-            updated.Response = ReadPartition(entry, partition, updated.ObservedState, isFirstRead, updated.Response);
+            updated.Response = BuildPartitionResponse(
+                entry,
+                partition,
+                updated.ObservedState,
+                isFirstRead,
+                updated.Response
+            );
             if (updated.Response.ErrorCode != ErrorCode.None && partition.IsDeleted)
                 updated.Response = ErrorResponse(GetDeletedPartitionError(entry));
             // The read can itself advance the high watermark, by recording a follower's fetch. That must not show
@@ -421,7 +440,7 @@ internal sealed class FetchReader(
     /// Validates the fetch of one partition, records a follower's progress, and builds the response with the offsets
     /// and any records.
     /// </summary>
-    private FetchResponse.PartitionData ReadPartition(
+    private FetchResponse.PartitionData BuildPartitionResponse(
         FetchEntry entry,
         Partition partition,
         in FetchStateVersion stateBeforeRead,
@@ -462,6 +481,8 @@ internal sealed class FetchReader(
         response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
         if (diverges)
             return response;
+        // The follower must not remove tombstones below this high watermark if a replica has left the ISR. The notice
+        // reports that.
         if (source.IsFollower)
             response.UnknownTags = partition.Removals.NoticeForHighWatermark().Write();
         if (
@@ -620,7 +641,7 @@ internal sealed class FetchReader(
     )
     {
         // While the disk has many stalled reads, consumers of old records get none, which bounds the blocked threads.
-        var isLaggingConsumer = !source.IsFollower && readableEnd - entry.FetchOffset > TailRecords;
+        var isLaggingConsumer = !source.IsFollower && readableEnd - entry.FetchOffset > CachedTailRecords;
         if (isLaggingConsumer && diskReads?.IsSaturated == true)
             return true;
 
@@ -676,8 +697,11 @@ internal sealed class FetchReader(
 
     private static bool TryAddRemovalNotice(FetchResponse.PartitionData response, RemovalNotice? notice)
     {
-        response.UnknownTags = notice?.Write() ?? response.UnknownTags;
-        return notice is not null;
+        if (notice is not { } known)
+            return false;
+
+        response.UnknownTags = known.Write() ?? response.UnknownTags;
+        return true;
     }
 
     private static void SetRecords(
@@ -731,12 +755,12 @@ internal sealed class FetchReader(
     /// <summary>The result of reading one partition, and the partition's state at that time.</summary>
     private struct PartitionResult
     {
-        public bool IsRead;
+        public bool WasRead;
         public Partition? Partition;
         public FetchStateVersion ObservedState;
         public FetchResponse.PartitionData? Response;
         public int Bytes;
         public bool IsUrgent;
-        public bool IsReleased;
+        public bool AreRecordsReleased;
     }
 }

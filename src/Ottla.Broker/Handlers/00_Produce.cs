@@ -13,16 +13,23 @@ using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Handlers;
 
-/// <summary>Produce, key 0, versions 3 to 13: appends one batch to each partition that is named.</summary>
+/// <summary>Produce, key 0, versions 3 to 13: appends one batch to each partition of the request.</summary>
 /// <remarks>
-/// v3: record batches of magic 2. v5: the log start offset. v8: the invalid records (KIP-467). v9: flexible. v10:
-/// leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: the broker adds the partition to the producer's transaction
-/// (KIP-890). v13: topic IDs (KIP-516).
+/// <para>
 /// A request has two stages. First its batches are admitted (authorized and validated) and appended. That happens on
 /// the connection's thread, unless another thread is writing the partition or its recent writes were slow. Then the
 /// request releases its frame (the pooled buffer with its bytes) and waits for the commit.
+/// </para>
+/// <para>
 /// If all batches have a producer ID, the connection's next request is appended during that wait, which is called
-/// pipelining. Without producer IDs, a leader change would duplicate every pipelined request.
+/// pipelining. After a leader change, the client retries all those requests, and the new leader needs the producer ID
+/// to recognize the duplicates.
+/// </para>
+/// <para>
+/// v3: record batches of magic 2. v5: the log start offset. v8: the invalid records (KIP-467). v9: flexible. v10:
+/// leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: the broker adds the partition to the producer's transaction
+/// (KIP-890). v13: topic IDs (KIP-516).
+/// </para>
 /// </remarks>
 internal sealed class Produce(
     PartitionFinder finder,
@@ -74,8 +81,8 @@ internal sealed class Produce(
         else
             await AppendAll(call).ConfigureAwait(false);
 
-        CompleteQueued(call);
-        if (BeginCommit(call) is { } commit)
+        CompleteQueuedBatches(call);
+        if (PrepareCommitWait(call) is { } commit)
         {
             // When pipelining, the connection waits for the commit instead of this handler, and can process its next
             // request meanwhile.
@@ -84,7 +91,7 @@ internal sealed class Produce(
             await commit.Wait().ConfigureAwait(false);
         }
 
-        return new(ResponseOf(call));
+        return new(GetResponseOrCloseConnection(call));
     }
 
     private async ValueTask AppendAll(ProduceCall call)
@@ -102,7 +109,7 @@ internal sealed class Produce(
         }
         finally
         {
-            await WaitForQueued(call).ConfigureAwait(false);
+            await WaitForQueuedBatches(call).ConfigureAwait(false);
         }
     }
 
@@ -128,7 +135,7 @@ internal sealed class Produce(
         var verifications = batches.Select(static batch => batch.Entry).OfType<TransactionGate.Entry>().ToList();
         try
         {
-            await LeaveThreadIfSlow(batches).ConfigureAwait(false);
+            await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
             if (verifications.Count > 0)
                 await transactionGate
                     .Admit(transactionalId, verifications, call.Context.ApiVersion, call.Context.Ending)
@@ -143,8 +150,8 @@ internal sealed class Produce(
         }
         finally
         {
-            await WaitForQueued(call).ConfigureAwait(false);
-            await LeaveThreadIfSlow(batches).ConfigureAwait(false);
+            await WaitForQueuedBatches(call).ConfigureAwait(false);
+            await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
             verifications.ForEach(static entry => entry.EndVerification());
         }
     }
@@ -172,7 +179,7 @@ internal sealed class Produce(
     /// Moves off the connection's thread if a partition is slow. Beginning and ending a verification take the writer
     /// lock, which a slow write may hold.
     /// </summary>
-    private static Task LeaveThreadIfSlow(List<BatchToVerify> batches)
+    private static Task SwitchToDiskThreadIfAnyIsSlow(List<BatchToVerify> batches)
     {
         foreach (var (batch, _) in batches)
         {
@@ -208,7 +215,7 @@ internal sealed class Produce(
     /// Waits until the request's queued batches have been written. They still use the frame, so even a request that has
     /// failed must wait for them.
     /// </summary>
-    private async ValueTask WaitForQueued(ProduceCall call)
+    private async ValueTask WaitForQueuedBatches(ProduceCall call)
     {
         if (call.Queued is null)
             return;
@@ -216,7 +223,7 @@ internal sealed class Produce(
             await backPressure.WaitFor(batch.Partition, append, call.WantsResponse, call.Context).ConfigureAwait(false);
     }
 
-    private void CompleteQueued(ProduceCall call)
+    private void CompleteQueuedBatches(ProduceCall call)
     {
         if (call.Queued is null)
             return;
@@ -275,7 +282,7 @@ internal sealed class Produce(
     /// <summary>
     /// Begins the second stage, once every batch is appended or refused. Returns null if no batch has to wait.
     /// </summary>
-    private ProduceCommit? BeginCommit(ProduceCall call)
+    private ProduceCommit? PrepareCommitWait(ProduceCall call)
     {
         var context = call.Context;
         context.ApplyProduceQuota();
@@ -304,7 +311,7 @@ internal sealed class Produce(
     /// <summary>
     /// Returns the response, or null for `acks=0`. If an `acks=0` request has failed, throws to close the connection.
     /// </summary>
-    private static ProduceResponse? ResponseOf(ProduceCall call)
+    private static ProduceResponse? GetResponseOrCloseConnection(ProduceCall call)
     {
         if (call.WantsResponse)
             return call.Response;

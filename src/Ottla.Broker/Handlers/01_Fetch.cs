@@ -17,19 +17,29 @@ namespace Ottla.Broker.Handlers;
 /// Fetch, key 1, versions 4 to 18: reads records from many partitions, and waits if there are too few.
 /// </summary>
 /// <remarks>
+/// <para>
+/// The session cache makes a <see cref="FetchPlan"/>, which lists the partitions to read, and a
+/// <see cref="FetchReader"/> reads them. Records are not parsed: segment ranges are sent from their files to the
+/// socket. The first batch of a response is always complete, even if it exceeds the size limits.
+/// </para>
+/// <para>
+/// A fetch that finds less than `MinBytes` waits until it has enough, `MaxWaitMs` elapses, the client disconnects or
+/// the node stops. An unknown partition does not end the wait for the others. If records must first be loaded from
+/// remote storage, the timeout is at least `remote.fetch.max.wait.ms`.
+/// </para>
+/// <para>
+/// A fetch with a replica ID comes from a follower: it reads up to the log end offset, and its fetch offset reports its
+/// progress. A broker that is not a replica of the partition gets NOT_LEADER_OR_FOLLOWER.
+/// </para>
+/// <para>
+/// A consumer over its quota gets an immediate response without records, and retries after the throttle time (KIP-219).
+/// </para>
+/// <para>
 /// v7: sessions (KIP-227). v9: the client's current leader epoch (KIP-320). v11: the rack, for fetching from the
 /// nearest replica (KIP-392). v12: flexible, and the last fetched epoch (KIP-595). v13: topic IDs (KIP-516). v15: the
 /// replica ID moves to a tagged field (KIP-903). v16: the endpoints of new leaders (KIP-951). v17: the follower's
 /// directory ID (KIP-853). v18: the follower's high watermark (KIP-1166).
-/// A fetch with a replica ID comes from a follower: it reads up to the log end offset, and its fetch offset reports its
-/// progress. A broker that is not a replica of the partition gets NOT_LEADER_OR_FOLLOWER.
-/// Records are not parsed: segment ranges are sent from their files to the socket. The first batch of a response is
-/// always complete, even if it exceeds the size limits.
-/// A fetch that finds less than `MinBytes` waits until one of its partitions changes, `MaxWaitMs` elapses, the client
-/// disconnects or the node stops. It holds no request frame meanwhile, and rereads the partitions that woke it. An
-/// unknown partition does not end the wait for the others.
-/// Records in remote storage come from a cache. On a miss, the fetch waits for at least `remote.fetch.max.wait.ms`.
-/// A consumer over its quota gets an immediate response without records, and retries after the throttle time (KIP-219).
+/// </para>
 /// </remarks>
 internal sealed class Fetch(
     PartitionFinder finder,
@@ -61,7 +71,11 @@ internal sealed class Fetch(
     /// </summary>
     public LeaderDelays? Delays { get; init; }
 
-    /// <summary>Learns from each follower's fetches whether it supports pipelined produce requests.</summary>
+    /// <summary>
+    /// This leader may append a producer's next batch before the previous batch is committed (pipelining). That is safe
+    /// only if every follower could deduplicate the retries after becoming leader. Followers announce that ability in
+    /// their fetches, and it is recorded here.
+    /// </summary>
     public PipeliningSupport? Pipelining { get; init; }
 
     public ValueTask<FetchResponse?> Handle(FetchRequest request, RequestContext context)
@@ -103,6 +117,8 @@ internal sealed class Fetch(
         RequestContext context
     )
     {
+        // A waiting fetch holds neither its request buffer nor open files. The reader keeps each partition's byte
+        // count, and rereads all released records when the response is built.
         context.ReleaseFrame();
         reader.ReleaseRecords();
         var waiter = plan.Watch.BeginWait(time, TimeSpan.FromMilliseconds(Math.Min(waitMs, WaitMsMax)), context.Ending);
@@ -234,7 +250,7 @@ internal sealed class Fetch(
         foreach (var (entry, partitionResponse) in results)
         {
             partitionResponse.Records.Source?.Dispose();
-            entry.UpToDateVersion = default;
+            entry.MarkForReread();
         }
 
         return false;

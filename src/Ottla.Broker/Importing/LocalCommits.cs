@@ -7,12 +7,16 @@ namespace Ottla.Broker.Importing;
 
 /// <summary>Gives a leader epoch to each offset that a client commits for a mirrored topic. Any thread.</summary>
 /// <remarks>
+/// <para>
 /// A mirror copies topics and group offsets from another cluster (the source). If a group's offset moves back at the
 /// source, the mirror moves the copied offset back too, but it must not undo the progress of a consumer in this
 /// cluster. The leader epoch tells the two apart: the mirror commits without an epoch, and this class makes sure that
 /// every other commit has one.
+/// </para>
+/// <para>
 /// The partition's current epoch is safe to add to any offset in the log. That epoch ends at or after the log's end, so
 /// a consumer that validates its position finds no truncation.
+/// </para>
 /// </remarks>
 internal static class LocalCommits
 {

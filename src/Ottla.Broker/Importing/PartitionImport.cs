@@ -12,13 +12,19 @@ namespace Ottla.Broker.Importing;
 /// restores from backups both write through it.
 /// </summary>
 /// <remarks>
-/// Any thread. An instance is valid for one leader epoch. The owner is the mirror or restore that a topic config allows
-/// to write to the topic. It supplies chunks, each with the source's batches for a range of offsets.
+/// <para>
+/// Any thread. An instance is valid for one leader epoch. The importer is a mirror or a restore, which a topic config
+/// must name as the topic's owner. It supplies chunks, each with the source's batches for a range of offsets.
+/// </para>
+/// <para>
 /// An <see cref="ImportPlan"/> lists the batches to append, including empty batches that fill the offsets for which the
 /// source has no records. The plan is made outside the writer lock, and is appended only if the log still ends where
 /// the plan begins, so two importers cannot shift each other's offsets.
-/// An import is open until a topic config marks it as sealed. After that, no batches are imported, and only open
+/// </para>
+/// <para>
+/// To end an import, the importer seals it through a topic config. After that, no batches are imported, and only open
 /// transactions may still be aborted.
+/// </para>
 /// </remarks>
 internal sealed class PartitionImport(Partition partition, string owner, TimeProvider time)
 {
@@ -55,7 +61,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
             plan.SkipTo(firstAvailable, OpenTransactions(), NowMs);
         plan.Add(MemoryMarshal.AsMemory(chunk.Batches));
         plan.PadTo(chunk.End, sourceEpoch);
-        return Write(plan, logEndOffset, AppendOrigin.Import, out committed);
+        return AppendPlan(plan, logEndOffset, AppendOrigin.Import, out committed);
     }
 
     /// <summary>
@@ -76,7 +82,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
         var plan = new ImportPlan(logEndOffset);
         if (abortsOpenTransactions)
             plan.AddAbortMarkers(openTransactions, NowMs);
-        var result = Write(plan, logEndOffset, AppendOrigin.ImportAbort, out committed);
+        var result = AppendPlan(plan, logEndOffset, AppendOrigin.ImportAbort, out committed);
         // The plan holds nothing but one abort marker per transaction.
         return result with { Position = result.Position with { AbortedTransactions = plan.Batches.Count } };
     }
@@ -118,7 +124,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
     /// Appends the plan's batches, provided that the log still ends at the expected offset. Returns the log's new start
     /// and end, or an error for the importer.
     /// </summary>
-    private ImportResult Write(
+    private ImportResult AppendPlan(
         ImportPlan plan,
         Offset expectedLogEnd,
         AppendOrigin origin,

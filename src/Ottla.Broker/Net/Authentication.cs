@@ -42,7 +42,7 @@ internal sealed class Authentication(
     private Stage _stage = security.Mechanisms.Count > 0 ? Stage.ApiVersions : Stage.Done;
     private ITimer? _deadlineTimer;
     private EnabledMechanism? _mechanism;
-    private ISaslServer? _exchange;
+    private ISaslServer? _saslServer;
 
     /// <summary>Whether a SASL login has succeeded. It stays true during a re-authentication.</summary>
     private bool _isLoggedIn;
@@ -60,7 +60,7 @@ internal sealed class Authentication(
         Exchange,
 
         /// <summary>After SaslHandshake v0, SASL messages are frames without a request header.</summary>
-        BareExchange,
+        HeaderlessExchange,
         Done,
     }
 
@@ -159,7 +159,7 @@ internal sealed class Authentication(
     /// <exception cref="MalformedMessageException">The frame is not a request.</exception>
     public async ValueTask<bool> HandleLoginFrame(ReadOnlyMemory<byte> frame, ResponseBuffer responses)
     {
-        if (_stage == Stage.BareExchange)
+        if (_stage == Stage.HeaderlessExchange)
         {
             var bare = await AdvanceExchange(frame.ToArray(), responses).ConfigureAwait(false);
             if (bare.ErrorCode == ErrorCode.None)
@@ -196,10 +196,12 @@ internal sealed class Authentication(
         return response.ErrorCode == ErrorCode.None;
     }
 
-    public void Dispose()
+    public void Dispose() => ReleaseLoginResources();
+
+    private void ReleaseLoginResources()
     {
         _deadlineTimer?.Dispose();
-        _exchange?.Dispose();
+        _saslServer?.Dispose();
     }
 
     /// <summary>
@@ -243,8 +245,8 @@ internal sealed class Authentication(
                 $"the mechanism {request.Mechanism} is not enabled; enabled are {string.Join(", ", response.Mechanisms)}"
             );
 
-        _exchange = _mechanism.Begin();
-        _stage = header.ApiVersion == 0 ? Stage.BareExchange : Stage.Exchange;
+        _saslServer = _mechanism.Begin();
+        _stage = header.ApiVersion == 0 ? Stage.HeaderlessExchange : Stage.Exchange;
         if (!_isLoggedIn)
             return true;
         _reauthenticatedAt = _time.GetTimestamp();
@@ -260,7 +262,7 @@ internal sealed class Authentication(
     {
         try
         {
-            var step = await _exchange!.Evaluate(message).ConfigureAwait(false);
+            var step = await _saslServer!.Evaluate(message).ConfigureAwait(false);
             if (step.Principal is not null)
                 CompleteLogin(step.Principal, step.ExpiresAtMs);
             return new()
@@ -311,9 +313,8 @@ internal sealed class Authentication(
         _isLoggedIn = true;
         _stage = Stage.Done;
 
-        // This releases only the deadline and the exchange. The instance stays in use for re-authentication.
-        Dispose();
-        _exchange = null;
+        ReleaseLoginResources();
+        _saslServer = null;
     }
 
     /// <summary>Charges the connection and its frames to the authenticated user.</summary>

@@ -26,14 +26,17 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     /// </summary>
     private const int ShortConnectionMs = 5_000;
 
-    /// <summary>One client needs at most three connections to a broker, so this allows about 150 on one host.</summary>
-    private const int HoardedConnectionsMin = 500;
+    /// <summary>
+    /// An application is reported from this many open connections. One client instance needs at most three connections
+    /// to a broker, so about 150 instances on one host are tolerated.
+    /// </summary>
+    private const int ExcessiveConnectionsMin = 500;
 
     private readonly long _started = time.GetTimestamp();
     private readonly Lock _lock = new();
 
     /// <summary>Limits the number of uses that all open connections track together.</summary>
-    private readonly ConnectionTopics.Budget _budget = new(OpenUsesMax);
+    private readonly ConnectionTopics.Budget _openUseBudget = new(OpenUsesMax);
     private readonly Dictionary<RequestContext, int> _openConnectionPorts = [];
 
     /// <summary>
@@ -53,7 +56,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     /// <summary>Starts tracking a connection's topics, until it closes.</summary>
     public void Open(RequestContext connection, int port)
     {
-        connection.TopicUsage = new(_budget, NowMs);
+        connection.TopicUsage = new(_openUseBudget, NowMs);
         var openedMs = NowMs();
         connection.Closed += () => Close(connection, openedMs);
         lock (_lock)
@@ -106,7 +109,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
         return from connection in open
             let source = connection.ToIncidentSource()
             group source by source.WithoutInstanceNumber() into client
-            where client.Count() >= HoardedConnectionsMin
+            where client.Count() >= ExcessiveConnectionsMin
             select new ClientIncident(cause, client.Key.Principal, client.Key.Host, [client.First().ClientId])
             {
                 Count = client.Count(),
@@ -167,7 +170,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
             _incompleteUntilMs = NowMs() + ClosedRetentionMs;
         if (uses.Length == 0)
             return;
-        _budget.Return(uses.Length);
+        _openUseBudget.Return(uses.Length);
         var client = CreateClientRow(connection, port: 0) with { IsClosed = true };
         foreach (var use in uses)
         {

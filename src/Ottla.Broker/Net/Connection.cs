@@ -13,12 +13,16 @@ namespace Ottla.Broker.Net;
 
 /// <summary>Reads one client's requests, and sends their responses in the same order.</summary>
 /// <remarks>
+/// <para>
 /// One handler runs at a time, on the thread that polls the socket. A Produce request has a second stage: once its
 /// batches are in their logs, it can wait for their commit in the <see cref="ResponsePipeline"/> while the next Produce
 /// request is appended. Any other API, a reauthentication and a quota's mute wait until that pipeline is idle, which
 /// means that it has sent all its responses.
+/// </para>
+/// <para>
 /// A handler borrows its frame (the buffer with the request's bytes), so this object lives until the handler has ended,
 /// even if the socket is closed.
+/// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Serve disposes of what the connection owns.")]
 internal sealed class Connection
@@ -29,7 +33,7 @@ internal sealed class Connection
     private readonly ConnectionLimits _limits;
     private readonly TimeProvider _time;
     private readonly MalformedRequestLog _malformedRequests;
-    private readonly ResponseBuffer _responses;
+    private readonly ResponseBuffer _responseBuffer;
     private readonly ResponsePipeline _pipeline;
     private readonly RequestDispatcher _dispatcher;
     private volatile State _state;
@@ -37,8 +41,8 @@ internal sealed class Connection
     /// <summary>The bytes that the stream had transferred at the last idle check, or -1 before the first.</summary>
     private long _bytesAtLastCheck = -1;
     private long _idleSince;
-    private long _requests;
-    private long _bytesIn;
+    private long _requestCount;
+    private long _receivedBytes;
 
     public Connection(
         IByteStream stream,
@@ -56,13 +60,13 @@ internal sealed class Connection
         _limits = limits;
         _time = time;
         _malformedRequests = malformedRequests;
-        _responses = new ResponseBuffer(
+        _responseBuffer = new ResponseBuffer(
             stream,
             limits.Memory,
             context.Timer is { } requestTimer ? requestTimer.RecordError : null
         );
-        _pipeline = new(_responses, stream, CloseIfStoppingAndIdle);
-        _dispatcher = new(endpoints, context, _responses, _pipeline, time, log);
+        _pipeline = new(_responseBuffer, stream, CloseIfStoppingAndIdle);
+        _dispatcher = new(endpoints, context, _responseBuffer, _pipeline, time, log);
         context.MayPipeline = stream is not IUnpipelinedStream;
     }
 
@@ -86,7 +90,8 @@ internal sealed class Connection
     public (string Name, string Version) Software => _context.Software;
 
     /// <summary>The totals so far. Any thread.</summary>
-    public WireTraffic Traffic => new(_requests, _bytesIn, _responses.Total.Count, _responses.Total.Bytes);
+    public WireTraffic Traffic =>
+        new(_requestCount, _receivedBytes, _responseBuffer.Total.Count, _responseBuffer.Total.Bytes);
 
     /// <summary>The quota for which the connection is muted; null if it is not.</summary>
     public QuotaKind? MutedBy => _state == State.Muted ? _context.ThrottledBy : null;
@@ -154,7 +159,7 @@ internal sealed class Connection
         {
             LoginMemory = Security?.LoginMemory,
         };
-        using var responses = _responses;
+        using var responses = _responseBuffer;
         using var login = Security is null
             ? null
             : new Authentication(Security, _stream, _context, _endpoints) { Slot = Slot };
@@ -176,11 +181,11 @@ internal sealed class Connection
         }
     }
 
-    private async Task AwaitAndHandleErrors(Task stage)
+    private async Task AwaitAndHandleErrors(Task serving)
     {
         try
         {
-            await stage.ConfigureAwait(false);
+            await serving.ConfigureAwait(false);
         }
         catch (Exception ended) when (ended is IOException or OperationCanceledException)
         {
@@ -225,7 +230,7 @@ internal sealed class Connection
         while (true)
         {
             // Requests that arrived together get their responses in one write.
-            var canDeferFlush = frames.HasBufferedFrame && _pipeline.IsIdle && !_responses.IsFull;
+            var canDeferFlush = frames.HasBufferedFrame && _pipeline.IsIdle && !_responseBuffer.IsFull;
             if (!canDeferFlush)
             {
                 // A pipeline that is not idle owns the response buffer and flushes it itself.
@@ -253,14 +258,14 @@ internal sealed class Connection
             _context.BeginRequest(frames.Frame.Length);
             if (login is null || login.AdmitToHandler(frames.Frame.Span))
             {
-                _requests++;
-                _bytesIn += sizeof(int) + frames.Frame.Length;
+                _requestCount++;
+                _receivedBytes += sizeof(int) + frames.Frame.Length;
                 await _dispatcher.Dispatch(frames.Frame).ConfigureAwait(false);
             }
             else
             {
                 await _pipeline.Drained.ConfigureAwait(false);
-                if (!await login.HandleLoginFrame(frames.Frame, _responses).ConfigureAwait(false))
+                if (!await login.HandleLoginFrame(frames.Frame, _responseBuffer).ConfigureAwait(false))
                     return;
                 frames.LoginBytesMax = login.LoginBytesMax;
             }
@@ -307,7 +312,7 @@ internal sealed class Connection
     private ValueTask Flush()
     {
         _state = State.Sending;
-        var sending = _responses.Flush();
+        var sending = _responseBuffer.Flush();
         if (sending.IsCompleted || _context.Timer is not { } timer)
             return sending;
         return timer.TimeSend(sending);

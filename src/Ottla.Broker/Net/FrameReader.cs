@@ -6,35 +6,37 @@ using Ottla.Runtime.Network;
 
 namespace Ottla.Broker.Net;
 
-/// <summary>
-/// Splits the bytes of a connection into frames: an int32 length, followed by that many bytes.
-/// The large frames of all connections use one memory budget, with three rules. A frame may take only a limited part of
-/// the budget, called a share. Only one frame at a time may grow beyond a share, for which it holds the oversize slot.
-/// While the budget is exhausted, a logged-in user's frame may use a separate allowance, called the overflow, instead
-/// of waiting.
-/// </summary>
+/// <summary>Splits the bytes of a connection into frames: an int32 length, followed by that many bytes.</summary>
 /// <remarks>
-/// Owned by its connection, and the sole owner of frame memory. One request borrows slices of the frame (`records`,
-/// `bytes`) until <see cref="Release"/>. The connection calls that only after the handler has completed, even after a
-/// failure. A handler that is about to wait and no longer needs the bytes releases them early
-/// (<see cref="RequestContext.ReleaseFrame"/>). So no frame outlives its request, and none is overwritten while one of
-/// its batches waits to be appended.
-/// Small requests use one pooled buffer of <see cref="SmallBytes"/>, which the connection keeps: waiting without a
+/// <para>
+/// Small frames use one pooled buffer of <see cref="SmallBufferBytes"/>, which the connection keeps. Waiting without a
 /// buffer would cost an extra receive per request, and 1,000 idle connections hold only 4 MiB.
-/// A larger frame gets its own buffer, which grows with the bytes received and not with the declared length. It is
-/// bounded by `socket.request.max.bytes` and by the node's <see cref="RequestMemory"/>.
+/// </para>
+/// <para>
+/// A larger frame, up to `socket.request.max.bytes`, gets its own buffer, which grows with the bytes received and not
+/// with the declared length. These buffers count against the <see cref="RequestMemory"/> of the whole node, of which
+/// each frame may take only a limited share. One frame at a time may grow beyond that share, by holding the oversize
+/// slot. While the memory is exhausted, a logged-in user's frame may use a separate overflow allowance instead of
+/// waiting.
+/// </para>
+/// <para>
+/// The connection owns this reader, and the reader owns the buffers. A request borrows slices of its frame (`records`,
+/// `bytes`) until <see cref="Release"/>. The connection calls that only after the handler has completed, even after a
+/// failure, so a frame is never overwritten while its batches wait to be appended. A handler that no longer needs the
+/// bytes can release them earlier (<see cref="RequestContext.ReleaseFrame"/>).
+/// </para>
 /// </remarks>
 internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int frameBytesMax)
     : IIncomingRequest,
         IDisposable
 {
     /// <summary>Enough for all requests except larger Produce and OffsetCommit requests.</summary>
-    private const int SmallBytes = 4 << 10;
+    private const int SmallBufferBytes = 4 << 10;
 
     /// <summary>
     /// The initial buffer of a large frame. With the growth factor, a producer's usual 1 MiB takes two steps.
     /// </summary>
-    private const int FirstLargeBytes = 32 << 10;
+    private const int InitialLargeBufferBytes = 32 << 10;
 
     private const int GrowthFactor = 8;
 
@@ -75,15 +77,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// <summary>
     /// Whether the next frame is already buffered, so that its response can be sent together with the current one.
     /// </summary>
-    public bool HasBufferedFrame
-    {
-        get
-        {
-            var available = _unreadEnd - _unreadStart;
-            return available >= LengthBytes
-                && available - LengthBytes >= BinaryPrimitives.ReadInt32BigEndian(_smallBuffer.AsSpan(_unreadStart));
-        }
-    }
+    public bool HasBufferedFrame => UnreadBytes >= LengthBytes && UnreadBytes - LengthBytes >= PeekFrameLength();
 
     /// <summary>
     /// The maximum frame size during a SASL login, which is stricter than the usual one; null at other times. While it
@@ -107,6 +101,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// <summary>Whether no byte of the next frame has arrived.</summary>
     public bool IsDrained => _unreadStart == _unreadEnd;
 
+    private int UnreadBytes => _unreadEnd - _unreadStart;
+
     string IIncomingRequest.RemoteHost => stream.RemoteHost;
 
     long IIncomingRequest.ExpectedBytes => Volatile.Read(ref _expectedBytes);
@@ -125,11 +121,11 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         Invariant.That(_smallFrameBytes == 0 && _largeBuffer is null);
         while (true)
         {
-            if (_unreadEnd - _unreadStart >= LengthBytes)
+            if (UnreadBytes >= LengthBytes)
             {
-                var length = BinaryPrimitives.ReadInt32BigEndian(_smallBuffer.AsSpan(_unreadStart));
+                var length = PeekFrameLength();
                 ValidateLength(length);
-                if (_unreadEnd - _unreadStart - LengthBytes >= length)
+                if (UnreadBytes - LengthBytes >= length)
                 {
                     Frame = _smallBuffer.AsMemory(_unreadStart + LengthBytes, length);
                     _unreadStart += LengthBytes + length;
@@ -137,7 +133,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                     return true;
                 }
 
-                var isLarge = LengthBytes + length > SmallBytes;
+                var isLarge = LengthBytes + length > SmallBufferBytes;
                 if (isLarge && LoginBytesMax is not null)
                     return await ReadLoginFrame(length).ConfigureAwait(false);
                 if (isLarge)
@@ -148,6 +144,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                 return false;
         }
     }
+
+    private int PeekFrameLength() => BinaryPrimitives.ReadInt32BigEndian(_smallBuffer.AsSpan(_unreadStart));
 
     private void ValidateLength(int length)
     {
@@ -179,7 +177,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// <summary>The API key of the next frame, which is not consumed; null if the peer has closed.</summary>
     public async ValueTask<ApiKey?> PeekApiKey()
     {
-        while (_unreadEnd - _unreadStart < LengthBytes + sizeof(short))
+        while (UnreadBytes < LengthBytes + sizeof(short))
         {
             if (!Advance(await Receive().ConfigureAwait(false)))
                 return null;
@@ -214,20 +212,20 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             FrameMemory.Poison(_smallBuffer.AsSpan(_unreadStart - _smallFrameBytes, _smallFrameBytes));
         _smallFrameBytes = 0;
         Frame = default;
-        ReleaseLarge();
+        ReleaseLargeFrameMemory();
     }
 
     public void Dispose()
     {
-        ReleaseLarge();
-        ReleaseSmall();
+        ReleaseLargeFrameMemory();
+        ReturnSmallBuffer();
     }
 
     /// <summary>Returns the free part of the small buffer, after moving the unread bytes to its start.</summary>
     private Memory<byte> GetSmallReceiveBuffer()
     {
         if (_smallBuffer.Length == 0)
-            _smallBuffer = FrameMemory.Rent(SmallBytes);
+            _smallBuffer = FrameMemory.Rent(SmallBufferBytes);
         if (_unreadStart == _unreadEnd)
             _unreadStart = _unreadEnd = 0;
         else if (_unreadStart > 0)
@@ -237,7 +235,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             _unreadStart = 0;
         }
 
-        return _smallBuffer.AsMemory(_unreadEnd, SmallBytes - _unreadEnd);
+        return _smallBuffer.AsMemory(_unreadEnd, SmallBufferBytes - _unreadEnd);
     }
 
     /// <summary>
@@ -255,21 +253,21 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         try
         {
             // The start of the frame has already arrived in the small buffer, and moves to the large one.
-            var filled = _unreadEnd - _unreadStart - LengthBytes;
-            await GrowLarge(
-                    Math.Min(length, FirstLargeBytes),
+            var filled = UnreadBytes - LengthBytes;
+            await GrowLargeBuffer(
+                    Math.Min(length, InitialLargeBufferBytes),
                     _smallBuffer.AsMemory(_unreadStart + LengthBytes, filled)
                 )
                 .ConfigureAwait(false);
-            ReleaseSmall();
+            ReturnSmallBuffer();
             Volatile.Write(ref _receivedBytes, filled);
             while (filled < length)
             {
                 if (filled == _largeBuffer!.Length)
-                    await GrowLarge(NextLargeBufferSize(length, filled), _largeBuffer).ConfigureAwait(false);
+                    await GrowLargeBuffer(NextLargeBufferSize(length, filled), _largeBuffer).ConfigureAwait(false);
                 // Asking for more than this frame saves a receive: it either brings the start of the next frame, or
                 // shows that the socket is drained.
-                var freeBytes = (int)Math.Min((long)length + SmallBytes, _largeBuffer.Length) - filled;
+                var freeBytes = (int)Math.Min((long)length + SmallBufferBytes, _largeBuffer.Length) - filled;
                 var count = await stream.Receive(_largeBuffer.AsMemory(filled, freeBytes)).ConfigureAwait(false);
                 if (count == 0)
                     return false;
@@ -307,12 +305,12 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     {
         _loginLease = LoginMemory!.Acquire(stream, length);
         var frame = _smallBuffer[(_unreadStart + LengthBytes).._unreadEnd];
-        ReleaseSmall();
+        ReturnSmallBuffer();
         for (var filled = frame.Length; filled < length; )
         {
             if (filled == frame.Length)
             {
-                var grownBytes = Math.Max(SmallBytes, filled * (long)GrowthFactor);
+                var grownBytes = Math.Max(SmallBufferBytes, filled * (long)GrowthFactor);
                 Array.Resize(ref frame, (int)Math.Min(length, grownBytes));
             }
 
@@ -330,9 +328,9 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// Moves the received bytes into a larger buffer. It may wait for memory: a frame first reserves its share of the
     /// node's request memory, and needs the single oversize slot to grow beyond that share.
     /// </summary>
-    private async ValueTask GrowLarge(int newSize, ReadOnlyMemory<byte> receivedSoFar)
+    private async ValueTask GrowLargeBuffer(int newSize, ReadOnlyMemory<byte> receivedSoFar)
     {
-        var needsReservation = newSize > FirstLargeBytes && _reservedBytes == 0 && _overflowLease is null;
+        var needsReservation = newSize > InitialLargeBufferBytes && _reservedBytes == 0 && _overflowLease is null;
         if (needsReservation)
         {
             var share = BytesToReserve(_expectedBytes);
@@ -365,7 +363,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
         // A larger frame needs the oversize slot to grow beyond a share, so reserve only its last growth step within
         // the share.
-        long bytes = FirstLargeBytes;
+        long bytes = InitialLargeBufferBytes;
         while (bytes * GrowthFactor <= memory.ShareBytesMax)
             bytes *= GrowthFactor;
         return bytes;
@@ -392,7 +390,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         _unreadEnd += received.Length;
     }
 
-    private void ReleaseSmall()
+    private void ReturnSmallBuffer()
     {
         if (_smallBuffer.Length > 0)
             FrameMemory.Return(_smallBuffer);
@@ -400,7 +398,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         _unreadStart = _unreadEnd = 0;
     }
 
-    private void ReleaseLarge()
+    private void ReleaseLargeFrameMemory()
     {
         _loginLease?.Dispose();
         _loginLease = null;

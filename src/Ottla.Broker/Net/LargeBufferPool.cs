@@ -19,21 +19,21 @@ internal sealed class LargeBufferPool(long keptBytesMax)
     public const int KeptBufferBytesMax = 16 << 20;
 
     private readonly Lock _gate = new();
-    private readonly List<byte[]> _kept = [];
-    private long _keptBytes;
+    private readonly List<byte[]> _pooledBuffers = [];
+    private long _pooledBytes;
 
     /// <summary>
     /// The number of buffers at the front of the list that have not been rented since the last
     /// <see cref="DropUnused"/>.
     /// </summary>
-    private int _unused;
+    private int _unusedBufferCount;
 
     public bool IsEmpty
     {
         get
         {
             lock (_gate)
-                return _kept.Count == 0;
+                return _pooledBuffers.Count == 0;
         }
     }
 
@@ -41,17 +41,17 @@ internal sealed class LargeBufferPool(long keptBytesMax)
     {
         lock (_gate)
         {
-            for (var i = _kept.Count - 1; i >= 0; i--)
+            for (var i = _pooledBuffers.Count - 1; i >= 0; i--)
             {
                 // Skip buffers of twice the requested size or more, which would hold memory that the request does not
                 // need.
-                if (_kept[i].Length < bytes || _kept[i].Length / 2 >= bytes)
+                if (_pooledBuffers[i].Length < bytes || _pooledBuffers[i].Length / 2 >= bytes)
                     continue;
-                var buffer = _kept[i];
-                _kept.RemoveAt(i);
-                _keptBytes -= buffer.Length;
+                var buffer = _pooledBuffers[i];
+                _pooledBuffers.RemoveAt(i);
+                _pooledBytes -= buffer.Length;
                 // Only the buffers in front of the rented one still count as unused.
-                _unused = Math.Min(_unused, i);
+                _unusedBufferCount = Math.Min(_unusedBufferCount, i);
                 return buffer;
             }
         }
@@ -68,10 +68,10 @@ internal sealed class LargeBufferPool(long keptBytesMax)
             return false;
         lock (_gate)
         {
-            if (_keptBytes + buffer.Length > keptBytesMax)
+            if (_pooledBytes + buffer.Length > keptBytesMax)
                 return false;
-            _kept.Add(buffer);
-            _keptBytes += buffer.Length;
+            _pooledBuffers.Add(buffer);
+            _pooledBytes += buffer.Length;
             return true;
         }
     }
@@ -82,10 +82,10 @@ internal sealed class LargeBufferPool(long keptBytesMax)
     {
         lock (_gate)
         {
-            var bytes = _kept.Take(_unused).Sum(static buffer => (long)buffer.Length);
-            _kept.RemoveRange(0, _unused);
-            _keptBytes -= bytes;
-            _unused = _kept.Count;
+            var bytes = _pooledBuffers.Take(_unusedBufferCount).Sum(static buffer => (long)buffer.Length);
+            _pooledBuffers.RemoveRange(0, _unusedBufferCount);
+            _pooledBytes -= bytes;
+            _unusedBufferCount = _pooledBuffers.Count;
             return bytes;
         }
     }

@@ -50,13 +50,13 @@ internal sealed partial class Listener : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly MalformedRequestLog _malformedRequests;
-    private readonly SparseLog _refusalLog;
+    private readonly SparseLog _refusalLogLimiter;
     private readonly CancellationToken _stopping;
     private readonly SharedTable<long, (Connection Connection, Task Serving)> _connections = new();
     private readonly ITimer _idleSweepTimer;
     private readonly Action<Exception> _fault;
     private readonly Lock _trafficLock = new();
-    private WireTraffic _closedTraffic;
+    private WireTraffic _trafficOfClosedConnections;
     private Task _acceptLoop = Task.CompletedTask;
     private long _acceptedCount;
     private int _delayedCloses;
@@ -87,13 +87,13 @@ internal sealed partial class Listener : IDisposable
         _log = logs.CreateLogger(nameof(Listener));
         _pendingLogins = new(admission.PendingLoginsMax);
         _malformedRequests = new MalformedRequestLog(time, _log);
-        _refusalLog = new SparseLog(time, RefusalLogInterval);
+        _refusalLogLimiter = new SparseLog(time, RefusalLogInterval);
         // A connection is idle if two sweeps find it unchanged, so sweep several times per idle timeout.
         var sweepInterval = TimeSpan.FromTicks(
             Math.Clamp(limits.IdleMax.Ticks / 4, SweepIntervalMin.Ticks, SweepIntervalMax.Ticks)
         );
         _idleSweepTimer = time.CreateTimer(
-            static listener => ((Listener)listener!).CloseIdle(),
+            static listener => ((Listener)listener!).CloseIdleConnections(),
             this,
             sweepInterval,
             sweepInterval
@@ -127,7 +127,9 @@ internal sealed partial class Listener : IDisposable
         get
         {
             lock (_trafficLock)
-                return OpenConnections.Aggregate(_closedTraffic, static (sum, connection) => sum + connection.Traffic);
+                return OpenConnections.Aggregate(_trafficOfClosedConnections, static (sum, connection) =>
+                    sum + connection.Traffic
+                );
         }
     }
 
@@ -225,7 +227,7 @@ internal sealed partial class Listener : IDisposable
 
         var source = new IncidentSource(Principal.Anonymous.ToString(), stream.RemoteHost, ClientId: "");
         Clients?.Incidents.Record(source, new IncidentCause(IncidentKind.RefusedConnection, _name), refusal);
-        if (_refusalLog.MaySay(out var suppressed))
+        if (_refusalLogLimiter.MaySay(out var suppressed))
             LogRefused(_log, stream.RemoteHost, refusal, suppressed);
         if (delayMs > 0 && _delayedCloses < DelayedClosesMax)
             Unawaited.Watch(CloseLater(stream, delayMs), _fault);
@@ -311,12 +313,12 @@ internal sealed partial class Listener : IDisposable
         _admission.Release(_name, connection.ClientHost);
         lock (_trafficLock)
         {
-            _closedTraffic += connection.Traffic;
+            _trafficOfClosedConnections += connection.Traffic;
             _connections.TryRemove(connectionId, out _);
         }
     }
 
-    private void CloseIdle()
+    private void CloseIdleConnections()
     {
         foreach (var (connection, _) in _connections.Values)
         {

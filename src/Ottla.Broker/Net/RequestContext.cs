@@ -21,10 +21,12 @@ namespace Ottla.Broker.Net;
 /// What a handler knows about its request and connection: the client's identity, the API version, quotas and
 /// cancellation.
 /// </summary>
-/// <remarks>A connection reuses it for each request, so a handler must not use it after it has ended.</remarks>
+/// <remarks>
+/// A connection reuses it for each request, so a handler must not use the context after its request has ended.
+/// </remarks>
 internal sealed class RequestContext : IDisposable
 {
-    private CancellationTokenSource? _ending;
+    private CancellationTokenSource? _abortSource;
     private string? _formattedHost;
     private ClientAccess? _access;
 
@@ -36,7 +38,7 @@ internal sealed class RequestContext : IDisposable
     public required CancellationToken Stopping { get; init; }
 
     /// <summary>
-    /// The connection's stream, for the peer's state and the polling turn. Null for a request without a connection.
+    /// The connection's stream, which reports when the client disconnects. Null for a request without a connection.
     /// </summary>
     public IByteStream? Stream { get; init; }
 
@@ -131,7 +133,7 @@ internal sealed class RequestContext : IDisposable
     /// </summary>
     /// <remarks>A half-closed socket does not count as a disconnect (<see cref="ResponseBuffer.ProbePeer"/>).</remarks>
     public CancellationToken Ending =>
-        (_ending ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerGone ?? default)).Token;
+        (_abortSource ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerGone ?? default)).Token;
 
     /// <summary>
     /// The current polling round, in which the network thread serves all sockets that are ready. Small work can be
@@ -190,8 +192,9 @@ internal sealed class RequestContext : IDisposable
 
     public void RecordErrors(ApiKey api, IMessage request, IMessage response, ErrorCode firstError)
     {
-        // A waiting request ends with a made-up error when its client disconnects.
-        if (_ending?.IsCancellationRequested != true)
+        // A waiting request ends with an error when its client disconnects or the node stops. That error is no fault of
+        // the client, so it is not recorded.
+        if (_abortSource?.IsCancellationRequested != true)
             Incidents?.RecordErrors(ToIncidentSource(), api, request, response, firstError);
     }
 
@@ -255,6 +258,6 @@ internal sealed class RequestContext : IDisposable
     {
         Closed?.Invoke();
         Timer?.EndWait();
-        _ending?.Dispose();
+        _abortSource?.Dispose();
     }
 }

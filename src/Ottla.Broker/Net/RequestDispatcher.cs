@@ -31,12 +31,9 @@ internal sealed partial class RequestDispatcher(
     ILogger log
 )
 {
-    /// <summary>
-    /// Between its Allow and Forbid calls, another thread may respond. Forbid returns that response's task if one has
-    /// begun.
-    /// </summary>
+    /// <summary>Ensures that either the handler or an interrupting thread responds, but never both.</summary>
     private readonly EarlyResponse _earlyResponseGate = new();
-    private RequestHeader _header;
+    private RequestHeader _currentHeader;
 
     /// <summary>
     /// The callback that sends a probe if the peer closes its side while the handler waits. Disposing of the
@@ -69,7 +66,7 @@ internal sealed partial class RequestDispatcher(
         if (ParseIntoContext(frame) is not { } endpoint)
         {
             // The client's ApiVersions version is too new, so report the supported versions.
-            responses.Add(_header, endpoints.VersionsForTooNewClient());
+            responses.Add(_currentHeader, endpoints.VersionsForTooNewClient());
             return default;
         }
 
@@ -147,7 +144,7 @@ internal sealed partial class RequestDispatcher(
         {
             Invariant.That(context.MayPipeline && result.Response is not null);
             _sendFailure?.Throw();
-            pipeline.Add(new(_header, result.Response, result.Commit, context));
+            pipeline.Add(new(_currentHeader, result.Response, result.Commit, context));
             return;
         }
 
@@ -178,8 +175,8 @@ internal sealed partial class RequestDispatcher(
             try
             {
                 await pipeline.Drained.ConfigureAwait(false);
-                if (endpoints.Find(_header.ApiKey)!.Refuse(context, error) is { } refusal)
-                    responses.Add(_header, refusal);
+                if (endpoints.Find(_currentHeader.ApiKey)!.Refuse(context, error) is { } refusal)
+                    responses.Add(_currentHeader, refusal);
                 await responses.Flush().ConfigureAwait(false);
             }
             finally
@@ -204,7 +201,7 @@ internal sealed partial class RequestDispatcher(
         if (context.Stream is not { } stream || context.Request is ProduceRequest { Acks: 0 })
             return;
         _probeRegistration = stream.PeerClosed.UnsafeRegister(
-            static dispatcher => ((RequestDispatcher)dispatcher!).Probe(),
+            static dispatcher => ((RequestDispatcher)dispatcher!).ProbeHalfClosedPeer(),
             this
         );
     }
@@ -212,23 +209,23 @@ internal sealed partial class RequestDispatcher(
     /// <summary>
     /// Sends a probe, unless the pipeline is busy. The pipeline then owns the buffer, and sends its own probe.
     /// </summary>
-    private void Probe()
+    private void ProbeHalfClosedPeer()
     {
         if (pipeline.IsIdle)
             responses.ProbePeer();
     }
 
     /// <summary>
-    /// Parses the request into <see cref="_header"/> and the context, and returns its endpoint. Returns null for an
-    /// ApiVersions request that is too new.
+    /// Parses the request into <see cref="_currentHeader"/> and the context, and returns its endpoint. Returns null for
+    /// an ApiVersions request that is too new.
     /// </summary>
     private Endpoint? ParseIntoContext(ReadOnlyMemory<byte> frame)
     {
         var reader = new MessageReader(frame);
 
         // Drop the unknown tags, because they point into the frame, and the header is kept after the frame is released.
-        _header = RequestHeader.Read(ref reader) with { UnknownTags = null };
-        var (key, version) = (_header.ApiKey, _header.ApiVersion);
+        _currentHeader = RequestHeader.Read(ref reader) with { UnknownTags = null };
+        var (key, version) = (_currentHeader.ApiKey, _currentHeader.ApiVersion);
         var endpoint = endpoints.Find(key)
             ?? throw new MalformedMessageException(
                 $"API key {(short)key}, which is not served on listener {context.ListenerName}"
@@ -239,13 +236,13 @@ internal sealed partial class RequestDispatcher(
                 throw new MalformedMessageException($"{key} version {version}; served: {endpoint.Versions}");
 
             // Every client can read version 0 (KIP-511).
-            _header = _header with { ApiVersion = 0 };
+            _currentHeader = _currentHeader with { ApiVersion = 0 };
             return null;
         }
 
         context.ApiKey = key;
         context.ApiVersion = version;
-        context.ClientId = _header.ClientId;
+        context.ClientId = _currentHeader.ClientId;
         endpoint.Read(ref reader, context);
         return endpoint;
     }
@@ -273,9 +270,9 @@ internal sealed partial class RequestDispatcher(
     {
         try
         {
-            var error = responses.Add(_header, response);
+            var error = responses.Add(_currentHeader, response);
             if (error != ErrorCode.None && !context.IsInterBroker)
-                context.RecordErrors(_header.ApiKey, context.Request!, response, error);
+                context.RecordErrors(_currentHeader.ApiKey, context.Request!, response, error);
         }
         catch (Exception fault) when (IsInternalError(fault))
         {
@@ -287,7 +284,7 @@ internal sealed partial class RequestDispatcher(
     {
         try
         {
-            responses.Add(_header, error);
+            responses.Add(_currentHeader, error);
         }
         catch (InvalidOperationException tooLong)
         {

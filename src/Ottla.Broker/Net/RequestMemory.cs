@@ -24,19 +24,27 @@ internal interface IIncomingRequest
 /// Bounds the memory of the large requests that are being received or processed, across all connections. Thread-safe.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A large request begins only while usage is below the limit. Otherwise it queues, and its socket buffer fills, which
 /// applies back pressure. A request that has begun can always finish, so requests cannot deadlock. Usage counts the
 /// buffers for received bytes, not declared lengths.
+/// </para>
+/// <para>
 /// A share (<see cref="ShareBytesMax"/>) is the most that one request may hold within the limit, for example 9 MiB of
 /// 36 MiB. Only one request at a time may grow beyond a share: it holds the oversize slot, and its extra bytes do not
 /// count as usage. Memory therefore stays below the limit, plus one share per request that began just below the limit,
 /// plus one `socket.request.max.bytes`.
+/// </para>
+/// <para>
 /// Many requests can begin below the limit and then grow. So once a request has filled its first buffer, it reserves
 /// all that it will need of its share, and waits if the reservations have reached the limit.
+/// </para>
+/// <para>
 /// Slow senders must not block fast senders. While requests wait, a check each second aborts the request that would
 /// take longest to finish at its current rate, if that time exceeds <see cref="RemainingSecondsMax"/>. While no request
 /// waits, any rate is allowed. Requests that wait for records or replicas hold no memory, because they release their
 /// buffers first.
+/// </para>
 /// </remarks>
 internal sealed partial class RequestMemory : IDisposable
 {
@@ -48,7 +56,7 @@ internal sealed partial class RequestMemory : IDisposable
     /// <summary>
     /// The buffer size that a producer's usual request needs: 1 MiB plus headers, rounded up to a power of two.
     /// </summary>
-    private const int UsualBytesMax = 2 << 20;
+    private const int TypicalProduceBufferBytes = 2 << 20;
 
     /// <summary>
     /// A garbage collection is triggered once this many bytes of buffers have been dropped. The real garbage can be
@@ -60,13 +68,13 @@ internal sealed partial class RequestMemory : IDisposable
     private static readonly TimeSpan CollectionDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>The size of the large buffer pool: two buffers each for several concurrent producers.</summary>
-    private const long LargeBytesKeptMax = 36 << 20;
+    private const long PooledLargeBytesMax = 36 << 20;
 
-    private static readonly TimeSpan SlowCheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SlowSenderCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Queue<TaskCompletionSource> _waitingToBegin = new();
-    private readonly Queue<(IIncomingRequest Upload, TaskCompletionSource Ready)> _oversizeWaiters = new();
+    private readonly Queue<(IIncomingRequest Request, TaskCompletionSource Ready)> _waitingForOversizeSlot = new();
     private readonly OrderedDictionary<IIncomingRequest, (long Bytes, TaskCompletionSource Ready)> _waitingToGrow = [];
 
     /// <summary>
@@ -75,11 +83,11 @@ internal sealed partial class RequestMemory : IDisposable
     private readonly Dictionary<IIncomingRequest, long> _receivedAtLastCheck = [];
     private readonly long _bytesMax;
     private readonly ILogger _log;
-    private readonly ITimer _slowCheckTimer;
-    private readonly ITimer _collectionTimer;
+    private readonly ITimer _slowSenderTimer;
+    private readonly ITimer _garbageCollectionTimer;
     private readonly LargeBufferPool _largeBuffers;
-    private readonly FairShare _overflow;
-    private IIncomingRequest? _oversizeOwner;
+    private readonly FairShare _overflowAllowances;
+    private IIncomingRequest? _oversizeSlotOwner;
 
     /// <summary>The size of the buffers that requests hold now. It decides whether a new request may begin.</summary>
     private long _usedBytes;
@@ -96,20 +104,20 @@ internal sealed partial class RequestMemory : IDisposable
 
     /// <summary>1 while a trim of the large buffer pool is scheduled, otherwise 0. An int, for Interlocked.</summary>
     private int _isTrimScheduled;
-    private bool _isSlowCheckScheduled;
+    private bool _isSlowSenderCheckScheduled;
 
     public RequestMemory(long bytesMax, TimeProvider time, ILogger log)
     {
         (_bytesMax, _log) = (bytesMax, log);
-        _overflow = new(bytesMax / 4);
-        _largeBuffers = new LargeBufferPool(Math.Min(bytesMax, LargeBytesKeptMax));
-        _slowCheckTimer = time.CreateTimer(
+        _overflowAllowances = new(bytesMax / 4);
+        _largeBuffers = new LargeBufferPool(Math.Min(bytesMax, PooledLargeBytesMax));
+        _slowSenderTimer = time.CreateTimer(
             static memory => ((RequestMemory)memory!).AbortSlowestIfBlocking(),
             this,
             Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan
         );
-        _collectionTimer = time.CreateTimer(
+        _garbageCollectionTimer = time.CreateTimer(
             static memory => ((RequestMemory)memory!).TrimPoolAndCollectGarbage(),
             this,
             Timeout.InfiniteTimeSpan,
@@ -138,14 +146,14 @@ internal sealed partial class RequestMemory : IDisposable
                 return ValueTask.CompletedTask;
             var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _waitingToBegin.Enqueue(ready);
-            ScheduleSlowCheck();
+            ScheduleSlowSenderCheck();
             return new ValueTask(ready.Task);
         }
     }
 
     /// <summary>
     /// Lets a logged-in user's request begin at once although the memory is exhausted, so that another user's stalled
-    /// uploads do not delay it. Such requests use the overflow: extra memory of a quarter of the limit, which is
+    /// requests do not delay it. Such requests use the overflow: extra memory of a quarter of the limit, which is
     /// divided among the users. Returns null if the request must use <see cref="BeginReceiving"/> instead.
     /// </summary>
     public IDisposable? TryBeginInOverflow(IIncomingRequest request, string user, long bytes)
@@ -153,9 +161,9 @@ internal sealed partial class RequestMemory : IDisposable
         lock (_gate)
         {
             var wouldWait = _usedBytes >= _bytesMax || _waitingToGrow.Count > 0 || _reservedBytes + bytes > _bytesMax;
-            if (!wouldWait || bytes > UsualBytesMax)
+            if (!wouldWait || bytes > TypicalProduceBufferBytes)
                 return null;
-            if (_overflow.TryTake(user, bytes) is not { } lease)
+            if (_overflowAllowances.TryTake(user, bytes) is not { } lease)
                 return null;
             _receivedAtLastCheck.Add(request, NotMeasured);
             return lease;
@@ -178,7 +186,7 @@ internal sealed partial class RequestMemory : IDisposable
                 return ValueTask.CompletedTask;
             var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _waitingToGrow.Add(request, (bytes, ready));
-            ScheduleSlowCheck();
+            ScheduleSlowSenderCheck();
             return new ValueTask(ready.Task);
         }
     }
@@ -207,15 +215,15 @@ internal sealed partial class RequestMemory : IDisposable
     {
         lock (_gate)
         {
-            if (_oversizeOwner is null)
+            if (_oversizeSlotOwner is null)
             {
-                _oversizeOwner = request;
+                _oversizeSlotOwner = request;
                 return ValueTask.CompletedTask;
             }
 
             var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _oversizeWaiters.Enqueue((request, ready));
-            ScheduleSlowCheck();
+            _waitingForOversizeSlot.Enqueue((request, ready));
+            ScheduleSlowSenderCheck();
             return new ValueTask(ready.Task);
         }
     }
@@ -225,11 +233,11 @@ internal sealed partial class RequestMemory : IDisposable
     {
         lock (_gate)
         {
-            Invariant.That(_oversizeOwner == request);
-            _oversizeOwner = null;
-            if (!_oversizeWaiters.TryDequeue(out var next))
+            Invariant.That(_oversizeSlotOwner == request);
+            _oversizeSlotOwner = null;
+            if (!_waitingForOversizeSlot.TryDequeue(out var next))
                 return;
-            _oversizeOwner = next.Upload;
+            _oversizeSlotOwner = next.Request;
             next.Ready.SetResult();
         }
     }
@@ -286,7 +294,7 @@ internal sealed partial class RequestMemory : IDisposable
     /// </summary>
     public void RecordDroppedBuffer(long bytes)
     {
-        if (bytes <= UsualBytesMax)
+        if (bytes <= TypicalProduceBufferBytes)
             return;
         var dropped = Interlocked.Add(ref _droppedBytes, bytes);
         var hasCrossedThreshold = dropped >= CollectAfterBytes && dropped - bytes < CollectAfterBytes;
@@ -296,10 +304,11 @@ internal sealed partial class RequestMemory : IDisposable
 
     public void Dispose()
     {
-        _slowCheckTimer.Dispose();
-        _collectionTimer.Dispose();
+        _slowSenderTimer.Dispose();
+        _garbageCollectionTimer.Dispose();
     }
 
+    /// <summary>The caller must hold the lock.</summary>
     private bool TryReserve(long bytes)
     {
         // The first reservation always succeeds, even above the limit, so that one request can make progress.
@@ -322,14 +331,14 @@ internal sealed partial class RequestMemory : IDisposable
     /// Starts the periodic check for slow senders unless it is running, and records the baseline for their rates. The
     /// caller holds the lock.
     /// </summary>
-    private void ScheduleSlowCheck()
+    private void ScheduleSlowSenderCheck()
     {
-        if (_isSlowCheckScheduled)
+        if (_isSlowSenderCheckScheduled)
             return;
-        _isSlowCheckScheduled = true;
+        _isSlowSenderCheckScheduled = true;
         foreach (var request in _receivedAtLastCheck.Keys)
             _receivedAtLastCheck[request] = request.ReceivedBytes;
-        _slowCheckTimer.Change(SlowCheckInterval, Timeout.InfiniteTimeSpan);
+        _slowSenderTimer.Change(SlowSenderCheckInterval, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>
@@ -341,14 +350,14 @@ internal sealed partial class RequestMemory : IDisposable
         lock (_gate)
         {
             var hasMemoryWaiters = _waitingToBegin.Count > 0 || _waitingToGrow.Count > 0;
-            if (!hasMemoryWaiters && _oversizeWaiters.Count == 0)
+            if (!hasMemoryWaiters && _waitingForOversizeSlot.Count == 0)
             {
-                _isSlowCheckScheduled = false;
+                _isSlowSenderCheckScheduled = false;
                 return;
             }
 
             slowest = MeasureRatesAndFindSlowest(hasMemoryWaiters);
-            _slowCheckTimer.Change(SlowCheckInterval, Timeout.InfiniteTimeSpan);
+            _slowSenderTimer.Change(SlowSenderCheckInterval, Timeout.InfiniteTimeSpan);
         }
 
         if (slowest is null)
@@ -385,7 +394,7 @@ internal sealed partial class RequestMemory : IDisposable
             var isMeasurable = receivedBefore != NotMeasured && received != 0 && !waitsForMemory;
             // Any request holds up those that wait for memory, but only the owner of the oversize slot holds up those
             // that wait for the slot.
-            var blocksOthers = hasMemoryWaiters || request == _oversizeOwner;
+            var blocksOthers = hasMemoryWaiters || request == _oversizeSlotOwner;
             if (!isMeasurable || !blocksOthers)
                 continue;
 
@@ -402,7 +411,8 @@ internal sealed partial class RequestMemory : IDisposable
         return slowest;
     }
 
-    private void ScheduleTrimAndCollection() => _collectionTimer.Change(CollectionDelay, Timeout.InfiniteTimeSpan);
+    private void ScheduleTrimAndCollection() =>
+        _garbageCollectionTimer.Change(CollectionDelay, Timeout.InfiniteTimeSpan);
 
     /// <summary>Trims the pool of large buffers, and triggers a GC if enough bytes have been dropped.</summary>
     private void TrimPoolAndCollectGarbage()

@@ -21,12 +21,12 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>
     /// At this size, the buffer is flushed before the next request is read. A larger send would be no cheaper per byte.
     /// </summary>
-    private const int FlushBytes = 64 << 10;
+    private const int FlushThresholdBytes = 64 << 10;
 
     /// <summary>
     /// Enough for flushes of small responses. A connection does not keep the memory of an occasional large one.
     /// </summary>
-    private const int KeptBytesMax = 2 * FlushBytes;
+    private const int KeptBytesMax = 2 * FlushThresholdBytes;
 
     /// <summary>The first byte of the length of every response below 16 MiB.</summary>
     private static readonly byte[] _firstByte = [0];
@@ -37,9 +37,9 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>
     /// The send of the next response's first byte that ProbePeer has started, or null. Flush must then skip that byte.
     /// </summary>
-    private Task? _probe;
+    private Task? _firstByteSend;
 
-    public bool IsFull => Writer.TotalLength >= FlushBytes;
+    public bool IsFull => Writer.TotalLength >= FlushThresholdBytes;
 
     public bool IsEmpty => Writer.Length == 0;
 
@@ -47,7 +47,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     public (long Count, long Bytes) Total { get; private set; }
 
     private MessageWriter Writer =>
-        field ??= new() { OnError = NoteError, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
+        field ??= new() { OnError = OnErrorEncoded, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
 
     /// <returns>The response's first error that is not part of normal operation, or None.</returns>
     public ErrorCode Add(in RequestHeader request, IMessage response)
@@ -97,7 +97,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     public void ProbePeer()
     {
         if (!stream.PeerGone.IsCancellationRequested)
-            _probe ??= SendFirstByte();
+            _firstByteSend ??= SendFirstByte();
     }
 
     public async ValueTask Flush()
@@ -107,9 +107,9 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         try
         {
             var sent = 0;
-            if (_probe is { } probe)
+            if (_firstByteSend is { } probe)
             {
-                _probe = null;
+                _firstByteSend = null;
                 await probe.ConfigureAwait(false);
                 // The probe has already sent a 0 as the first byte, which is wrong for a response of 16 MiB or more.
                 if (!Writer.WrittenSpan.StartsWith(_firstByte))
@@ -122,7 +122,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
                 var splice = Writer.Splices[i];
                 await stream.Send(Writer.WrittenMemory[sent..splice.Position], more: true).ConfigureAwait(false);
                 sent = splice.Position;
-                await Send((FileRange)splice.Source, more: sent < Writer.Length).ConfigureAwait(false);
+                await SendFileRange((FileRange)splice.Source, more: sent < Writer.Length).ConfigureAwait(false);
             }
 
             if (sent < Writer.Length)
@@ -141,7 +141,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     }
 
     /// <summary>Called by the writer for each error code that it encodes.</summary>
-    private void NoteError(ErrorCode error)
+    private void OnErrorEncoded(ErrorCode error)
     {
         onError?.Invoke(error);
         if (_firstError == ErrorCode.None && ResponseErrors.IsNoteworthy(error))
@@ -160,7 +160,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         }
     }
 
-    private async ValueTask Send(FileRange range, bool more)
+    private async ValueTask SendFileRange(FileRange range, bool more)
     {
         try
         {

@@ -82,7 +82,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
     /// <summary>Completes when all responses are sent, or with the failure.</summary>
     public Task Drained { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>A snapshot of the responses that have not been encoded yet, oldest first. Any thread.</summary>
     public PendingResponse[] Pending
     {
         get
@@ -163,7 +163,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
         }
         catch
         {
-            NoteFailure();
+            FailAndCloseConnection();
             throw;
         }
 
@@ -190,7 +190,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
         }
     }
 
-    private void NoteFailure()
+    private void FailAndCloseConnection()
     {
         lock (_pending)
         {

@@ -37,10 +37,10 @@ internal static class ProduceErrorMessages
     public static string? OfPartition(Partition partition, ErrorCode error) =>
         error switch
         {
-            ErrorCode.NotEnoughReplicas => MissingReplicas(partition),
-            ErrorCode.NotEnoughReplicasAfterAppend when MissingReplicas(partition) is { } missing =>
+            ErrorCode.NotEnoughReplicas => DescribeUnderMinIsr(partition),
+            ErrorCode.NotEnoughReplicasAfterAppend when DescribeUnderMinIsr(partition) is { } missing =>
                 $"{missing} The leader has already appended the batch.",
-            ErrorCode.KafkaStorageError => StorageFailure(partition),
+            ErrorCode.KafkaStorageError => DescribeStorageFailure(partition),
             _ => null,
         };
 
@@ -48,10 +48,10 @@ internal static class ProduceErrorMessages
     public static string? OfCommit(Partition partition, ErrorCode error, int timeoutMs) =>
         error == ErrorCode.RequestTimedOut
             ? $"The batch was appended to {partition.Name}, but was not committed within {timeoutMs} ms. "
-                + (MissingReplicas(partition) ?? "An in-sync replica is slow or unreachable.")
+                + (DescribeUnderMinIsr(partition) ?? "An in-sync replica is slow or unreachable.")
             : OfPartition(partition, error);
 
-    private static string? MissingReplicas(Partition partition)
+    private static string? DescribeUnderMinIsr(Partition partition)
     {
         var state = partition.State;
         if (!state.IsUnderMinIsr)
@@ -64,7 +64,7 @@ internal static class ProduceErrorMessages
     /// <summary>
     /// Explains KAFKA_STORAGE_ERROR. It leaves out the directory's path, which a producer has no right to see.
     /// </summary>
-    private static string StorageFailure(Partition partition)
+    private static string DescribeStorageFailure(Partition partition)
     {
         var broker = partition is { Registration: { } registration, IsLeader: true }
             ? $"Broker {registration.Leader}"

@@ -64,7 +64,8 @@ internal sealed record DonorReply(int Broker, ErrorCode Error)
 internal sealed record DonorBounds(ErrorCode Error, Offset Start, Offset End);
 
 /// <summary>
-/// Reads a partition from its other replicas, which may be followers and may run Apache Kafka. Any thread.
+/// Reads a partition from its other replicas (the donors), to repair the local log. They may be followers and may run
+/// Apache Kafka. Any thread.
 /// </summary>
 /// <remarks>
 /// It fetches as a consumer, because a follower refuses a replica's fetch, and a leader would count it as replication
@@ -91,10 +92,10 @@ internal sealed class Donors(
     private const int RetryMs = 100;
 
     /// <summary>With this replica ID, followers respond to ListOffsets too.</summary>
-    private const int DebuggingReplica = -2;
+    private const int DebuggingReplicaId = -2;
 
-    private const long Latest = -1;
-    private const long Earliest = -2;
+    private const long LatestTimestamp = -1;
+    private const long EarliestTimestamp = -2;
 
     public int Self => cluster.Self.Value;
 
@@ -162,20 +163,20 @@ internal sealed class Donors(
     /// <summary>Where the donor's log starts and ends, whatever its high watermark is.</summary>
     public async Task<DonorBounds> GetLogBounds(Partition partition, int broker)
     {
-        var (error, start) = await ListOffset(partition, broker, Earliest).ConfigureAwait(false);
-        for (var retry = 0; retry < MetadataRetries && LacksMetadata(error); retry++)
+        var (error, start) = await ListOffset(partition, broker, EarliestTimestamp).ConfigureAwait(false);
+        for (var retry = 0; retry < MetadataRetries && IsStaleMetadataError(error); retry++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(RetryMs), time, stopping).ConfigureAwait(false);
-            (error, start) = await ListOffset(partition, broker, Earliest).ConfigureAwait(false);
+            (error, start) = await ListOffset(partition, broker, EarliestTimestamp).ConfigureAwait(false);
         }
 
         if (error != ErrorCode.None)
             return new(error, Offset.None, Offset.None);
-        (error, var end) = await ListOffset(partition, broker, Latest).ConfigureAwait(false);
+        (error, var end) = await ListOffset(partition, broker, LatestTimestamp).ConfigureAwait(false);
         return new(error, start, end);
     }
 
-    private static bool LacksMetadata(ErrorCode error) =>
+    private static bool IsStaleMetadataError(ErrorCode error) =>
         error is ErrorCode.UnknownLeaderEpoch or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition;
 
     private async Task<(DonorReply Reply, int ThrottleMs)> FetchOnce(
@@ -234,7 +235,7 @@ internal sealed class Donors(
         };
         var request = new ListOffsetsRequest
         {
-            ReplicaId = DebuggingReplica,
+            ReplicaId = DebuggingReplicaId,
             Topics = [new() { Name = topic, Partitions = [requested] }],
         };
         if (LinkTo(broker) is not { } link)

@@ -24,10 +24,10 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
     /// </summary>
     private const int DelayMs = 5_000;
 
-    public bool IsNeeded(Partition partition) => GapOf(partition) is not null;
+    public bool IsNeeded(Partition partition) => CurrentRefusedGap(partition) is not null;
 
     public IEnumerable<string> Describe(Partition partition, string? obstacle) =>
-        GapOf(partition) is { } gap
+        CurrentRefusedGap(partition) is { } gap
             ?
             [
                 IRepair.DescribeDamage(
@@ -47,7 +47,7 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
     /// </summary>
     private async Task<string?> AcceptGapIfConfirmed(Partition partition, HostedLog hosted)
     {
-        if (GapOf(partition) is not { } gap || time.MonotonicMs() - gap.SinceMs < DelayMs)
+        if (CurrentRefusedGap(partition) is not { } gap || time.MonotonicMs() - gap.SinceMs < DelayMs)
             return null;
         var inSyncDonors = donors.BrokersFor(partition).Intersect(partition.Registration?.Isr ?? []);
         foreach (var broker in inSyncDonors)
@@ -76,7 +76,7 @@ internal sealed class GapCheck(Donors donors, TimeProvider time) : IRepair
     }
 
     /// <summary>The gap that the follower refused, unless the leader epoch or the log end has changed since.</summary>
-    private static RefusedGap? GapOf(Partition partition)
+    private static RefusedGap? CurrentRefusedGap(Partition partition)
     {
         if (partition.RefusedGap is not { } gap)
             return null;

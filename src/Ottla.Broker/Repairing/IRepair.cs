@@ -14,6 +14,7 @@ internal sealed record RepairResult(string? Obstacle = null, bool HasMore = fals
     /// <summary>The repair is complete, or is attempted again in a second if the partition still needs it.</summary>
     public static RepairResult Ended { get; } = new();
 
+    /// <summary>Work remains, and the next attempt follows without a backoff.</summary>
     public static RepairResult Paused { get; } = new(HasMore: true);
 }
 

@@ -83,7 +83,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         {
             var lostEnd = hosted.LostEnd;
             var donorLogs = await Task.WhenAll(
-                    donors.BrokersFor(partition).Select(id => QueryDonor(partition, id, position, lostEnd))
+                    donors.BrokersFor(partition).Select(id => CompareWithDonor(partition, id, position, lostEnd))
                 )
                 .ConfigureAwait(false);
             var mayLeadWithoutDonors = lostEnd is null || position.LogEnd >= lostEnd.To || IsLossAccepted(partition);
@@ -94,11 +94,14 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             // a time limit.
             var awaitedDonors = donorLogs.Where(donorLog => donorLog.MayHaveMore).ToList();
             if (awaitedDonors.Count > 0 && !mayLeadWithoutDonors)
-                return WaitForReplicas(replica, awaitedDonors.ConvertAll(donorLog => donorLog.Reply));
+                return ReportAwaitedDonorsAndMaybeWithdraw(
+                    replica,
+                    awaitedDonors.ConvertAll(donorLog => donorLog.Reply)
+                );
 
             // The replica could lead now, but online donors get a limited time to supply their records.
             awaitedDonors.RemoveAll(donorLog => !IsWorthRetrying(partition, donorLog, position));
-            if (awaitedDonors.Count > 0 && StartOrCheckRetryTimeout(replica))
+            if (awaitedDonors.Count > 0 && HasRetryTimeLeft(replica))
                 return new RepairResult(
                     Obstacle: DonorReply.ProblemsOf(awaitedDonors.Select(donorLog => donorLog.Reply))
                 );
@@ -167,7 +170,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     /// <summary>
     /// Whether the time for retries has not run out. The first call in a leader epoch starts that time.
     /// </summary>
-    private bool StartOrCheckRetryTimeout(LocalReplica replica)
+    private bool HasRetryTimeLeft(LocalReplica replica)
     {
         lock (_retryDeadlines)
         {
@@ -203,7 +206,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     /// this replica again only when a broker comes back online. So this replica must not withdraw while it waits for a
     /// donor that is already online.
     /// </summary>
-    private RepairResult WaitForReplicas(LocalReplica replica, List<DonorReply> awaitedDonors)
+    private RepairResult ReportAwaitedDonorsAndMaybeWithdraw(LocalReplica replica, List<DonorReply> awaitedDonors)
     {
         int[] brokers = [.. awaitedDonors.Select(reply => reply.Broker)];
         if (brokers.All(broker => donors.IsOffline(replica.Partition, broker)))
@@ -215,7 +218,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
     /// Compares one donor's log with the local log: first by its start and end offsets, and if needed by a fetch that
     /// checks for divergence.
     /// </summary>
-    private async Task<DonorLog> QueryDonor(
+    private async Task<DonorLog> CompareWithDonor(
         Partition partition,
         int broker,
         FollowerPosition localPosition,
@@ -241,8 +244,11 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         var extendsLocalLog = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
         // An Apache Kafka donor does not report its last epoch, so the longer log counts as the newer one.
         var isNewer = reply.Notice is { } notice ? notice.LastEpoch > localPosition.LastEpoch : isLonger;
-        var supersedes = isOlderCopy && isNewer && reply.Divergence is not null;
-        return new(reply, bounds, MayHaveMore: isLonger && extendsLocalLog) { Supersedes = supersedes };
+        var isNewerAndDivergent = isOlderCopy && isNewer && reply.Divergence is not null;
+        return new(reply, bounds, MayHaveMore: isLonger && extendsLocalLog)
+        {
+            IsNewerAndDivergent = isNewerAndDivergent,
+        };
     }
 
     /// <summary>
@@ -257,35 +263,29 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         bool mayLeadWithoutDonors
     )
     {
-        // Step 1: if a newer log diverges from the local one, truncate the divergent part.
-        if (Array.Find(donorLogs, donorLog => donorLog.Supersedes)?.Reply.Divergence is { } divergence)
-        {
-            var command = new FollowerCommand(
-                default,
-                replica.Epoch,
-                FollowerAction.TruncateToEpoch,
-                new Offset(Math.Max(0, divergence.EndOffset)),
-                new LeaderEpoch(divergence.Epoch)
-            );
-            if (await replica.Apply(command, localPosition).ConfigureAwait(false) is not null)
-                return true;
-        }
+        if (await TryTruncateDivergentTail(replica, localPosition, donorLogs).ConfigureAwait(false))
+            return true;
 
         var longerLogs = donorLogs
             .Where(donorLog => donorLog.MayHaveMore && donorLog.Bounds.End > localPosition.LogEnd)
             .ToList();
         if (longerLogs.Count == 0)
             return false;
-        // Step 2: if all longer logs start after the local log's end, restart the local log at the earliest of their
+        // If all longer logs start after the local log's end, restart the local log at the earliest of their
         // starts.
         var start = longerLogs.Min(donorLog => donorLog.Bounds.Start);
         if (start > localPosition.LogEnd)
         {
-            var restart = new FollowerCommand(default, replica.Epoch, FollowerAction.TruncateFullyAndStartAt, start);
+            var restart = new FollowerCommand(
+                Key: default,
+                replica.Epoch,
+                FollowerAction.TruncateFullyAndStartAt,
+                start
+            );
             return await replica.Apply(restart, localPosition).ConfigureAwait(false) is not null;
         }
 
-        // Step 3: copy committed records from any donor that has some.
+        // Copy committed records from any donor that has some.
         foreach (var donorLog in longerLogs.Where(donorLog => !donorLog.Reply.Records.IsEmpty))
         {
             if (
@@ -295,9 +295,9 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
                 return true;
         }
 
-        // Step 4: copy uncommitted records from the most recent log. Finding that log requires each donor's last epoch,
-        // which only an Ottla donor that has responded reports (in Reply.Notice). If an epoch is unknown, a replica
-        // that could lead anyway copies from the best known log, and any other replica keeps waiting.
+        // Only uncommitted records remain. Copy them from the most recent log. Finding that log requires each donor's
+        // last epoch, which only an Ottla donor that has responded reports in its reply. If an epoch is unknown, a
+        // replica that could lead anyway copies from the best known log, and any other replica keeps waiting.
         var isAnyLastEpochUnknown = donorLogs.Any(donorLog => donorLog.MayHaveMore && donorLog.Reply.Notice is null);
         if (isAnyLastEpochUnknown && !mayLeadWithoutDonors)
             return false;
@@ -308,6 +308,29 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         )!;
         return await CopyFromDonor(replica, localPosition, mostRecentLog.Reply.Broker, RepairRead.ToLogEnd)
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// If a donor's newer log diverges from the local log, truncates the local log to where they diverge.
+    /// </summary>
+    private static async Task<bool> TryTruncateDivergentTail(
+        LocalReplica replica,
+        FollowerPosition localPosition,
+        DonorLog[] donorLogs
+    )
+    {
+        var newerLog = Array.Find(donorLogs, donorLog => donorLog.IsNewerAndDivergent);
+        if (newerLog?.Reply.Divergence is not { } divergence)
+            return false;
+
+        var command = new FollowerCommand(
+            Key: default,
+            replica.Epoch,
+            FollowerAction.TruncateToEpoch,
+            At: new Offset(Math.Max(0, divergence.EndOffset)),
+            DivergingEpoch: new LeaderEpoch(divergence.Epoch)
+        );
+        return await replica.Apply(command, localPosition).ConfigureAwait(false) is not null;
     }
 
     /// <summary>
@@ -334,7 +357,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             // broker ID is mixed in.
             var removals = reply.Removals with { Version = unchecked((reply.Removals.Version << 16) + broker) };
             var command = new FollowerCommand(
-                default,
+                Key: default,
                 replica.Epoch,
                 FollowerAction.Append,
                 Records: reply.Records,
@@ -359,10 +382,13 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         /// Whether the donor's log is newer and diverges from the local one, which is an older copy and must be
         /// truncated.
         /// </summary>
-        public bool Supersedes { get; init; }
+        public bool IsNewerAndDivergent { get; init; }
     }
 
-    /// <summary>The local replica, which acts as a follower in the epoch for which it was elected.</summary>
+    /// <summary>
+    /// The local replica, which acts as a follower in the epoch for which it was elected. Its commands need no key,
+    /// because they go directly to the partition.
+    /// </summary>
     private sealed record LocalReplica(Partition Partition, LeaderEpoch Epoch, EventLoop Disk)
     {
         /// <summary>Null if the replica is not waiting to lead in this epoch, or its position is unavailable.</summary>

@@ -11,17 +11,23 @@ namespace Ottla.Broker.Repairing;
 /// donors. It keeps its progress between attempts, and one attempt runs at a time.
 /// </summary>
 /// <remarks>
-/// For each damaged segment, it tries in this order:
-/// (1) A patch: only the damaged ranges are fetched. There must be proof that they equal the lost batches, because
-/// replicas of a compacted log can differ. Surviving batch headers or the segment's stored digest give that proof.
-/// (2) A recopy: whole closed segments are copied again from one healthy donor.
-/// (3) A patch without proof, from whatever has survived. It is used only if no donor is healthy or may become healthy.
+/// <para>
+/// For each damaged segment, it first tries a patch, which fetches only the damaged ranges. Replicas of a compacted log
+/// can differ, so the fetched batches must provably equal the lost batches. Surviving batch headers or the segment's
+/// stored digest give that proof.
+/// </para>
+/// <para>
+/// If that fails, it tries a refetch, which replaces whole closed segments with those of one healthy donor.
+/// </para>
+/// <para>
+/// If no donor is healthy or may become healthy, it accepts a patch without proof, from whatever has survived.
+/// </para>
 /// </remarks>
 internal sealed class LogRepair(RepairContext context)
 {
     private readonly Dictionary<Segment, SegmentPatch> _patches = [];
-    private ReplicaRecopy? _recopy;
-    private int _recopyCount;
+    private ReplicaRecopy? _refetch;
+    private int _refetchCount;
 
     public RepairContext Context => context;
 
@@ -29,12 +35,8 @@ internal sealed class LogRepair(RepairContext context)
         context.Log.State.Segments.Where(segment => segment.DamagedRanges.Length > 0);
 
     /// <summary>
-    /// Runs one attempt: continues the recopy if one is in progress, and otherwise works on the damaged segments.
+    /// Runs one attempt: continues the refetch if one is in progress, and otherwise works on the damaged segments.
     /// </summary>
-    /// <returns>
-    /// Ended if this attempt has nothing more to do, Paused if the next attempt can follow at once, or an obstacle: the
-    /// reason, for the operator, why the repair must wait.
-    /// </returns>
     public async Task<RepairResult> Run()
     {
         // An attempt has a time limit, after which it pauses so that other partitions get their turn.
@@ -43,9 +45,9 @@ internal sealed class LogRepair(RepairContext context)
         await context
             .Disk.Call(new StartRepair(context.Hosted, context.Log.State).DropBelowStart)
             .ConfigureAwait(false);
-        var result = _recopy is null
+        var result = _refetch is null
             ? await RepairSegments().ConfigureAwait(false)
-            : await ContinueRecopy().ConfigureAwait(false);
+            : await ContinueRefetch().ConfigureAwait(false);
         // Rebuild the indexes of aborted transactions if they are incomplete.
         await context
             .Disk.Call(() => AbortIndexRebuild.TryRun(context.Log.State, context.Hosted.Writer))
@@ -78,11 +80,11 @@ internal sealed class LogRepair(RepairContext context)
         return [.. successors];
     }
 
-    /// <summary>Deletes the temporary files of unfinished patches and recopies.</summary>
+    /// <summary>Deletes the temporary files of unfinished patches and refetches.</summary>
     public async Task Release()
     {
         await ReleasePatches(_ => true).ConfigureAwait(false);
-        await ReleaseRecopy().ConfigureAwait(false);
+        await ReleaseRefetch().ConfigureAwait(false);
     }
 
     private static bool IsHealthy(DonorReply reply) =>
@@ -95,7 +97,7 @@ internal sealed class LogRepair(RepairContext context)
     private async Task<RepairResult> RepairSegments()
     {
         await ReleasePatches(segment => segment.IsDeleted || segment.DamagedRanges.Length == 0).ConfigureAwait(false);
-        var firstResult = RepairResult.Ended;
+        var firstBlockedResult = RepairResult.Ended;
         foreach (var segment in DamagedSegments.Where(segment => !segment.IsDeleted))
         {
             if (!_patches.TryGetValue(segment, out var patch))
@@ -109,36 +111,37 @@ internal sealed class LogRepair(RepairContext context)
                 : await patch.Run(mayGiveUpRecords: DamagedSegments.FirstOrDefault() == segment).ConfigureAwait(false);
             if (result.HasMore)
                 return result;
-            if (firstResult.Obstacle is null)
-                firstResult = result;
+            if (firstBlockedResult.Obstacle is null)
+                firstBlockedResult = result;
         }
 
-        return firstResult;
+        return firstBlockedResult;
     }
 
     /// <summary>
-    /// After a failed patch, starts a recopy, waits for a replica that may serve one, or falls back to a patch without
+    /// After a failed patch, starts a refetch, waits for a replica that may serve one, or falls back to a patch without
     /// proof.
     /// </summary>
     private async Task<RepairResult> HandleFailedPatch(Segment segment, SegmentPatch patch)
     {
         var log = context.Log.State;
-        var copy = await context.Disk.Call(() => new LogRecopy(context.Hosted, log, segment)).ConfigureAwait(false);
-        var replies = await FetchFromAllDonors(new(copy.NextOffset)).ConfigureAwait(false);
+        var segmentRefetch = await context
+            .Disk.Call(() => new LogRecopy(context.Hosted, log, segment))
+            .ConfigureAwait(false);
+        var replies = await FetchFromAllDonors(new(segmentRefetch.NextOffset)).ConfigureAwait(false);
         var completeReplicas = Array.FindAll(replies, reply =>
-            IsHealthy(reply) && reply.HighWatermark.Value >= copy.End
+            IsHealthy(reply) && reply.HighWatermark.Value >= segmentRefetch.End
         );
         if (completeReplicas.Length > 0)
         {
-            // Rotate through the donors, so that a failed copy is followed by one from the next replica.
-            var donor = completeReplicas[_recopyCount % completeReplicas.Length].Broker;
-            _recopyCount++;
-            _recopy = new(context, copy, donor);
-            // Paused means that the next attempt follows at once, without a backoff.
+            // Rotate through the donors, so that a failed refetch is followed by one from the next replica.
+            var donor = completeReplicas[_refetchCount % completeReplicas.Length].Broker;
+            _refetchCount++;
+            _refetch = new(context, segmentRefetch, donor);
             return RepairResult.Paused;
         }
 
-        if (Array.Find(replies, MayServeRecopyLater) is { } awaited)
+        if (Array.Find(replies, MayServeRefetchLater) is { } awaited)
         {
             var remedy = context.Donors.IsOffline(context.Partition, awaited.Broker)
                 ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
@@ -148,7 +151,7 @@ internal sealed class LogRepair(RepairContext context)
             );
         }
 
-        // No donor can serve a recopy, so patch again without proof. If that has failed already, nothing is left to
+        // No donor can serve a refetch, so patch again without proof. If that has failed already, nothing is left to
         // try.
         var wasProofRequired = patch.NeedsProof;
         patch.WaiveProof();
@@ -157,8 +160,8 @@ internal sealed class LogRepair(RepairContext context)
             : new RepairResult(Obstacle: "the surviving batches do not form a valid segment");
     }
 
-    /// <summary>Whether a replica that cannot serve a recopy now is worth waiting for.</summary>
-    private bool MayServeRecopyLater(DonorReply reply)
+    /// <summary>Whether a replica that cannot serve a refetch now is worth waiting for.</summary>
+    private bool MayServeRefetchLater(DonorReply reply)
     {
         if (context.Donors.IsOffline(context.Partition, reply.Broker))
             return !context.IsLossAccepted;
@@ -175,20 +178,20 @@ internal sealed class LogRepair(RepairContext context)
             select context.Donors.Fetch(context.Partition, broker, offset, RepairRead.BelowHighWatermark)
         );
 
-    private async Task<RepairResult> ContinueRecopy()
+    private async Task<RepairResult> ContinueRefetch()
     {
-        var result = await _recopy!.Run().ConfigureAwait(false);
-        if (_recopy.IsFinished)
-            await ReleaseRecopy().ConfigureAwait(false);
+        var result = await _refetch!.Run().ConfigureAwait(false);
+        if (_refetch.IsFinished)
+            await ReleaseRefetch().ConfigureAwait(false);
         return result;
     }
 
-    private async Task ReleaseRecopy()
+    private async Task ReleaseRefetch()
     {
-        var recopy = _recopy;
-        _recopy = null;
-        if (recopy is not null)
-            await recopy.Release().ConfigureAwait(false);
+        var refetch = _refetch;
+        _refetch = null;
+        if (refetch is not null)
+            await refetch.Release().ConfigureAwait(false);
     }
 
     private async Task ReleasePatches(Func<Segment, bool> isUnused)

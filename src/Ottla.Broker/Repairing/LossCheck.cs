@@ -48,7 +48,7 @@ internal sealed class LossCheck(RepairContext context)
         {
             if (await ConfirmMissing(reply, offset).ConfigureAwait(false) is { } missing)
                 decision = Combine(decision, missing);
-            else if (context.Donors.IsOffline(context.Partition, reply.Broker) && MayGiveUpOfflineCopy(range))
+            else if (context.Donors.IsOffline(context.Partition, reply.Broker) && MayIgnoreOfflineReplica(range))
                 decision = decision with
                 {
                     WasDeleted = false,
@@ -102,7 +102,7 @@ internal sealed class LossCheck(RepairContext context)
     /// consent, except for missing (not corrupt) data in a topic that allows unclean elections. Such a topic prefers
     /// availability, and Kafka would skip a deleted segment at once.
     /// </summary>
-    private bool MayGiveUpOfflineCopy(DamagedRange range) =>
+    private bool MayIgnoreOfflineReplica(DamagedRange range) =>
         context.IsLossAccepted
         || (range.Kind != DamageKind.Corrupt && context.Partition.Topic.Policy.AllowsUncleanElections);
 
@@ -143,8 +143,8 @@ internal sealed class LossCheck(RepairContext context)
     /// </summary>
     private async Task<LossDecision?> ConfirmGapOrRequestCheck(DonorReply reply, long offset)
     {
-        var mayHaveHoles = reply.Notice is null || reply.Removals.HasGaps;
-        if (mayHaveHoles && reply.FirstOffset is { } first && first.Value > offset)
+        var mayHaveGaps = reply.Notice is null || reply.Removals.HasGaps;
+        if (mayHaveGaps && reply.FirstOffset is { } first && first.Value > offset)
             return new(Obstacle: null, MissingUpTo: first.Value);
 
         if (_requestedChecks.Add((reply.Broker, offset)))

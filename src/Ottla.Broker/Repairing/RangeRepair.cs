@@ -57,13 +57,13 @@ internal sealed class RangeRepair(
         }
         catch (Exception fault) when (fault is IOException or InvalidDataException)
         {
-            await DiscardCopies(repair).ConfigureAwait(false);
+            await DeleteTemporaryFiles(repair).ConfigureAwait(false);
             if (fault is IOException diskFault && !repair.Context.Log.IsClosed)
                 partition.ReportStorageFailure(repair.Context.Log, diskFault, "repairing");
             result = new(Obstacle: fault.Message.TrimEnd('.'));
         }
 
-        await HandOverIfDue(partition, repair).ConfigureAwait(false);
+        await RequestOtherLeaderIfDue(partition, repair).ConfigureAwait(false);
         return result;
     }
 
@@ -72,12 +72,11 @@ internal sealed class RangeRepair(
         if (!_repairs.Remove(partition, out var entry))
             return;
 
-        await DiscardCopies(entry.Repair).ConfigureAwait(false);
+        await DeleteTemporaryFiles(entry.Repair).ConfigureAwait(false);
         cleaner.Release(entry.Repair.Context.Log);
     }
 
-    /// <summary>Deletes the repair's incomplete temporary files.</summary>
-    private static async Task DiscardCopies(LogRepair repair)
+    private static async Task DeleteTemporaryFiles(LogRepair repair)
     {
         try
         {
@@ -119,7 +118,7 @@ internal sealed class RangeRepair(
     /// If this broker leads the damaged partition and the repair takes too long, requests another leader. The request
     /// is repeated at the same interval.
     /// </summary>
-    private async Task HandOverIfDue(Partition partition, LogRepair repair)
+    private async Task RequestOtherLeaderIfDue(Partition partition, LogRepair repair)
     {
         var epoch = partition.LeaderEpoch;
         if (!partition.IsLeader || time.MonotonicMs() < _repairs[partition].NextHandOverMs)

@@ -10,8 +10,8 @@ namespace Ottla.Broker.Repairing;
 /// <summary>The state and services that all steps of one damaged log's repair share.</summary>
 /// <remarks>
 /// A repair replaces corrupt or missing records with copies from the other replicas, which are called donors. It works
-/// in turns of two seconds. A loss is accepted if the operator has allowed the broker to give up records that it cannot
-/// recover.
+/// in time slices of two seconds. A loss is accepted if the operator has allowed the broker to give up records that it
+/// cannot recover.
 /// </remarks>
 internal sealed class RepairContext(Partition partition, HostedLog hosted, EventLoop disk)
 {
@@ -19,12 +19,12 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
         "the disk has too little free space for a copy. Delete topics or records, never files";
 
     /// <summary>
-    /// The length of a turn. A repair pauses after this time, so that a large repair does not hold up those of other
+    /// A repair pauses after this time, so that a large repair does not hold up those of other
     /// partitions.
     /// </summary>
-    private const int TurnMs = 2_000;
+    private const int TimeSliceMs = 2_000;
 
-    private long _turnEndMs;
+    private long _timeSliceEndMs;
 
     public Partition Partition => partition;
 
@@ -42,7 +42,7 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
 
     public required TimeProvider Time { get; init; }
 
-    public bool IsTurnOver => Time.MonotonicMs() >= _turnEndMs;
+    public bool IsTurnOver => Time.MonotonicMs() >= _timeSliceEndMs;
 
     public bool IsLossAccepted => AcceptedLosses.Covers(partition);
 
@@ -51,7 +51,7 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
 
     public string HowToAcceptLoss => $"To give up these records, run {AcceptLossCommand}";
 
-    public void BeginTurn() => _turnEndMs = Time.MonotonicMs() + TurnMs;
+    public void BeginTurn() => _timeSliceEndMs = Time.MonotonicMs() + TimeSliceMs;
 
     public bool IsInSync(int broker) => partition.Registration?.Isr.Contains(broker) == true;
 

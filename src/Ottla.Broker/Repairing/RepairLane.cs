@@ -42,8 +42,8 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
     private readonly Dictionary<Partition, Failure> _failures = [];
     private readonly HashSet<Partition> _attemptsInProgress = [];
 
-    /// <summary>The partitions of the last round. Only that round's task uses it.</summary>
-    private List<Partition> _needingRepair = [];
+    /// <summary>Needs no lock, because only the task that runs the rounds changes it.</summary>
+    private List<Partition> _partitionsOfLastRound = [];
 
     private Task _roundsTask = Task.CompletedTask;
     private bool _isRunning;
@@ -111,7 +111,7 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
     public async Task Stop()
     {
         await _roundsTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var partition in _needingRepair)
+        foreach (var partition in _partitionsOfLastRound)
             await repair.Release(partition).ConfigureAwait(false);
     }
 
@@ -123,11 +123,11 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
         {
             while (!stopping.IsCancellationRequested)
             {
-                var hasMore = await RunRound(stopping).ConfigureAwait(false);
+                var canContinueAtOnce = await RunRound(stopping).ConfigureAwait(false);
                 lock (_lock)
                 {
-                    _hasUnrepairedPartitions = _needingRepair.Count > 0;
-                    _isRunning = hasMore || _isRoundRequested;
+                    _hasUnrepairedPartitions = _partitionsOfLastRound.Count > 0;
+                    _isRunning = canContinueAtOnce || _isRoundRequested;
                     if (!_isRunning)
                         return;
                 }
@@ -148,24 +148,24 @@ internal sealed partial class RepairLane(IRepair repair, Partitions partitions, 
         lock (_lock)
             _isRoundRequested = false;
         var needingRepair = partitions.All.Where(repair.IsNeeded).ToList();
-        foreach (var repaired in _needingRepair.Except(needingRepair))
+        foreach (var repaired in _partitionsOfLastRound.Except(needingRepair))
         {
             lock (_lock)
                 _failures.Remove(repaired);
             await repair.Release(repaired).ConfigureAwait(false);
         }
 
-        _needingRepair = needingRepair;
-        var hasMore = false;
+        _partitionsOfLastRound = needingRepair;
+        var canContinueAtOnce = false;
         foreach (var group in needingRepair.Chunk(repair.Parallelism))
         {
             if (stopping.IsCancellationRequested)
                 break;
             var canContinue = await Task.WhenAll(group.Select(RunAttempt)).ConfigureAwait(false);
-            hasMore |= canContinue.Contains(true);
+            canContinueAtOnce |= canContinue.Contains(true);
         }
 
-        return hasMore;
+        return canContinueAtOnce;
     }
 
     /// <summary>Runs one attempt. Returns true if the repair has only paused and can continue at once.</summary>

@@ -20,7 +20,7 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
     /// <summary>
     /// What the donor reported about its compaction with the first records. Later replies are compared with it.
     /// </summary>
-    private RemovalNotice? _firstRemovals;
+    private RemovalNotice? _firstRemovalNotice;
 
     /// <summary>The copy is complete or must begin again. The caller must then call <see cref="Release"/>.</summary>
     public bool IsFinished { get; private set; }
@@ -40,7 +40,7 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
         }
 
         IsFinished = true;
-        var removedUpTo = _firstRemovals?.UpTo.Value ?? 0;
+        var removedUpTo = _firstRemovalNotice?.UpTo.Value ?? 0;
         await context
             .Disk.Call(() => copy.Finish($"broker {donor}", removedUpTo, context.Cleaner))
             .ConfigureAwait(false);
@@ -65,8 +65,8 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
 
         if (!reply.Records.IsEmpty)
         {
-            _firstRemovals ??= reply.Removals;
-            if (HasRemovedSinceFirstFetch(reply.Removals, offset))
+            _firstRemovalNotice ??= reply.Removals;
+            if (HasDonorRemovedTombstonesSinceFirstFetch(reply.Removals, offset))
                 return AbandonCopy(RepairResult.Ended);
             if (!await context.Disk.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false))
                 return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpace));
@@ -100,11 +100,11 @@ internal sealed class ReplicaRecopy(RepairContext context, LogRecopy copy, int d
     /// Whether the donor has removed tombstones or markers that the copy may still need. Removals below the offset do
     /// not matter, because those records are already copied.
     /// </summary>
-    private bool HasRemovedSinceFirstFetch(RemovalNotice removals, long offset)
+    private bool HasDonorRemovedTombstonesSinceFirstFetch(RemovalNotice removals, long offset)
     {
         if (removals.UpTo.Value <= offset)
             return false;
-        var first = _firstRemovals!.Value;
+        var first = _firstRemovalNotice!.Value;
         return removals.UpTo != first.UpTo || removals.Version != first.Version;
     }
 

@@ -16,7 +16,7 @@ namespace Ottla.Broker.Repairing;
 /// doctor` and the console. Thread-safe.
 /// </summary>
 /// <param name="scrubbers">The background tasks that read the logs and find damage.</param>
-/// <param name="lanes">
+/// <param name="repairSchedulers">
 /// The background tasks that repair damage from other replicas, one for each kind of repair.
 /// </param>
 /// <param name="acceptedLosses">
@@ -25,7 +25,7 @@ namespace Ottla.Broker.Repairing;
 /// <param name="monitor">Keeps the recent damage events, such as completed repairs and losses.</param>
 internal sealed class ScrubService(
     Scrubbers scrubbers,
-    RepairLane[] lanes,
+    RepairLane[] repairSchedulers,
     AcceptedLosses acceptedLosses,
     DamageMonitor monitor,
     TimeProvider time,
@@ -40,9 +40,10 @@ internal sealed class ScrubService(
     private const int RequestBytesMax = 4 << 20;
 
     private readonly Lock _lock = new();
-    private DateTimeOffset? _startedAt;
+    private DateTimeOffset? _lastScrubStartedAt;
 
-    public IEnumerable<OpenDamage> UnrepairedDamage => lanes.SelectMany(lane => lane.UnrepairedDamage);
+    public IEnumerable<OpenDamage> UnrepairedDamage =>
+        repairSchedulers.SelectMany(scheduler => scheduler.UnrepairedDamage);
 
     /// <summary>
     /// Starts a scrub if the request says so, and returns the current status for the requested topics.
@@ -71,17 +72,17 @@ internal sealed class ScrubService(
         var progress = scrubbers.All.Aggregate(ScrubProgress.None, (sum, scrubber) => sum.Plus(scrubber.Progress));
         var unrepaired = UnrepairedDamage.Where(damage => request.Includes(damage.Partition.Topic)).ToList();
         // A repair that has removed its damage may not have reported its event yet, so it still counts as running.
-        var finishingCount = lanes.Sum(lane => lane.CountFinishing(request.Includes));
+        var finishingCount = repairSchedulers.Sum(scheduler => scheduler.CountFinishing(request.Includes));
 
         // Read the events last. If the status shows no running repair, it then includes the results of all repairs.
         var events = monitor.Recent.Where(damageEvent =>
-            damageEvent.At >= _startedAt && request.Includes(damageEvent.Partition.Topic)
+            damageEvent.At >= _lastScrubStartedAt && request.Includes(damageEvent.Partition.Topic)
         );
         var blocked = unrepaired.Where(damage => damage.IsBlocked).Select(damage => damage.Summary).ToList();
         string[] summaries = [.. events.Select(damageEvent => damageEvent.Summary)];
         var repairingCount = unrepaired.Count - blocked.Count + finishingCount;
         return new ScrubStatus(
-            _startedAt is not null,
+            _lastScrubStartedAt is not null,
             progress,
             summaries,
             [.. blocked.Take(StatusLinesMax)],
@@ -116,19 +117,19 @@ internal sealed class ScrubService(
     public void Tick()
     {
         using var locked = _lock.EnterScope();
-        if (_startedAt is not null && !scrubbers.All.Any(scrubber => scrubber.Progress.IsRunning))
+        if (_lastScrubStartedAt is not null && !scrubbers.All.Any(scrubber => scrubber.Progress.IsRunning))
             acceptedLosses.ExpireUndamaged();
     }
 
     private void Start(ScrubRequest request, RequestContext context)
     {
-        _startedAt = time.GetUtcNow();
+        _lastScrubStartedAt = time.GetUtcNow();
         foreach (var scrubber in scrubbers.All)
             scrubber.RequestPass(request.Includes);
         if (request.AcceptsLoss)
             acceptedLosses.Accept(request.Includes);
-        foreach (var lane in lanes)
-            lane.ClearBackoffs();
+        foreach (var scheduler in repairSchedulers)
+            scheduler.ClearBackoffs();
         var topics = request.Topics.Count == 0 ? "all topics" : $"{request.Topics.Count} topics";
         var details = request.AcceptsLoss ? $"{topics}, accepting the loss of records" : topics;
         audit?.Write(

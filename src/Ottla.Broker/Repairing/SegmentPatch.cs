@@ -14,8 +14,7 @@ namespace Ottla.Broker.Repairing;
 /// It keeps what it has fetched between attempts, and takes each piece from the first donor that has it. The result is
 /// called a patch. A patch is proven if it is known to equal the lost batches. That is not certain in a compacted log,
 /// whose replicas can differ, so there the patch must match the surviving batch headers or the segment's stored digest.
-/// An attempt returns Ended if it has nothing more to do, Paused if the next attempt can follow at once, or an
-/// obstacle: the reason, for the operator, why the repair must wait.
+/// An attempt that must wait returns an obstacle, which is the reason to show to the operator.
 /// </remarks>
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
@@ -23,16 +22,16 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private readonly LossCheck _lossCheck = new(context);
 
     /// <summary>Moves the log start offset past damaged records.</summary>
-    private readonly StartRepair _startRepair = new(context.Hosted, context.Log.State);
+    private readonly StartRepair _logStartRepair = new(context.Hosted, context.Log.State);
     private readonly SortedSet<int> _usedDonors = [];
 
     /// <summary>
     /// Writes the repaired copy of the segment. It holds the progress between attempts, and is null if there is none.
     /// </summary>
-    private SegmentRepair? _repair;
+    private SegmentRepair? _segmentWriter;
 
     /// <summary>The result of reading the corrupt bytes a second time. Null before that read.</summary>
-    private RecheckOutcome? _recheck;
+    private RecheckOutcome? _recheckOutcome;
     private int _unprovenPatchCount;
 
     /// <summary>
@@ -63,28 +62,28 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </param>
     public async Task<RepairResult> Run(bool mayGiveUpRecords)
     {
-        if (_repair?.IsStale == true)
+        if (_segmentWriter?.IsStale == true)
             await Release().ConfigureAwait(false);
-        _repair ??= await context.Disk.Call(CreateRepair).ConfigureAwait(false);
-        var result = await FetchRanges(_repair, mayGiveUpRecords).ConfigureAwait(false);
-        result ??= await Finish(_repair).ConfigureAwait(false);
+        _segmentWriter ??= await context.Disk.Call(CreateSegmentWriter).ConfigureAwait(false);
+        var result = await FetchRanges(_segmentWriter, mayGiveUpRecords).ConfigureAwait(false);
+        result ??= await InstallPatch(_segmentWriter).ConfigureAwait(false);
         // A repair that has copied nothing has no progress to keep for the next attempt.
-        if (_repair?.CopiedBytes == 0)
+        if (_segmentWriter?.CopiedBytes == 0)
             await Release().ConfigureAwait(false);
         return result;
     }
 
     public async Task Release()
     {
-        if (_repair is not { } repair)
+        if (_segmentWriter is not { } repair)
             return;
 
-        _repair = null;
+        _segmentWriter = null;
         _usedDonors.Clear();
         await context.Disk.Call(repair.Dispose).ConfigureAwait(false);
     }
 
-    private SegmentRepair CreateRepair() => new(context.Hosted, context.Log.State, segment, NeedsProof);
+    private SegmentRepair CreateSegmentWriter() => new(context.Hosted, context.Log.State, segment, NeedsProof);
 
     /// <summary>
     /// Rotates the donors by one for each patch that could not be proven, so that the next patch starts with a
@@ -110,11 +109,10 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             var haveAllDonorsFailed = unusableReplies.Count == brokers.Length;
             if (haveAllDonorsFailed)
             {
-                if (
-                    await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords).ConfigureAwait(false) is
-                    { } result
-                )
-                    return result;
+                var attemptResult = await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords)
+                    .ConfigureAwait(false);
+                if (attemptResult is not null)
+                    return attemptResult;
                 unusableReplies.Clear();
                 continue;
             }
@@ -152,7 +150,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// <summary>
     /// Installs the completed patch. An unproven patch is discarded instead, and the next attempt follows at once.
     /// </summary>
-    private async Task<RepairResult> Finish(SegmentRepair repair)
+    private async Task<RepairResult> InstallPatch(SegmentRepair repair)
     {
         if (!await CheckSpaceOrRelease(repair, furtherBytes: 0).ConfigureAwait(false))
             return new RepairResult(Obstacle: RepairContext.NoSpace);
@@ -195,7 +193,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         var copy = repair.PendingCopy!;
         var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.IsLoaded(log) == true;
         // If remote storage has the damaged records, nothing is lost: only the local log start moves past them.
-        if (await context.Disk.Call(() => _startRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
+        if (await context.Disk.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
             return RepairResult.Paused;
 
         var decision = await _lossCheck.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
@@ -220,7 +218,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
                 OfflineBrokers = decision.OfflineBrokers,
             };
             await context
-                .Disk.Call(() => _startRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
+                .Disk.Call(() => _logStartRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
                 .ConfigureAwait(false);
 
             // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
@@ -240,16 +238,16 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     private async Task<RepairResult?> RecheckCorruptBytes()
     {
-        if (_recheck != RecheckOutcome.Confirmed)
-            _recheck = await context
+        if (_recheckOutcome != RecheckOutcome.Confirmed)
+            _recheckOutcome = await context
                 .Disk.Call(() => DamageRecheck.Run(context.Hosted, context.Log.State, segment))
                 .ConfigureAwait(false);
         // Less is damaged than was recorded, or the segment has changed, so its repair starts over.
-        if (_recheck == RecheckOutcome.Narrowed)
+        if (_recheckOutcome == RecheckOutcome.Narrowed)
             return RepairResult.Paused;
 
         // An unreadable file may still be intact, so its records are given up only with the operator's consent.
-        if (_recheck != RecheckOutcome.Unreadable || context.IsLossAccepted)
+        if (_recheckOutcome != RecheckOutcome.Unreadable || context.IsLossAccepted)
             return null;
         return new RepairResult(
             Obstacle: $"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}"

@@ -22,7 +22,7 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
     /// </summary>
     private const int SmallFrameBytes = 4 << 10;
 
-    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _checkInterval = TimeSpan.FromMilliseconds(250);
 
     private long _queuedBytes;
 
@@ -34,7 +34,9 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
     /// as its outcome, which closes the connection.
     /// </summary>
     public ValueTask WaitFor(Partition partition, QueuedAppend append, bool mayDrop, RequestContext context) =>
-        append.WhenDone() is { IsCompleted: false } done ? Wait(done, partition, append, mayDrop, context) : default;
+        append.WhenDone() is { IsCompleted: false } done
+            ? WaitOrDrop(done, partition, append, mayDrop, context)
+            : default;
 
     /// <summary>
     /// Drops a request that was not queued. It waits until the waiting requests are below their limit, so that the
@@ -45,14 +47,14 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
     {
         do
         {
-            await Task.Delay(_pause, time, context.Ending).ConfigureAwait(false);
+            await Task.Delay(_checkInterval, time, context.Ending).ConfigureAwait(false);
         } while (Volatile.Read(ref _queuedBytes) >= queuedBytesMax);
-        throw Dropped();
+        throw CreateDropException();
     }
 
-    private static IOException Dropped() => new("The request waited for a log directory that hangs");
+    private static IOException CreateDropException() => new("The request waited for a log directory that hangs");
 
-    private async ValueTask Wait(
+    private async ValueTask WaitOrDrop(
         Task done,
         Partition partition,
         QueuedAppend append,
@@ -63,7 +65,7 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
         Interlocked.Add(ref _queuedBytes, context.FrameBytes);
         while (!done.IsCompleted)
         {
-            await done.WaitAsync(_pause, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await done.WaitAsync(_checkInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             if (!mayDrop || !partition.Stalls.IsStuck)
                 continue;
@@ -71,7 +73,7 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
             // Also drop the request if its producer has disconnected. A producer reconnects and resends after each
             // timeout, so its abandoned requests would otherwise use up the connection limit.
             if (IsOverBudget(context) || context.Ending.IsCancellationRequested)
-                partition.Appends.Withdraw(append, Dropped());
+                partition.Appends.Withdraw(append, CreateDropException());
         }
 
         Interlocked.Add(ref _queuedBytes, -context.FrameBytes);

@@ -29,12 +29,12 @@ internal sealed class AppendQueue
     /// The batches that the appender is writing. It is swapped with <see cref="_waiting"/>, so that both lists are
     /// reused.
     /// </summary>
-    private List<QueuedAppend> _taken = [];
-    private PendingBatch[] _batches = [];
+    private List<QueuedAppend> _beingWritten = [];
+    private PendingBatch[] _batchBuffer = [];
 
     /// <summary>
-    /// Whether a thread is appending or is scheduled to. Only that thread uses <see cref="_taken"/> and
-    /// <see cref="_batches"/>.
+    /// Whether a thread is appending or is scheduled to. Only that thread uses <see cref="_beingWritten"/> and
+    /// <see cref="_batchBuffer"/>.
     /// </summary>
     private bool _hasAppender;
 
@@ -60,7 +60,7 @@ internal sealed class AppendQueue
         }
         finally
         {
-            ReleaseOrHandOver();
+            EndOrHandOverAppenderRole();
         }
     }
 
@@ -128,19 +128,19 @@ internal sealed class AppendQueue
     private void Drain()
     {
         lock (_gate)
-            (_taken, _waiting) = (_waiting, _taken);
+            (_beingWritten, _waiting) = (_waiting, _beingWritten);
         // One append has one acks mode, so the batches form two groups. The group of the oldest batch goes first.
-        var firstWantsAllReplicas = _taken is [{ WantsAllReplicas: true }, ..];
-        AppendTaken(firstWantsAllReplicas);
-        AppendTaken(!firstWantsAllReplicas);
-        _taken.Clear();
-        ReleaseOrHandOver();
+        var firstWantsAllReplicas = _beingWritten.Count > 0 && _beingWritten[0].WantsAllReplicas;
+        AppendBatchesWithAcksMode(firstWantsAllReplicas);
+        AppendBatchesWithAcksMode(!firstWantsAllReplicas);
+        _beingWritten.Clear();
+        EndOrHandOverAppenderRole();
     }
 
     /// <summary>
     /// Ends this thread's role as the appender, or passes the role to a disk thread if more batches have arrived.
     /// </summary>
-    private void ReleaseOrHandOver()
+    private void EndOrHandOverAppenderRole()
     {
         lock (_gate)
         {
@@ -152,31 +152,33 @@ internal sealed class AppendQueue
         _partition.Stalls.PostToDiskThread(_drain);
     }
 
-    /// <summary>Appends the taken batches that have this acks mode in one write, and completes them.</summary>
-    private void AppendTaken(bool wantsAllReplicas)
+    /// <summary>
+    /// Appends those of the appender's batches that have this acks mode in one write, and completes them.
+    /// </summary>
+    private void AppendBatchesWithAcksMode(bool wantsAllReplicas)
     {
-        if (_batches.Length < _taken.Count)
-            _batches = new PendingBatch[Math.Max(_taken.Count, _batches.Length * 2)];
+        if (_batchBuffer.Length < _beingWritten.Count)
+            _batchBuffer = new PendingBatch[Math.Max(_beingWritten.Count, _batchBuffer.Length * 2)];
         var count = 0;
-        foreach (var append in _taken)
+        foreach (var append in _beingWritten)
         {
             if (append.WantsAllReplicas == wantsAllReplicas)
-                _batches[count++] = append.Batch;
+                _batchBuffer[count++] = append.Batch;
         }
 
         if (count == 0)
             return;
-        var (outcome, fault) = Append(_batches.AsSpan(0, count), wantsAllReplicas);
+        var (outcome, fault) = Append(_batchBuffer.AsSpan(0, count), wantsAllReplicas);
         // The append has stored each batch's result in the array, in the same order.
         var index = 0;
-        foreach (var append in _taken)
+        foreach (var append in _beingWritten)
         {
             if (append.WantsAllReplicas == wantsAllReplicas)
-                append.Complete(outcome, _batches[index++], fault);
+                append.Complete(outcome, _batchBuffer[index++], fault);
         }
 
         // The batches refer to the frames of their requests, which must not be kept alive.
-        _batches.AsSpan(0, count).Clear();
+        _batchBuffer.AsSpan(0, count).Clear();
     }
 
     private (PartitionAppend Outcome, ExceptionDispatchInfo? Fault) Append(

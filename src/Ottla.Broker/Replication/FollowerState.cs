@@ -34,10 +34,10 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     private Offset _leaderEndAtLastFetch = Offset.None;
     private long _lastFetchMs = NeverMs;
-    private FetchClock? _clock;
+    private FetchClock? _sessionLastFetchTime;
 
     /// <summary>The number of the latest leadership check when the previous fetch arrived.</summary>
-    private long _checkAtLastFetch;
+    private long _checkNumberAtLastFetch;
 
     public int Broker => broker;
 
@@ -81,7 +81,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         LogEnd = fetch.LogEnd;
         LogStart = fetch.LogStart;
         Epoch = fetch.Epoch;
-        _clock = fetch.Clock;
+        _sessionLastFetchTime = fetch.Clock;
         _leaderEndAtLastFetch = leaderEnd;
         _lastFetchMs = nowMs;
     }
@@ -93,7 +93,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     public void OnLeaderAppended(long nowMs)
     {
         Pace.FellBehind(nowMs);
-        if (_clock is { } clock)
+        if (_sessionLastFetchTime is { } clock)
             LastCaughtUpMs = Math.Max(LastCaughtUpMs, clock.LastMs);
     }
 
@@ -109,7 +109,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     {
         LastCaughtUpMs = NeverMs;
         _lastFetchMs = NeverMs;
-        _clock = null;
+        _sessionLastFetchTime = null;
     }
 
     /// <summary>
@@ -132,8 +132,8 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// <param name="check">The number of the latest check.</param>
     public void RecordFetchDuringCheck(long check, long nowMs)
     {
-        ConfirmedCheck = _checkAtLastFetch;
-        _checkAtLastFetch = check;
+        ConfirmedCheck = _checkNumberAtLastFetch;
+        _checkNumberAtLastFetch = check;
         SilentSinceMs = nowMs;
     }
 

@@ -8,14 +8,20 @@ namespace Ottla.Broker.Replication;
 /// The state machine of a partition leader for one leader epoch: follower progress, the ISR and the high watermark.
 /// </summary>
 /// <remarks>
+/// <para>
 /// It does no I/O and reads no clock; its owner calls it under one lock. It changes through fetches, AlterPartition
 /// responses and metadata. It has at most one <see cref="IsrProposal"/> in flight, which takes effect when the
 /// controller accepts it.
+/// </para>
+/// <para>
 /// Meanwhile it uses the maximal ISR, which is the union of the committed ISR and the proposed one. A replica that the
 /// controller may already have added must not miss committed records, and one that is being removed remains a member
 /// until the controller agrees.
+/// </para>
+/// <para>
 /// The high watermark follows Kafka's rules, including KIP-966: it does not advance while the ISR is smaller than
 /// `min.insync.replicas` (capped at the replica count), so committed records are always on enough replicas.
+/// </para>
 /// </remarks>
 internal sealed class InSyncReplicas
 {

@@ -8,9 +8,9 @@ namespace Ottla.Broker.Replication;
 /// under-replicated partitions.
 /// </summary>
 /// <remarks>
-/// It has its own loop, which never waits for a disk. The interval is half of `replica.lag.time.max.ms`, so a follower
-/// is removed within 1.5 times that, and at most <see cref="IntervalMax"/>. A check logs one line, and only if the
-/// result has changed.
+/// It has its own loop, which never waits for a disk. The interval is half of `replica.lag.time.max.ms`, but at most
+/// <see cref="IntervalMax"/>. So a follower is removed within 1.5 times the allowed lag. A check logs one line, and
+/// only if the result has changed.
 /// </remarks>
 internal sealed partial class IsrChecks : IDisposable
 {

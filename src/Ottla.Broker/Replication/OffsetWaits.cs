@@ -9,8 +9,8 @@ namespace Ottla.Broker.Replication;
 /// <remarks>
 /// Thread-safe. Without waiters, no queue is allocated. Waiters continue on the thread pool or at the end of a polling
 /// round, never inside the call that moved the watermark.
-/// Each connection adds up to five waiters. If a stalled partition has <see cref="WaitingMax"/> of them, further
-/// requests get REQUEST_TIMED_OUT immediately instead of later.
+/// Each connection adds up to five waiters, one per pipelined Produce request. If a stalled partition has
+/// <see cref="WaitingMax"/> of them, further requests get REQUEST_TIMED_OUT immediately instead of later.
 /// </remarks>
 internal sealed class OffsetWaits
 {
@@ -26,7 +26,7 @@ internal sealed class OffsetWaits
 
     public static readonly Task<ErrorCode> NotLeader = Task.FromResult(ErrorCode.NotLeaderOrFollower);
 
-    private static readonly Task<ErrorCode> _tooMany = Task.FromResult(ErrorCode.RequestTimedOut);
+    private static readonly Task<ErrorCode> _queueFullResult = Task.FromResult(ErrorCode.RequestTimedOut);
 
     private readonly Lock _gate = new();
 
@@ -52,7 +52,7 @@ internal sealed class OffsetWaits
         {
             var waiting = _waiting ??= new();
             if (waiting.Count >= WaitingMax)
-                return _tooMany;
+                return _queueFullResult;
             var waiter = new Waiter(upTo, resumesInTurn);
             waiting.Enqueue(waiter);
             return waiter.Task;
@@ -101,7 +101,8 @@ internal sealed class OffsetWaits
         public void Complete(ErrorCode outcome)
         {
             _outcome = outcome;
-            // In a turn, the completion itself is deferred, so the continuation can run synchronously.
+            // The caller holds locks, so the continuation must not run here. Either the completion is deferred to the
+            // end of the polling round, or the task runs its continuation on the thread pool.
             if (resumesInTurn)
                 Turn.ResumeSoon(SetOutcome);
             else

@@ -11,17 +11,25 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>One partition that this broker hosts: its leadership state, its log and its waiting fetches.</summary>
 /// <remarks>
+/// <para>
 /// Thread-safe. Appends, truncations and becoming leader hold the log's writer lock. The write system call happens
 /// inside that lock; flushes and reads happen outside. If a write stalls, leadership ends without the lock, so a writer
 /// checks it again afterwards.
-/// The loop that applies metadata replaces the registration as a whole, and with it the role and epoch. Each role has
-/// its own class: <see cref="Leader"/>, <see cref="Follower"/>, <see cref="Stalls"/> and <see cref="Remote"/>. Produce
+/// </para>
+/// <para>
+/// The registration is the partition's metadata: its leader, epochs, replicas and ISR. The loop that applies metadata
+/// replaces it as a whole. The logic of the two roles is in <see cref="Leader"/> and <see cref="Follower"/>. Produce
 /// requests arrive through the <see cref="AppendQueue"/>.
+/// </para>
+/// <para>
 /// Unlike in Kafka, being elected is not always enough to lead. A log has a lost end if it once reached further than it
 /// does now, such as after a power failure. That replica, or one elected from outside the ISR, first fetches what the
 /// other replicas have beyond its log end, because they would otherwise truncate it.
+/// </para>
+/// <para>
 /// A disk error takes the log directory offline (<see cref="LogDirectory.Report"/>), unless the disk is only full. The
 /// client gets KAFKA_STORAGE_ERROR in both cases.
+/// </para>
 /// </remarks>
 internal sealed class Partition : IRangeOwner
 {
@@ -33,7 +41,7 @@ internal sealed class Partition : IRangeOwner
 
     private readonly ReplicaContext _context;
     private volatile PartitionRegistration? _registration;
-    private volatile HostedLog? _hosted;
+    private volatile HostedLog? _hostedLog;
     private AppendQueue? _appends;
 
     /// <summary>
@@ -62,7 +70,7 @@ internal sealed class Partition : IRangeOwner
     /// This broker must not lead in any epoch below this one. It is set when a newer leader epoch is known but cannot
     /// be applied yet, for example because a disk hangs.
     /// </summary>
-    private volatile int _supersededByEpoch = LeaderEpoch.None.Value;
+    private volatile int _minEpochToLead = LeaderEpoch.None.Value;
 
     public Partition(HostedTopic topic, TopicPartition name, ReplicaContext context)
     {
@@ -105,19 +113,19 @@ internal sealed class Partition : IRangeOwner
     /// <summary>
     /// The log with its writer lock. Null before it is opened, and after the partition has left this broker.
     /// </summary>
-    public HostedLog? Hosted => _hosted;
+    public HostedLog? Hosted => _hostedLog;
 
     /// <summary>Created on first use. If two threads race, both get the same instance.</summary>
     public AppendQueue Appends => _appends ?? Interlocked.CompareExchange(ref _appends, new(this), null) ?? _appends;
 
     /// <summary>Null before the log is opened, and after the partition has left this broker.</summary>
-    public LogDirectory? Directory => _hosted?.Directory;
+    public LogDirectory? Directory => _hostedLog?.Directory;
 
     /// <summary>Null once the partition has left this broker.</summary>
     public PartitionRegistration? Registration => _registration;
 
     /// <summary>Null while its directory is offline, or before it was opened.</summary>
-    public PartitionLog? Log => _hosted?.Place is { Directory.IsOnline: true, Log: var log } ? log : null;
+    public PartitionLog? Log => _hostedLog?.Place is { Directory.IsOnline: true, Log: var log } ? log : null;
 
     /// <summary>
     /// The partition's tiered storage, created on first use. Null on a broker without tiered storage.
@@ -142,7 +150,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>
     /// Whether the controller has begun a newer leader epoch than that of <see cref="Registration"/>.
     /// </summary>
-    public bool IsSuperseded => LeaderEpoch.Value < _supersededByEpoch;
+    public bool IsSuperseded => LeaderEpoch.Value < _minEpochToLead;
 
     /// <summary>
     /// Whether this replica gets no new records, so that its consumers should look for the leader. That is so on an
@@ -166,7 +174,7 @@ internal sealed class Partition : IRangeOwner
     public bool IsDeleted => _isClosed && _closedError == ErrorCode.UnknownTopicOrPartition;
 
     /// <summary>First offset that is not yet on every in-sync replica; consumers read below it.</summary>
-    public HighWatermark HighWatermark => new(_hosted?.HighWatermark ?? Offset.Zero);
+    public HighWatermark HighWatermark => new(_hostedLog?.HighWatermark ?? Offset.Zero);
 
     /// <summary>
     /// The replica and ISR counts from the last committed metadata, or the default value if this broker is not the
@@ -215,7 +223,7 @@ internal sealed class Partition : IRangeOwner
         var losesLeadership = IsLeader && !leads;
         if (!TrySetRegistration(registration, hosted, awaitsLogEndRepair, out var proposal))
         {
-            Defer(registration);
+            DeferRegistration(registration);
             return;
         }
 
@@ -256,12 +264,12 @@ internal sealed class Partition : IRangeOwner
         var hasWriterLock = Stalls.TryEnterWriterLock(hosted);
         if (!hasWriterLock)
         {
-            if (!_awaitsLogEndRepair && TryApplyDuringWrite(registration, hosted, out proposal))
+            if (!_awaitsLogEndRepair && TryApplyWithoutWriterLock(registration, hosted, out proposal))
                 return true;
 
             // A deferred change is retried on the attached log. Attaching a log therefore cannot be deferred, and waits
             // for the lock without a timeout.
-            var isNewLog = hosted != _hosted;
+            var isNewLog = hosted != _hostedLog;
             if (isNewLog)
                 hosted.Writer.Enter();
             else if (!hosted.TryEnterWriterLock())
@@ -285,7 +293,7 @@ internal sealed class Partition : IRangeOwner
     /// </summary>
     public void EndLeadershipBefore(LeaderEpoch epoch)
     {
-        _supersededByEpoch = Math.Max(_supersededByEpoch, epoch.Value);
+        _minEpochToLead = Math.Max(_minEpochToLead, epoch.Value);
         if (!Leader.TryResignBefore(epoch))
             return;
         FailWaitingRequests();
@@ -313,7 +321,7 @@ internal sealed class Partition : IRangeOwner
     /// </summary>
     public bool ApplyDeferred()
     {
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
             return false;
         var (before, wasLeader) = (_registration, IsLeader);
         if (_isConfigDeferred)
@@ -330,7 +338,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>
     /// Keeps a registration for a later retry, and meanwhile ends any leadership in an earlier leader epoch.
     /// </summary>
-    private void Defer(PartitionRegistration registration)
+    private void DeferRegistration(PartitionRegistration registration)
     {
         _deferredRegistration = registration;
         EndLeadershipBefore(registration.LeaderEpoch);
@@ -359,7 +367,7 @@ internal sealed class Partition : IRangeOwner
     private bool LeadsIn(PartitionRegistration registration) => IsElectedIn(registration) && !_awaitsLogEndRepair;
 
     private bool IsElectedIn(PartitionRegistration registration) =>
-        registration.Leader == _context.Self.Value && registration.LeaderEpoch.Value >= _supersededByEpoch;
+        registration.Leader == _context.Self.Value && registration.LeaderEpoch.Value >= _minEpochToLead;
 
     /// <summary>
     /// Attaches the log, sets the registration, and begins or ends the leadership. Returns the ISR change to propose,
@@ -368,7 +376,7 @@ internal sealed class Partition : IRangeOwner
     private IsrProposal? ApplyUnderLock(PartitionRegistration registration, HostedLog hosted, bool awaitsLogEndRepair)
     {
         var leads = IsElectedIn(registration) && !awaitsLogEndRepair;
-        _hosted = hosted;
+        _hostedLog = hosted;
         if (!leads)
             Leader.Resign();
         _registration = registration;
@@ -385,11 +393,15 @@ internal sealed class Partition : IRangeOwner
     /// false if the change needs the lock: it attaches a log, concerns a sole replica, or begins a leader epoch on this
     /// broker.
     /// </summary>
-    private bool TryApplyDuringWrite(PartitionRegistration registration, HostedLog hosted, out IsrProposal? proposal)
+    private bool TryApplyWithoutWriterLock(
+        PartitionRegistration registration,
+        HostedLog hosted,
+        out IsrProposal? proposal
+    )
     {
         proposal = null;
         var leads = LeadsIn(registration);
-        var needsWriterLock = hosted != _hosted || Leader.IsSoleReplica;
+        var needsWriterLock = hosted != _hostedLog || Leader.IsSoleReplica;
         if (needsWriterLock)
             return false;
         if (leads && !Leader.TryUpdateWithinEpoch(registration, out proposal))
@@ -414,7 +426,7 @@ internal sealed class Partition : IRangeOwner
     /// </summary>
     public void Configure(TopicPolicy policy)
     {
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
             return;
 
         // Skip unchanged settings. A tiered log needs the new object even if it is equal, because tiering may have been
@@ -444,7 +456,7 @@ internal sealed class Partition : IRangeOwner
 
         // If a hung write holds the lock, detach without it. That write checks the leadership again when it returns,
         // and the log is deleted only after it.
-        var isDetached = _hosted?.TryRunUnderWriterLock(Detach) == true;
+        var isDetached = _hostedLog?.TryRunUnderWriterLock(Detach) == true;
         if (!isDetached)
             Detach();
         Leader.FailWaits(error);
@@ -454,7 +466,7 @@ internal sealed class Partition : IRangeOwner
         {
             _registration = null;
             Leader.Resign();
-            _hosted = null;
+            _hostedLog = null;
         }
     }
 
@@ -513,7 +525,7 @@ internal sealed class Partition : IRangeOwner
         Offset? expectedLogEnd = null
     )
     {
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
         {
             var leaderError = CheckLeader(LeaderEpoch.None);
             return PartitionAppend.Refused(leaderError != ErrorCode.None ? leaderError : ErrorCode.KafkaStorageError);
@@ -559,7 +571,7 @@ internal sealed class Partition : IRangeOwner
             // Add the wait under the lock, so that waits are queued in offset order.
             if (wantsAllReplicas)
             {
-                var end = EndOf(batches);
+                var end = EndOffsetOf(batches);
                 if (end > hosted.HighWatermark)
                     committed = Leader.AddCommitWait(end, respondsOnPollingThread);
             }
@@ -609,7 +621,7 @@ internal sealed class Partition : IRangeOwner
             var isRequesterAhead = requesterEnd is { } requested && requested > end;
             var continuesInLatestEpoch = isLatestEpoch && found == epoch && !isRequesterAhead;
             var isAlreadyVerified = !isLatestEpoch && found != LeaderEpoch.None && found == log.WitnessedEpoch;
-            if (continuesInLatestEpoch || isAlreadyVerified || _hosted is not { } hosted)
+            if (continuesInLatestEpoch || isAlreadyVerified || _hostedLog is not { } hosted)
                 return (ErrorCode.None, found, end);
             lock (hosted.Writer)
             {
@@ -631,7 +643,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>The producers that the log remembers.</summary>
     public IReadOnlyList<ActiveProducer> ActiveProducers()
     {
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
             return [];
         lock (hosted.Writer)
             return Log?.ActiveProducers ?? [];
@@ -652,7 +664,7 @@ internal sealed class Partition : IRangeOwner
         var error = CheckLeader(LeaderEpoch.None);
         if (error != ErrorCode.None)
             return (error, null);
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
             return (ClosedErrorOr(ErrorCode.KafkaStorageError), null);
         lock (hosted.Writer)
         {
@@ -667,7 +679,7 @@ internal sealed class Partition : IRangeOwner
 
     public void EndVerification(TransactionVerification verification)
     {
-        if (_hosted is not { } hosted)
+        if (_hostedLog is not { } hosted)
             return;
         // A stalled write may still hold the writer lock of a former leader, and the caller should not wait for it.
         if (!IsLeader && Stalls.IsSlow)
@@ -707,7 +719,7 @@ internal sealed class Partition : IRangeOwner
     /// </remarks>
     public ErrorCode ReportStorageFailure(PartitionLog log, IOException fault, string operation)
     {
-        if (_hosted?.Place is { } place && place.Log == log)
+        if (_hostedLog?.Place is { } place && place.Log == log)
         {
             place.Directory.FreeSpace.NoteFailedWrite(fault);
             place.Directory.Report(fault, $"{operation} ({Name})", log);
@@ -773,7 +785,7 @@ internal sealed class Partition : IRangeOwner
     }
 
     /// <summary>The end offset of the accepted batches. A duplicate has the offsets of its original.</summary>
-    private static Offset EndOf(ReadOnlySpan<PendingBatch> batches)
+    private static Offset EndOffsetOf(ReadOnlySpan<PendingBatch> batches)
     {
         var end = Offset.Zero;
         foreach (ref readonly var batch in batches)

@@ -72,7 +72,6 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             return new FollowerOutcome(ErrorCode.NotLeaderOrFollower, Position: default);
         FollowerOutcome outcome;
         HighWatermark highWatermarkBefore;
-        // This takes the writer lock.
         using (partition.Stalls.BeginWrite(hosted, command.Records.Length))
         {
             if (partition.Log is not { } log)

@@ -25,27 +25,31 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     private const int RecordedBytesMin = 1 << 10;
 
-    private volatile InSyncReplicas? _inSync;
-    private LeadershipChecks? _checks;
+    private volatile InSyncReplicas? _isrState;
+    private LeadershipChecks? _leadershipChecks;
     private RepeatedFetches? _repeatedFetches;
 
     // Created only if there are followers. With one replica, no request waits.
     private OffsetWaits? _commitWaits;
-    private OffsetWaits? _deletionWaits;
+    private OffsetWaits? _deleteRecordsWaits;
 
-    /// <summary>The delegate of <see cref="EligibleEpoch"/>, cached to avoid an allocation per fetch.</summary>
-    private Func<int, BrokerEpoch>? _eligibleEpoch;
+    /// <summary>
+    /// The delegate of <see cref="BrokerEpochIfIsrEligible"/>, cached to avoid an allocation per fetch.
+    /// </summary>
+    private Func<int, BrokerEpoch>? _brokerEpochIfIsrEligible;
 
     /// <summary>
     /// The flushes in progress that `flush.messages` requires. Until they complete, unflushed records are not
-    /// committed: followers may have faster disks, but after a power loss the last leader leads again.
+    /// committed, even if the followers have flushed them. After a power loss this broker would lead again, and would
+    /// lack those records.
     /// </summary>
     private int _pendingFlushes;
 
     /// <summary>
-    /// Null unless this broker leads several replicas. Lock it, and then check that it is still the current one.
+    /// The ISR and follower progress of the current leader epoch. Null unless this broker leads a replicated partition.
+    /// A new epoch replaces the instance, so lock it and then check that this property still returns it.
     /// </summary>
-    public InSyncReplicas? InSync => _inSync;
+    public InSyncReplicas? InSync => _isrState;
 
     /// <summary>This broker leads the only replica. It changes only under the writer lock.</summary>
     public bool IsSoleReplica { get; private set; }
@@ -60,17 +64,19 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// use, because few partitions need it.
     /// </summary>
     public LeadershipChecks Checks =>
-        _checks ?? Interlocked.CompareExchange(ref _checks, new(partition, context), null) ?? _checks;
+        _leadershipChecks
+        ?? Interlocked.CompareExchange(ref _leadershipChecks, new(partition, context), null)
+        ?? _leadershipChecks;
 
     /// <summary>The number of leadership checks in this leader epoch.</summary>
-    public long LeadershipCheckCount => _inSync?.LeadershipCheckCount ?? 0;
+    public long LeadershipCheckCount => _isrState?.LeadershipCheckCount ?? 0;
 
     /// <summary>The ISR that the controller last committed, or empty if this broker is not the leader.</summary>
     public int[] Isr
     {
         get
         {
-            if (_inSync is { } replicas)
+            if (_isrState is { } replicas)
             {
                 lock (replicas)
                     return replicas.Isr.ToArray();
@@ -85,10 +91,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// offset (KIP-207).
     /// </summary>
     public bool KnowsHighWatermark =>
-        _inSync is not { } replicas || partition.HighWatermark.Value >= replicas.EpochStartOffset;
+        _isrState is not { } replicas || partition.HighWatermark.Value >= replicas.EpochStartOffset;
 
     public bool IsUnderMinIsr =>
-        _inSync is { } replicas && replicas.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
+        _isrState is { } replicas && replicas.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
 
     /// <summary>
     /// Records a follower's fetch, which can advance the high watermark and expand the ISR. Returns
@@ -96,7 +102,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public ErrorCode RecordFollowerFetch(in FollowerFetch fetch)
     {
-        if (_inSync is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
         var registeredEpoch = context.RegisteredEpoch(fetch.Broker);
         bool highWatermarkAdvanced;
@@ -104,7 +110,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         lock (replicas)
         {
             // The leader or its epoch changed before the lock was taken.
-            if (_inSync != replicas)
+            if (_isrState != replicas)
                 return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
             var error = replicas.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
             if (error != ErrorCode.None)
@@ -122,14 +128,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             context.AlterPartitions.Propose(partition, proposal);
         if (highWatermarkAdvanced)
             OnHighWatermarkAdvanced(hosted);
-        CompleteDeletionWaits();
+        CompleteDeleteRecordsWaits();
         return ErrorCode.None;
     }
 
     /// <summary>Records the size of a fetch response to a follower, for the failure detector.</summary>
     public void RecordBytesSent(int broker, int bytes)
     {
-        if (bytes < RecordedBytesMin || _inSync is not { } replicas)
+        if (bytes < RecordedBytesMin || _isrState is not { } replicas)
             return;
         lock (replicas)
             replicas.RecordSent(broker, bytes);
@@ -154,7 +160,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Whether a follower's next fetch would change nothing here.</summary>
     public bool IsFollowerUpToDate(int broker)
     {
-        if (_inSync is not { } replicas)
+        if (_isrState is not { } replicas)
             return false;
         lock (replicas)
             return replicas.IsUpToDate(broker);
@@ -166,13 +172,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public void CheckIsr()
     {
-        if (_inSync is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return;
         bool highWatermarkAdvanced;
         IsrProposal? proposal;
         lock (replicas)
         {
-            if (_inSync != replicas)
+            if (_isrState != replicas)
                 return;
             var ownEpoch = context.RegisteredEpoch(context.Self.Value);
             highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
@@ -185,7 +191,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             context.AlterPartitions.Propose(partition, proposal);
         if (highWatermarkAdvanced)
             OnHighWatermarkAdvanced(hosted);
-        CompleteDeletionWaits();
+        CompleteDeleteRecordsWaits();
     }
 
     /// <summary>Applies the controller's result for a proposal, and retries it if necessary.</summary>
@@ -193,13 +199,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         if (result.Error != ErrorCode.None)
             context.IsrChangeCounters.RecordFailedUpdate();
-        if (_inSync is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return;
         bool highWatermarkAdvanced,
             shouldRetry;
         lock (replicas)
         {
-            if (_inSync != replicas)
+            if (_isrState != replicas)
                 return;
             shouldRetry = replicas.HandleAlterPartitionResult(proposal, result);
             highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
@@ -215,7 +221,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public List<(BrokerId Broker, Offset LogEnd)> ReadableFollowers(Offset offset)
     {
         var readable = new List<(BrokerId, Offset)>();
-        if (_inSync is not { } replicas)
+        if (_isrState is not { } replicas)
             return readable;
         lock (replicas)
         {
@@ -263,8 +269,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             }
 
             if (!IsSoleReplica)
-                replicated = AddWait(_deletionWaits, start);
-            CompleteDeletionWaits();
+                replicated = AddWait(_deleteRecordsWaits, start);
+            CompleteDeleteRecordsWaits();
         }
 
         // Followers learn the new log start offset from their next fetch response.
@@ -279,7 +285,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             if (partition.Log is not { } log)
                 return Offset.None;
-            if (_inSync is not { } replicas)
+            if (_isrState is not { } replicas)
                 return log.LogStartOffset;
             lock (replicas)
                 return replicas.LowWatermark(log.LogStartOffset, broker =>
@@ -318,8 +324,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         };
         var recoveryProposal = replicas.MaybeProposeRecovered(context.RegisteredEpoch(context.Self.Value));
         _commitWaits ??= new();
-        _deletionWaits ??= new();
-        _inSync = replicas;
+        _deleteRecordsWaits ??= new();
+        _isrState = replicas;
         return recoveryProposal;
     }
 
@@ -329,7 +335,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public bool TryUpdateWithinEpoch(PartitionRegistration registration, out IsrProposal? proposal)
     {
         proposal = null;
-        if (_inSync is not { } replicas || replicas.LeaderEpoch != registration.LeaderEpoch)
+        if (_isrState is not { } replicas || replicas.LeaderEpoch != registration.LeaderEpoch)
             return false;
         lock (replicas)
         {
@@ -352,16 +358,16 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public bool TryResignBefore(LeaderEpoch epoch)
     {
-        if (_inSync is not { } replicas || replicas.LeaderEpoch >= epoch)
+        if (_isrState is not { } replicas || replicas.LeaderEpoch >= epoch)
             return false;
         lock (replicas)
         {
-            if (_inSync != replicas)
+            if (_isrState != replicas)
                 return false;
-            _inSync = null;
+            _isrState = null;
         }
 
-        _checks?.FailAll();
+        _leadershipChecks?.FailAll();
         return true;
     }
 
@@ -375,10 +381,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </remarks>
     public bool AdvanceHighWatermark(HostedLog hosted, PartitionLog log)
     {
-        if (_inSync is { } replicas)
+        if (_isrState is { } replicas)
         {
             lock (replicas)
-                return _inSync == replicas && TryAdvanceHighWatermark(hosted, log, replicas);
+                return _isrState == replicas && TryAdvanceHighWatermark(hosted, log, replicas);
         }
 
         if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset)
@@ -393,16 +399,16 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     private bool TryAdvanceHighWatermark(HostedLog hosted, PartitionLog log, InSyncReplicas replicas)
     {
-        _checks?.CompleteConfirmed(replicas);
+        _leadershipChecks?.CompleteConfirmed(replicas);
         var before = hosted.HighWatermark;
-        _eligibleEpoch ??= EligibleEpoch;
+        _brokerEpochIfIsrEligible ??= BrokerEpochIfIsrEligible;
         var updated = replicas.ComputeHighWatermark(
             before,
             log.LogEndOffset,
             partition.Topic.Policy.MinInsyncReplicas,
             context.NowMs,
             context.LagTimeMaxMs,
-            _eligibleEpoch
+            _brokerEpochIfIsrEligible
         );
         Invariant.That(updated >= before);
         // The recovery point is the end of the flushed records.
@@ -418,7 +424,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// Returns the follower's registered broker epoch, or None if it cannot join the ISR. That includes a follower
     /// whose log directory is offline, because its last fetch can arrive after the directory has failed.
     /// </summary>
-    private BrokerEpoch EligibleEpoch(int broker) =>
+    private BrokerEpoch BrokerEpochIfIsrEligible(int broker) =>
         partition.Registration is { } registration
         && context.IsDirectoryOffline(broker, registration.DirectoryOf(broker))
             ? BrokerEpoch.None
@@ -472,10 +478,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end, bool resumesInTurn = false)
     {
-        if (_inSync is not { } replicas)
+        if (_isrState is not { } replicas)
             return OffsetWaits.NotLeader;
         lock (replicas)
-            return _inSync == replicas ? waits!.WaitUntil(end, resumesInTurn) : OffsetWaits.NotLeader;
+            return _isrState == replicas ? waits!.WaitUntil(end, resumesInTurn) : OffsetWaits.NotLeader;
     }
 
     /// <summary>
@@ -518,15 +524,15 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             );
     }
 
-    private void CompleteDeletionWaits()
+    private void CompleteDeleteRecordsWaits()
     {
-        if (_deletionWaits is { IsEmpty: false } deletions)
+        if (_deleteRecordsWaits is { IsEmpty: false } deletions)
             deletions.CompleteUpTo(LowWatermark, ErrorCode.None);
     }
 
     public void FailWaits(ErrorCode error)
     {
         _commitWaits?.FailAll(error);
-        _deletionWaits?.FailAll(error);
+        _deleteRecordsWaits?.FailAll(error);
     }
 }

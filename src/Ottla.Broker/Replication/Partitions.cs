@@ -40,7 +40,7 @@ internal sealed partial class Partitions(
 
     // The partitions whose log is unavailable, in retry order. The value is true for a newly created partition, whose
     // log cannot be in an offline directory.
-    private readonly OrderedDictionary<TopicPartition, bool> _withoutLog = [];
+    private readonly OrderedDictionary<TopicPartition, bool> _missingLogs = [];
     private readonly List<TopicPartition> _unreportedMissingLogs = [];
     private readonly TrafficCounts _deletedTopicTraffic = new();
     private bool _hasFirstImage;
@@ -134,17 +134,17 @@ internal sealed partial class Partitions(
     }
 
     /// <summary>Whether any hosted partition has no log. Any thread.</summary>
-    public bool HasMissingLogs => _withoutLog.Count > 0;
+    public bool HasMissingLogs => _missingLogs.Count > 0;
 
     /// <summary>Retries opening or creating the logs that were unavailable.</summary>
     public void RetryMissingLogs(MetadataImage image)
     {
         var (created, failed) = (0, 0);
         // A partition that fails again is added back at the end, so each is tried at most once per round.
-        for (var remaining = _withoutLog.Count; remaining > 0 && failed < FailuresPerRetryMax; remaining--)
+        for (var remaining = _missingLogs.Count; remaining > 0 && failed < FailuresPerRetryMax; remaining--)
         {
-            var (name, isNew) = _withoutLog.GetAt(0);
-            _withoutLog.RemoveAt(0);
+            var (name, isNew) = _missingLogs.GetAt(0);
+            _missingLogs.RemoveAt(0);
             if (Find(name) is not { Registration: { } registration } partition)
                 continue;
             var hosted = GetOrCreateLog(name, partition.Topic.Id, partition.Topic, registration, isNew);
@@ -166,7 +166,7 @@ internal sealed partial class Partitions(
             LogLogsThere(log, created);
     }
 
-    /// <summary>Applies the topic defaults after the broker's settings have changed.</summary>
+    /// <summary>Recomputes each topic's policy (its parsed configs) after the broker's settings have changed.</summary>
     public void ApplyDefaults(MetadataImage image)
     {
         foreach (var topic in _byName.Values)
@@ -231,7 +231,7 @@ internal sealed partial class Partitions(
         var assignedDirectory = registration.DirectoryOf(context.Self.Value);
 
         // A new partition stays new until its log has been created.
-        isNew |= _withoutLog.GetValueOrDefault(name);
+        isNew |= _missingLogs.GetValueOrDefault(name);
 
         // A reserved ID, such as UNASSIGNED or LOST, names no real directory.
         var isAssignmentUnusable =
@@ -241,11 +241,11 @@ internal sealed partial class Partitions(
         var (hosted, error) = directories.GetOrCreate(name, topicId, topic.Policy.Log, targetDirectory, isNew);
         if (error == ErrorCode.None)
         {
-            _withoutLog.Remove(name);
+            _missingLogs.Remove(name);
         }
         else
         {
-            _withoutLog[name] = isNew;
+            _missingLogs[name] = isNew;
             _unreportedMissingLogs.Add(name);
         }
 
@@ -310,7 +310,7 @@ internal sealed partial class Partitions(
         fetchers.Unfollow(partition);
         partition.Close(error);
         partition.Topic.Remove(partition);
-        _withoutLog.Remove(partition.Name);
+        _missingLogs.Remove(partition.Name);
         directories.Delete(partition.Name);
     }
 

@@ -16,10 +16,10 @@ namespace Ottla.Broker.Replication;
 /// </remarks>
 internal readonly struct PreparedBatch : IDisposable
 {
-    private readonly IDisposable? _owned;
+    private readonly IDisposable? _recompressedBuffer;
 
-    private PreparedBatch(BatchVerdict validation, PendingBatch pending, IDisposable? owned) =>
-        (Validation, Pending, _owned) = (validation, pending, owned);
+    private PreparedBatch(BatchVerdict validation, PendingBatch pending, IDisposable? recompressedBuffer) =>
+        (Validation, Pending, _recompressedBuffer) = (validation, pending, recompressedBuffer);
 
     public BatchVerdict Validation { get; }
 
@@ -30,15 +30,15 @@ internal readonly struct PreparedBatch : IDisposable
     {
         var validation = BatchValidator.Validate(records.Span, policy.Rules, nowMs);
         if (!validation.IsValid)
-            return new(validation, pending: default, owned: null);
+            return new(validation, pending: default, recompressedBuffer: null);
         // The frame belongs to this request alone, so it can be modified.
         var batch = MemoryMarshal.AsMemory(records);
         var header = validation.Header;
-        IDisposable? owned = null;
+        IDisposable? recompressedBuffer = null;
         if (policy.Recompress is { } codec && codec != header.Compression)
         {
             var rebuilt = new PooledBytes(batch.Length);
-            owned = rebuilt;
+            recompressedBuffer = rebuilt;
             var recompression = Recompressor.Recompress(
                 batch.Span,
                 codec,
@@ -49,7 +49,7 @@ internal readonly struct PreparedBatch : IDisposable
             if (!recompression.IsValid)
             {
                 rebuilt.Dispose();
-                return new(recompression, pending: default, owned: null);
+                return new(recompression, pending: default, recompressedBuffer: null);
             }
 
             batch = MemoryMarshal.AsMemory(rebuilt.WrittenMemory);
@@ -63,8 +63,8 @@ internal readonly struct PreparedBatch : IDisposable
             Invariant.That(BatchHeader.TryRead(batch.Span, out header));
         }
 
-        return new(validation, new PendingBatch(batch, header), owned);
+        return new(validation, new PendingBatch(batch, header), recompressedBuffer);
     }
 
-    public void Dispose() => _owned?.Dispose();
+    public void Dispose() => _recompressedBuffer?.Dispose();
 }

@@ -29,15 +29,13 @@ internal sealed class RefusedBatches
     /// </summary>
     private const int ProducersMax = 128;
 
-    private readonly OrderedDictionary<
-        ProducerId,
-        (short Epoch, int Sequence, ErrorCode Why, long UntilMs)
-    > _firstRefused = [];
+    private readonly OrderedDictionary<ProducerId, Refusal> _firstRefusalByProducer = [];
     private readonly Lock _gate = new();
     private long _latestExpiryMs;
 
     /// <summary>Whether there are no unexpired entries.</summary>
-    public bool IsEmptyOrExpired(long nowMs) => _firstRefused.Count == 0 || nowMs >= Volatile.Read(ref _latestExpiryMs);
+    public bool IsEmptyOrExpired(long nowMs) =>
+        _firstRefusalByProducer.Count == 0 || nowMs >= Volatile.Read(ref _latestExpiryMs);
 
     /// <summary>
     /// Whether the log has refused any of the batches because an earlier batch of its producer may be missing.
@@ -66,7 +64,7 @@ internal sealed class RefusedBatches
             batch = batch with
             {
                 RefusalBefore = GetEarlierRefusal(batch, nowMs),
-                IsOldestRetry = IsFirstRefused(batch),
+                IsOldestRetry = IsRetryOfFirstRefusal(batch),
             };
     }
 
@@ -86,31 +84,35 @@ internal sealed class RefusedBatches
             if (followsRefusedBatch)
                 continue;
             // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
-            _firstRefused.Remove(header.ProducerId);
+            _firstRefusalByProducer.Remove(header.ProducerId);
             var isRetriable =
                 error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower;
             if (!isRetriable && !batch.MayLackPredecessor)
                 continue;
-            if (_firstRefused.Count == ProducersMax)
+            if (_firstRefusalByProducer.Count == ProducersMax)
             {
-                // KeepsSequence marks a client that cannot restart at sequence 0, such as librdkafka. An empty log may
-                // accept its batch only as the retry of a remembered one. If such producers evicted each other's
-                // unexpired entries, none would ever get a batch in, so this batch is not remembered.
+                // Some clients, such as librdkafka, cannot restart at sequence 0 after a sequence error. An empty log
+                // accepts such a client's batch only as the retry of a refusal in this table. If these producers
+                // evicted each other's entries before their retries arrived, none would ever succeed. So the existing
+                // entries stay.
                 if (batch.KeepsSequence && batch.MayLackPredecessor && HasNoExpiredEntry(nowMs))
                     continue;
-                _firstRefused.RemoveAt(0);
+                _firstRefusalByProducer.RemoveAt(0);
             }
 
             _latestExpiryMs = nowMs + RetentionMs;
-            _firstRefused.Add(header.ProducerId, (header.ProducerEpoch, header.BaseSequence, error, _latestExpiryMs));
+            _firstRefusalByProducer.Add(
+                header.ProducerId,
+                new Refusal(header.ProducerEpoch, header.BaseSequence, error, _latestExpiryMs)
+            );
         }
     }
 
     /// <summary>Whether no entry has expired. The oldest is first.</summary>
-    private bool HasNoExpiredEntry(long nowMs) => nowMs < _firstRefused.GetAt(0).Value.UntilMs;
+    private bool HasNoExpiredEntry(long nowMs) => nowMs < _firstRefusalByProducer.GetAt(0).Value.ExpiresAtMs;
 
-    private bool IsFirstRefused(in PendingBatch batch) =>
-        _firstRefused.TryGetValue(batch.Header.ProducerId, out var first)
+    private bool IsRetryOfFirstRefusal(in PendingBatch batch) =>
+        _firstRefusalByProducer.TryGetValue(batch.Header.ProducerId, out var first)
         && first.Epoch == batch.Header.ProducerEpoch
         && first.Sequence == batch.Header.BaseSequence;
 
@@ -120,9 +122,11 @@ internal sealed class RefusedBatches
     /// </summary>
     private ErrorCode GetEarlierRefusal(in PendingBatch batch, long nowMs)
     {
-        if (!_firstRefused.TryGetValue(batch.Header.ProducerId, out var first))
+        if (!_firstRefusalByProducer.TryGetValue(batch.Header.ProducerId, out var first))
             return ErrorCode.None;
         var isLaterBatch = first.Epoch == batch.Header.ProducerEpoch && first.Sequence < batch.Header.BaseSequence;
-        return isLaterBatch && nowMs < first.UntilMs ? first.Why : ErrorCode.None;
+        return isLaterBatch && nowMs < first.ExpiresAtMs ? first.Error : ErrorCode.None;
     }
+
+    private readonly record struct Refusal(short Epoch, int Sequence, ErrorCode Error, long ExpiresAtMs);
 }

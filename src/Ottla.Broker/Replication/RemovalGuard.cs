@@ -23,15 +23,23 @@ internal enum CopyDecision
 /// Keeps a partition's replicas from missing a tombstone or a transaction marker that compaction removes.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A follower that gets a key's value but not its later tombstone would bring the deleted key back. Two rules prevent
 /// that. Here, a removal means that compaction drops tombstones or markers.
+/// </para>
+/// <para>
 /// (1) No replica makes a removal while another replica is out of sync, so a returning replica still finds every
 /// tombstone.
+/// </para>
+/// <para>
 /// (2) A new replica copies offsets in which removals happened earlier. It must copy them all within one leader epoch
 /// and without a further removal at the leader, or else start over. Each log has a removal history for that: the offset
 /// up to which it has made removals, and a version that changes with each removal.
+/// </para>
+/// <para>
 /// The leader sends what followers need for both rules in a tagged field of its fetch responses
 /// (<see cref="RemovalNotice"/>). Any thread.
+/// </para>
 /// </remarks>
 internal sealed class RemovalGuard(Partition partition, BrokerId self)
 {
@@ -124,13 +132,13 @@ internal sealed class RemovalGuard(Partition partition, BrokerId self)
         }
 
         var history = log.State.Removals;
-        // The source is the leader epoch and removal version from which the whole copy must come. Only an empty log can
-        // adopt a new one.
-        var source = new CopySource(epoch, notice.Version);
+        // All records below the notice's offset must come from one leader epoch and one removal version. Only an empty
+        // log can switch to another version.
+        var leaderLogVersion = new CopySource(epoch, notice.Version);
         var isLogEmpty = log.LogEndOffset <= log.LogStartOffset;
-        if (history.Source != source && isLogEmpty)
-            history.BeginCopy(source, notice.UpTo.Value);
-        if (history.Source == source)
+        if (history.Source != leaderLogVersion && isLogEmpty)
+            history.BeginCopy(leaderLogVersion, notice.UpTo.Value);
+        if (history.Source == leaderLogVersion)
             return CopyDecision.Append;
 
         // The records so far came from another leader epoch, or from before another removal, so the copy should

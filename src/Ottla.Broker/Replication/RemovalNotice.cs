@@ -26,9 +26,9 @@ internal readonly record struct RemovalNotice(Offset UpTo, int Version, int Part
     /// <summary>Far above Kafka's own tags, which count from 0.</summary>
     private const int Tag = 10_001;
 
-    private const int VersionAt = sizeof(long);
-    private const int PartitionEpochAt = VersionAt + sizeof(int);
-    private const int Bytes = PartitionEpochAt + sizeof(int);
+    private const int VersionPosition = sizeof(long);
+    private const int PartitionEpochPosition = VersionPosition + sizeof(int);
+    private const int RequiredBytes = PartitionEpochPosition + sizeof(int);
 
     /// <summary>
     /// Whether the leader's log has legitimate offset gaps although the topic is not compacted now. The follower then
@@ -42,16 +42,16 @@ internal readonly record struct RemovalNotice(Offset UpTo, int Version, int Part
             return default;
         foreach (var tag in tags)
         {
-            if (tag.Tag != Tag || tag.Data.Length < Bytes)
+            if (tag.Tag != Tag || tag.Data.Length < RequiredBytes)
                 continue;
             var bytes = tag.Data.Span;
             return new(
                 UpTo: new Offset(BinaryPrimitives.ReadInt64BigEndian(bytes)),
-                Version: BinaryPrimitives.ReadInt32BigEndian(bytes[VersionAt..]),
-                PartitionEpochMin: BinaryPrimitives.ReadInt32BigEndian(bytes[PartitionEpochAt..])
+                Version: BinaryPrimitives.ReadInt32BigEndian(bytes[VersionPosition..]),
+                PartitionEpochMin: BinaryPrimitives.ReadInt32BigEndian(bytes[PartitionEpochPosition..])
             )
             {
-                HasGaps = bytes[Bytes..] is [1, ..],
+                HasGaps = bytes[RequiredBytes..] is [1, ..],
             };
         }
 
@@ -62,12 +62,12 @@ internal readonly record struct RemovalNotice(Offset UpTo, int Version, int Part
     {
         if (this == default)
             return null;
-        var bytes = new byte[HasGaps ? Bytes + 1 : Bytes];
+        var bytes = new byte[HasGaps ? RequiredBytes + 1 : RequiredBytes];
         if (HasGaps)
-            bytes[Bytes] = 1;
+            bytes[RequiredBytes] = 1;
         BinaryPrimitives.WriteInt64BigEndian(bytes, UpTo.Value);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(VersionAt), Version);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(PartitionEpochAt), PartitionEpochMin);
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(VersionPosition), Version);
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(PartitionEpochPosition), PartitionEpochMin);
         return [new(Tag, bytes)];
     }
 }

@@ -12,8 +12,8 @@ namespace Ottla.Broker.Replication;
 /// detector's loop.
 /// </summary>
 /// <remarks>
-/// The failure detector looks for slow or hung disks and slow followers. Follower latencies are merged by replica
-/// group, which is all the replicas in one log directory of one follower.
+/// The failure detector looks for slow or hung disks and slow followers. Follower latencies are merged per group, which
+/// is all the replicas in one log directory of one follower.
 /// </remarks>
 internal sealed class ReplicaHealth(
     Partitions partitions,
@@ -102,8 +102,8 @@ internal sealed class ReplicaHealth(
     }
 
     /// <summary>
-    /// Merges the fetch samples of a partition's followers into those of their replica groups. The caller must hold the
-    /// lock on <paramref name="replicas"/>.
+    /// Merges the fetch samples of a partition's followers into those of their log directories. The caller must hold
+    /// the lock on <paramref name="replicas"/>.
     /// </summary>
     private void AddFollowerSamples(Partition partition, InSyncReplicas replicas, long nowMs)
     {

@@ -21,7 +21,7 @@ namespace Ottla.Broker.Replication;
 internal sealed class StalledRequests(IHostedTopics topics, TimeProvider time, Action<Exception> fault)
 {
     /// <summary>A request that is not stuck ends within this time.</summary>
-    private static readonly TimeSpan _grace = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _stuckAfter = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
     private bool _isRunning;
@@ -39,6 +39,8 @@ internal sealed class StalledRequests(IHostedTopics topics, TimeProvider time, A
         lock (_gate)
         {
             _hasLostPartition = true;
+            // The leader of an internal topic's partition is the coordinator for the groups or transactions stored in
+            // it.
             _hasLostCoordinator |= TopicNames.IsInternal(partition.Topic.Name);
             if (_isRunning)
                 return;
@@ -50,12 +52,12 @@ internal sealed class StalledRequests(IHostedTopics topics, TimeProvider time, A
 
     private async Task InterruptStuckRequests()
     {
-        while (TakeLosses(out var hasLostCoordinator))
+        while (TakeLostLeadershipsOrStop(out var hasLostCoordinator))
         {
             var inProgress = Connections
                 .SelectMany(each => each.ActiveRequests, (connection, request) => (connection, request))
                 .ToList();
-            await Task.Delay(_grace, time).ConfigureAwait(false);
+            await Task.Delay(_stuckAfter, time).ConfigureAwait(false);
             foreach (var (connection, request) in inProgress)
             {
                 if (connection.ActiveRequests.Contains(request) && ErrorFor(request, hasLostCoordinator) is { } error)
@@ -67,7 +69,7 @@ internal sealed class StalledRequests(IHostedTopics topics, TimeProvider time, A
     /// <summary>
     /// Returns whether a partition was lost since the last call, and resets that. If none was, the loop must end.
     /// </summary>
-    private bool TakeLosses(out bool hasLostCoordinator)
+    private bool TakeLostLeadershipsOrStop(out bool hasLostCoordinator)
     {
         lock (_gate)
         {

@@ -10,15 +10,15 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>
 /// Builds the <see cref="TopicPolicy"/> of each topic: its effective configs in parsed form. Topics without config
-/// overrides share one instance. For internal topics, configs that could destroy their contents are overridden with
+/// overrides share one instance. For internal topics, configs that could destroy their contents are replaced with
 /// safe values, and a warning is logged.
 /// </summary>
 /// <remarks>Used by the loop that applies metadata, and at the start before it runs.</remarks>
 internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudget memory, ILogger log)
 {
-    private readonly HashSet<(string Topic, string Config)> _reported = [];
-    private BrokerSettings? _settingsOfDefault;
-    private TopicPolicy? _default;
+    private readonly HashSet<(string Topic, string Config)> _loggedUnsafeConfigs = [];
+    private BrokerSettings? _settingsOfDefaultPolicy;
+    private TopicPolicy? _defaultPolicy;
     private volatile bool _hasValidatedSchemas;
 
     /// <summary>Whether any topic has had schema validation since the start. Any thread.</summary>
@@ -33,15 +33,15 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
         if (enforced.Count > 0)
         {
             // The configured values that are replaced by safe ones, as "name=value".
-            string[] overridden = [.. InternalTopicConfigs.Overridden(topic, current.Config, overrides)];
-            Report(topic, overridden);
+            string[] unsafeConfigs = [.. InternalTopicConfigs.Overridden(topic, current.Config, overrides)];
+            LogUnsafeConfigsOnce(topic, unsafeConfigs);
 
             // Each log directory reserves some space for when its disk is full. The remote log metadata topic may use
             // that reserve, because tiered topics can free local space only while this topic can be written.
             var policy = CreatePolicy(
                 current,
                 current.ForTopic(enforced),
-                overridden,
+                unsafeConfigs,
                 usesReserve: topic == TieringHost.MetadataTopicName,
                 isInternal: InternalTopicConfigs.IsInternal(topic)
             );
@@ -50,25 +50,25 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
             return policy;
         }
 
-        if (_default is null || !ReferenceEquals(_settingsOfDefault, current))
+        if (_defaultPolicy is null || !ReferenceEquals(_settingsOfDefaultPolicy, current))
         {
-            _default = CreatePolicy(
+            _defaultPolicy = CreatePolicy(
                 current,
                 current.TopicDefaults,
-                overridden: [],
+                unsafeConfigs: [],
                 usesReserve: false,
                 isInternal: false
             );
-            _settingsOfDefault = current;
+            _settingsOfDefaultPolicy = current;
         }
 
-        return _default;
+        return _defaultPolicy;
     }
 
     private TopicPolicy CreatePolicy(
         BrokerSettings broker,
         TopicSettings topic,
-        string[] overridden,
+        string[] unsafeConfigs,
         bool usesReserve,
         bool isInternal
     ) =>
@@ -81,19 +81,19 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
             isInternal
         )
         {
-            HasUnsafeCleanupPolicy = Array.Exists(overridden, static config =>
+            HasUnsafeCleanupPolicy = Array.Exists(unsafeConfigs, static config =>
                 config.StartsWith("cleanup.policy=", StringComparison.Ordinal)
             ),
         };
 
-    private void Report(string topic, string[] overridden)
+    private void LogUnsafeConfigsOnce(string topic, string[] unsafeConfigs)
     {
         // Logs are opened on several threads at startup.
-        lock (_reported)
+        lock (_loggedUnsafeConfigs)
         {
-            foreach (var config in overridden)
+            foreach (var config in unsafeConfigs)
             {
-                if (_reported.Add((topic, config)))
+                if (_loggedUnsafeConfigs.Add((topic, config)))
                     LogOverridden(log, config, topic);
             }
         }

@@ -28,7 +28,8 @@ internal sealed class TopicPolicy
             "zstd" => CompressionType.Zstd,
             _ => null,
         };
-        // The broker itself reads the records of internal topics, and those whose schemas it validates.
+        // The broker itself reads the records of internal topics, and those whose schemas it validates. Their
+        // compressed batches must therefore be validated, even if the topic is configured to trust them.
         var readsRecords = isInternal || settings.ValidatesKeySchemas || settings.ValidatesValueSchemas;
         Rules = new BatchRules
         {
@@ -57,6 +58,22 @@ internal sealed class TopicPolicy
         (KeySubjects, ValueSubjects) = (settings.KeySubjects, settings.ValueSubjects);
         IsCompactedOnly = settings.IsCompacted && !settings.IsDeleted;
         Import = settings.Import;
+
+        Log = CreateLogSettings(settings, producerIdExpirationMs, decompressedBytesMax, hasRemoteStorage, usesReserve);
+    }
+
+    /// <param name="usesReserve">
+    /// Whether the log may use the disk space that is reserved for when the disk is full.
+    /// </param>
+    private static Ottla.Log.LogSettings CreateLogSettings(
+        TopicSettings settings,
+        int producerIdExpirationMs,
+        int decompressedBytesMax,
+        bool hasRemoteStorage,
+        bool usesReserve
+    )
+    {
+        var isImporting = settings.Import.IsImporting;
         // The log decompresses a stored batch only up to the lower of two limits: the configured and available memory,
         // and what the largest allowed batch can expand to.
         var configuredBytesMax = Math.Min(settings.MaxDecompressedMessageBytes, decompressedBytesMax);
@@ -64,7 +81,7 @@ internal sealed class TopicPolicy
             BatchRecords.DecompressedBytesMaxDefault,
             (long)Recompressor.RatioMax * settings.MaxMessageBytes
         );
-        Log = new Ottla.Log.LogSettings
+        return new Ottla.Log.LogSettings
         {
             SegmentBytes = settings.SegmentBytes,
             SegmentMs = settings.SegmentMs,
@@ -74,9 +91,9 @@ internal sealed class TopicPolicy
 
             // An import (a cluster mirror or a restore) sets the log start offset itself, so retention is off
             // meanwhile.
-            IsImporting = Import.IsImporting,
-            RetentionMs = Import.IsImporting ? -1 : settings.RetentionMs,
-            RetentionBytes = Import.IsImporting ? -1 : settings.RetentionBytes,
+            IsImporting = isImporting,
+            RetentionMs = isImporting ? -1 : settings.RetentionMs,
+            RetentionBytes = isImporting ? -1 : settings.RetentionBytes,
             IsTiered = hasRemoteStorage && settings.IsTiered,
             IsCopyDisabled = settings.IsRemoteCopyDisabled,
             DeletesRemoteOnDisable = settings.DeletesRemoteOnDisable,

@@ -17,21 +17,21 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
 
     /// <summary>The start timestamp of the write in progress, or 0 if there is none.</summary>
     private long _writingSince;
-    private WritePace _pace;
+    private WritePace _slowWritePredictor;
 
     /// <summary>
     /// Whether taking the writer lock or writing would probably block the calling thread: the current write has
     /// stalled, recent writes were slow, or the directory is saturated with writes.
     /// </summary>
     public bool IsSlow =>
-        IsWritingFor(DiskActivity.Stall)
-        || _pace.IsSlow(context.Time)
+        HasCurrentWriteLasted(DiskActivity.Stall)
+        || _slowWritePredictor.IsSlow(context.Time)
         || partition.Directory?.Writes.IsSaturated == true;
 
     /// <summary>
     /// Whether a write has been in progress for so long that the disk must be hung, and not merely slow or busy.
     /// </summary>
-    public bool IsStuck => IsWritingFor(DiskActivity.Hang) || partition.Directory?.Writes.IsHung == true;
+    public bool IsStuck => HasCurrentWriteLasted(DiskActivity.Hang) || partition.Directory?.Writes.IsHung == true;
 
     /// <summary>Runs work for this partition on a thread of its log directory, in the order of the calls.</summary>
     public void PostToDiskThread(Action work)
@@ -81,40 +81,40 @@ internal sealed class WriteStalls(Partition partition, ReplicaContext context)
     {
         private readonly WriteStalls _stalls;
         private readonly HostedLog _hosted;
-        private readonly DiskActivity.Operation _operation;
+        private readonly DiskActivity.Operation _directoryWriteTimer;
         private readonly long _bytes;
-        private readonly Offset _endBefore;
+        private readonly Offset _logEndBefore;
 
         public TimedWrite(WriteStalls stalls, HostedLog hosted, long bytes)
         {
             (_stalls, _hosted, _bytes) = (stalls, hosted, bytes);
-            _operation = hosted.Directory.Writes.Begin(bytes);
+            _directoryWriteTimer = hosted.Directory.Writes.Begin(bytes);
             hosted.Writer.Enter();
-            _endBefore = hosted.Log.LogEndOffset;
-            Volatile.Write(ref stalls._writingSince, _operation.Started);
+            _logEndBefore = hosted.Log.LogEndOffset;
+            Volatile.Write(ref stalls._writingSince, _directoryWriteTimer.Started);
         }
 
         public void Dispose()
         {
             _stalls.OnWriteEnded(
                 _hosted,
-                _operation.Started,
+                _directoryWriteTimer.Started,
                 _bytes,
-                hasAppended: _hosted.Log.LogEndOffset > _endBefore
+                hasAppended: _hosted.Log.LogEndOffset > _logEndBefore
             );
             _hosted.Writer.Exit();
-            _operation.Dispose();
+            _directoryWriteTimer.Dispose();
         }
     }
 
     private void OnWriteEnded(HostedLog hosted, long started, long bytes, bool hasAppended)
     {
         partition.Cache.NoteWritten(hosted.Place, bytes);
-        _pace.Add(started, bytes, hasAppended, context.Time);
+        _slowWritePredictor.Add(started, bytes, hasAppended, context.Time);
         Volatile.Write(ref _writingSince, 0);
     }
 
-    private bool IsWritingFor(TimeSpan duration)
+    private bool HasCurrentWriteLasted(TimeSpan duration)
     {
         var since = Volatile.Read(ref _writingSince);
         return since != 0 && context.Time.GetElapsedTime(since) >= duration;

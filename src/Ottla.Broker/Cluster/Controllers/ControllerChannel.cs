@@ -12,15 +12,23 @@ namespace Ottla.Broker.Cluster.Controllers;
 /// out.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Thread-safe. Each channel has one connection. A controller handles the requests of a connection in order, so traffic
 /// that must not queue (such as heartbeats behind CreateTopics) has its own channel.
-/// Retries: if the leader is unknown or unreachable, or its response is lost or is NOT_CONTROLLER, the request is
-/// retried with exponential backoff, or as soon as the leader changes. A powered-off controller never responds, so a
-/// pending attempt is abandoned once another controller is active. Otherwise the new controller would fence a live
-/// broker for missing heartbeats. A request whose response was lost may be applied twice; every request on this channel
-/// tolerates that (through epochs, versions or names).
-/// Responses own their memory. The queue is bounded because callers await their own requests, and a connection has at
-/// most 32 in flight.
+/// </para>
+/// <para>
+/// If the active controller (the quorum leader) is unknown or unreachable, or its response is lost or is
+/// NOT_CONTROLLER, the request is retried with exponential backoff, or as soon as the leader changes. A request may
+/// therefore be applied twice. All requests on this channel tolerate that, through epochs, versions or names.
+/// </para>
+/// <para>
+/// A powered-off controller never responds, so a pending attempt is abandoned once another controller is active.
+/// Otherwise the new controller would fence a live broker for missing heartbeats.
+/// </para>
+/// <para>
+/// Responses use no pooled buffers, so callers may keep them. The queue is bounded because callers await their own
+/// requests, and a connection has at most 32 in flight.
+/// </para>
 /// </remarks>
 internal sealed partial class ControllerChannel : IDisposable
 {
@@ -43,7 +51,7 @@ internal sealed partial class ControllerChannel : IDisposable
     /// <summary>
     /// Tracks consecutive failures, and returns a message when an outage or its end should be logged.
     /// </summary>
-    private readonly ControllerOutage _outage;
+    private readonly ControllerOutage _outageTracker;
     private readonly Lock _gate = new();
     private NodeLink? _link;
     private bool _isDisposed;
@@ -75,7 +83,7 @@ internal sealed partial class ControllerChannel : IDisposable
             ReconnectBackoffMs = RetryMs,
             ReconnectBackoffMaxMs = RetryMsMax,
         };
-        _outage = new ControllerOutage(purpose, configuredControllers);
+        _outageTracker = new ControllerOutage(purpose, configuredControllers);
     }
 
     /// <summary>
@@ -284,7 +292,7 @@ internal sealed partial class ControllerChannel : IDisposable
     {
         string? text;
         lock (_gate)
-            text = _isDisposed ? null : _outage.RecordFailure(controller, reason, NowMs());
+            text = _isDisposed ? null : _outageTracker.RecordFailure(controller, reason, NowMs());
         if (text is not null)
             LogOutage(_log, text);
     }
@@ -293,7 +301,7 @@ internal sealed partial class ControllerChannel : IDisposable
     {
         string? text;
         lock (_gate)
-            text = _outage.RecordSuccess(controller, NowMs());
+            text = _outageTracker.RecordSuccess(controller, NowMs());
         if (text is not null)
             LogAnswered(_log, text);
     }

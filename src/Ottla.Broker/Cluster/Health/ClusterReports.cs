@@ -32,8 +32,8 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
     private const int EvidenceLengthMax = 400;
 
     /// <summary>
-    /// No Kafka timeout replaces a leader whose disk hangs. After this time, it is demoted even if other brokers are
-    /// slow too.
+    /// A broker whose disk has hung for this long is demoted even if most other brokers are slow too. It still sends
+    /// heartbeats, so no Kafka timeout would ever move its leaderships away.
     /// </summary>
     private const int LastingHangMs = 20_000;
 
@@ -74,7 +74,7 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
 
     /// <summary>Whether the broker sends heartbeats, and no majority of its peers reports it as unresponsive.</summary>
     public bool IsReachable(BrokerRegistration broker, HealthView view) =>
-        HasRecentHeartbeat(broker.Id) && !IsMajority(Witnesses(broker, HealthLevel.Suspect, view), broker, view);
+        HasRecentHeartbeat(broker.Id) && !IsMajority(FindWitnesses(broker, HealthLevel.Suspect, view), broker, view);
 
     /// <summary>
     /// Whether the broker sends heartbeats and reports no slow disk. A full disk counts as fast, because it is no sign
@@ -100,13 +100,13 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
         // may send no new one.
         if (!view.Settings.FencesEarly || LastReportOf(broker.Id) is { AllowsFencing: false })
             return null;
-        var witnesses = Witnesses(broker, HealthLevel.Sick, view);
+        var witnesses = FindWitnesses(broker, HealthLevel.Sick, view);
         if (!IsMajority(witnesses, broker, view))
             return null;
 
         // If several brokers are unresponsive, the fault cannot be attributed to this one.
         var isAnotherSuspect = OtherUnfencedBrokers(broker, view)
-            .Any(other => Witnesses(other, HealthLevel.Suspect, view).Count >= WitnessesMin);
+            .Any(other => FindWitnesses(other, HealthLevel.Suspect, view).Count >= WitnessesMin);
         if (isAnotherSuspect)
             return null;
         return new Diagnosis(
@@ -119,7 +119,7 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
     /// <summary>
     /// Returns the nodes whose recent reports list the broker as unresponsive, at this level or a worse one.
     /// </summary>
-    private List<BrokerId> Witnesses(BrokerRegistration broker, HealthLevel level, HealthView view)
+    private List<BrokerId> FindWitnesses(BrokerRegistration broker, HealthLevel level, HealthView view)
     {
         var observers = OtherUnfencedBrokers(broker, view).Select(other => other.Id);
         var isDedicatedController = view.Broker(self) is null;
@@ -176,7 +176,7 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
             return null;
 
         var worst = slowDisks.MaxBy(disk => disk.LatencyMs);
-        var othersMedianMs = MedianMs(fastBrokers.SelectMany(other => RecentReportOf(other.Id)?.Disks ?? []));
+        var othersMedianMs = MedianLatencyMs(fastBrokers.SelectMany(other => RecentReportOf(other.Id)?.Disks ?? []));
 
         // Without any latency from the other brokers, the median is null and only a hung disk is an outlier.
         var isOutlier = worst.IsHung || worst.LatencyMs >= HealthTiming.OutlierFactor * othersMedianMs;
@@ -219,7 +219,7 @@ internal sealed class ClusterReports(BrokerId self, long reportAgeMsMax)
     }
 
     /// <summary>The median latency, at least 1 ms. Null if no disk has a latency (-1 means no recent write).</summary>
-    private static long? MedianMs(IEnumerable<DiskReport> disks)
+    private static long? MedianLatencyMs(IEnumerable<DiskReport> disks)
     {
         var latencies = disks.Select(disk => disk.LatencyMs).Where(ms => ms >= 0).Order().ToList();
         return latencies.Count == 0 ? null : Math.Max(1, latencies[(latencies.Count - 1) / 2]);

@@ -8,18 +8,27 @@ namespace Ottla.Broker.Cluster.Health;
 /// node and by other brokers (the witnesses). A state machine without I/O.
 /// </summary>
 /// <remarks>
-/// Part of the <see cref="FailureDetector"/>. <see cref="GetBrokersToFence"/> returns the brokers to fence. All of the
-/// following must hold for one broker epoch; otherwise the session timeout decides, as in Kafka:
-/// (1) The broker's listener refused a connection from this node, which had reached it in that epoch. The deciding node
-/// always checks for itself.
+/// <para>
+/// Part of the <see cref="FailureDetector"/>. A broker is fenced early if all of the following hold for one broker
+/// epoch. Otherwise the session timeout decides, as in Kafka.
+/// </para>
+/// <para>(1) The broker's listener refused a connection from this node, which had reached it in that epoch.</para>
+/// <para>
 /// (2) If other live brokers probe it, at least one of them was also refused, and none reached it. A single node may be
 /// partitioned from the broker, or have its own firewall.
+/// </para>
+/// <para>
 /// (3) The broker's heartbeat connection has closed. A live process keeps it open, whatever happened to its listener.
-/// (4) No heartbeat of that epoch has arrived since the refusal.
+/// </para>
+/// <para>(4) No heartbeat of that epoch has arrived since the refusal.</para>
+/// <para>
 /// (5) <see cref="GraceMs"/> has passed since the refusal. A live broker whose connections were cut reconnects within
 /// milliseconds.
+/// </para>
+/// <para>
 /// A restarted broker accepts connections again, so (1) and (2) fail. Its old epoch then ends by session timeout,
 /// unless it was confirmed dead before the restart.
+/// </para>
 /// </remarks>
 internal sealed class DeadBrokerDetector(BrokerId self)
 {

@@ -9,11 +9,15 @@ namespace Ottla.Broker.Cluster.Health;
 /// Part of the <see cref="FailureDetector"/>.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A demoted broker neither leads partitions nor is waited for as a follower. Once its fault is gone, it is Recovering
 /// and must stay healthy for a hold-down period, which grows with each relapse. The demotion is then Ended, but stays
 /// stored for a while so that relapses can be counted.
+/// </para>
+/// <para>
 /// The planner proposes one change at a time, based on the committed demotions. A new controller has a new planner, so
 /// a failover restarts the timers: it can lengthen a hold-down period but never shorten it.
+/// </para>
 /// </remarks>
 /// <param name="recoveryFromMs">
 /// Before this time, not all brokers may have reported, so a lack of evidence means nothing.
@@ -27,8 +31,8 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
     private const int ConfirmationMs = 200;
 
     /// <summary>
-    /// How often an unchanged demotion is applied again, because the broker can get new partitions and a successor can
-    /// come into sync. Each repetition reads all partitions.
+    /// How often an unchanged demotion is applied again. The broker can get new partitions, and a replica that can take
+    /// over a leadership can join the ISR later. Each repetition reads all partitions.
     /// </summary>
     private const int ReapplyIntervalMs = 1_000;
 
@@ -43,6 +47,12 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
     public HealthAction? NextAction(HealthView view, long now)
     {
         reports.ExpireHeartbeats(view, now);
+
+        return DeleteObsoleteDemotion(view, now) ?? DiagnoseBrokers(view, now);
+    }
+
+    private HealthAction.DeleteDemotion? DeleteObsoleteDemotion(HealthView view, long now)
+    {
         foreach (var stored in view.Demotions.Stored)
         {
             if (!view.Settings.IsEnabled || view.Broker(stored.Broker) is null)
@@ -56,6 +66,11 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
             if (now - storedTimers.LastDemotedMs >= HealthTiming.RelapseMs)
                 return Delete(stored, view);
         }
+        return null;
+    }
+
+    private HealthAction? DiagnoseBrokers(HealthView view, long now)
+    {
         if (!view.Settings.IsEnabled)
             return null;
 
@@ -65,10 +80,10 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
             var diagnosis = broker.IsActive ? reports.Diagnose(broker, view) : null;
             var timers = GetOrAddTimers(broker.Id, now);
             if (diagnosis is null)
-                timers.SickSinceMs = null;
+                timers.DiagnosedSinceMs = null;
             else
-                timers.SickSinceMs ??= now;
-            timers.RecordSickDirectories(diagnosis?.Directories, now);
+                timers.DiagnosedSinceMs ??= now;
+            timers.RecordDiagnosedDirectories(diagnosis?.Directories, now);
             // Only the first action is returned, but the loop continues to update the timers of all brokers.
             next ??= diagnosis is null
                 ? AdvanceRecovery(broker, timers, view, now)
@@ -124,7 +139,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
             return new(current, shrinksIsr, Event: null);
         }
 
-        if (diagnosis.State == DemotionState.SlowDisk && now - timers.SickSinceMs < ConfirmationMs)
+        if (diagnosis.State == DemotionState.SlowDisk && now - timers.DiagnosedSinceMs < ConfirmationMs)
             return null;
 
         var earlierCount = view.Demotions.Stored.FirstOrDefault(stored => stored.Broker == broker.Id)?.Count ?? 0;
@@ -219,7 +234,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
 
     private sealed class BrokerTimers
     {
-        private HashSet<Uuid>? _sickDirectories;
+        private HashSet<Uuid>? _diagnosedDirectories;
 
         /// <summary>Since when the diagnosis has named the same log directories.</summary>
         public long SameDirectoriesSinceMs { get; private set; }
@@ -227,7 +242,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
         /// <summary>
         /// Since when a fault has been diagnosed without interruption. Null while the broker has no fault.
         /// </summary>
-        public long? SickSinceMs { get; set; }
+        public long? DiagnosedSinceMs { get; set; }
 
         /// <summary>
         /// The start of the hold-down period. It is reset to the current time whenever the broker is found unhealthy.
@@ -244,11 +259,11 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
         public long LastDemotedMs { get; set; }
 
         /// <param name="directories">Null if the broker has no diagnosis.</param>
-        public void RecordSickDirectories(IReadOnlyList<Uuid>? directories, long now)
+        public void RecordDiagnosedDirectories(IReadOnlyList<Uuid>? directories, long now)
         {
-            if (directories is not null && _sickDirectories?.SetEquals(directories) == true)
+            if (directories is not null && _diagnosedDirectories?.SetEquals(directories) == true)
                 return;
-            _sickDirectories = directories?.ToHashSet();
+            _diagnosedDirectories = directories?.ToHashSet();
             SameDirectoriesSinceMs = now;
         }
     }

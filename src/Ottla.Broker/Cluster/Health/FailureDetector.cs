@@ -9,13 +9,19 @@ namespace Ottla.Broker.Cluster.Health;
 /// Decides which nodes are dead, silent or slow, and what this node does about them. A state machine without I/O.
 /// </summary>
 /// <remarks>
-/// Owned by the loop of the <see cref="HealthMonitor"/>, which calls <see cref="Decide"/> after each input. In each
-/// tick (every 250 ms), a node samples its disks and pings its peers. A peer is dead if its listener refuses a
+/// <para>
+/// Owned by the loop of the <see cref="HealthMonitor"/>, which calls <see cref="Decide"/> after each input.
+/// </para>
+/// <para>
+/// In each tick (every 250 ms), a node samples its disks and pings its peers. A peer is dead if its listener refuses a
 /// connection attempt (a probe), and silent if it does not respond. <see cref="HealthLevel.Sick"/> means that the
 /// evidence of a fault is enough to act on.
+/// </para>
+/// <para>
 /// Brokers send their observations with their heartbeats. The active controller compares them and demotes a faulty
 /// broker, which then neither leads partitions nor is waited for as a follower. A wrong decision costs an election or a
 /// smaller ISR, but never a committed record.
+/// </para>
 /// </remarks>
 internal sealed class FailureDetector
 {
@@ -54,13 +60,13 @@ internal sealed class FailureDetector
 
     /// <summary>The committed metadata, with the demotions and health settings that it contains.</summary>
     private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
-    private ReplicaHealthSnapshot _replicaHealth = ReplicaHealthSnapshot.None;
+    private ReplicaHealthSnapshot _publishedReplicaHealth = ReplicaHealthSnapshot.None;
     private ReadOnlyMemory<byte> _lastSentProbeResults = ProbeResultsTag.Empty;
     private IReadOnlyList<ProbeTarget> _brokerTargets = [];
-    private ProbeTarget? _quorumLeader;
+    private ProbeTarget? _remoteQuorumLeader;
 
     /// <summary>Decides when demotions begin and end. Null unless this node is the active controller.</summary>
-    private DemotionPlanner? _planner;
+    private DemotionPlanner? _demotionPlanner;
 
     /// <summary>Whether the planner's inputs may have changed since it last ran.</summary>
     private bool _isPlanDue;
@@ -89,9 +95,12 @@ internal sealed class FailureDetector
     /// <summary>The next time at which the detector must run, even without new input.</summary>
     public long Deadline => Math.Min(NextTickMs, Math.Min(_probes.Deadline, _deadBrokers.Deadline));
 
-    private bool NeedsTicks =>
-        _view.Settings.IsEnabled
-        && (_view.Brokers.Any(broker => broker.Id != _self) || _view.Image.Cluster.Controllers.Count > 1);
+    private bool NeedsTicks => _view.Settings.IsEnabled && HasOtherNodes;
+
+    private bool HasOtherNodes =>
+        _view.Brokers.Any(broker => broker.Id != _self) || _view.Image.Cluster.Controllers.Count > 1;
+
+    private bool WantsFence => _voluntaryFencing.Alert is not null;
 
     /// <summary>
     /// The demotions that this node applies. They are ignored while the active controller is Apache Kafka, because it
@@ -132,10 +141,12 @@ internal sealed class FailureDetector
     {
         _deadBrokers.SetActiveController(isActiveController);
         _reports.Clear();
-        _planner = isActiveController ? new DemotionPlanner(_reports, recoveryFromMs: now + _reportAgeMsMax) : null;
+        _demotionPlanner = isActiveController
+            ? new DemotionPlanner(_reports, recoveryFromMs: now + _reportAgeMsMax)
+            : null;
         _isPlanDue = true;
         _resignation.QuorumChanged();
-        _quorumLeader = leader;
+        _remoteQuorumLeader = leader;
         UpdateProbeTargets(now);
     }
 
@@ -257,9 +268,9 @@ internal sealed class FailureDetector
             _view.Settings.ShrinksIsrEarly,
             _voluntaryFencing.Alert
         );
-        if (!replicaHealth.IsSameAs(_replicaHealth))
+        if (!replicaHealth.IsSameAs(_publishedReplicaHealth))
         {
-            _replicaHealth = replicaHealth;
+            _publishedReplicaHealth = replicaHealth;
             _actions.Add(new HealthAction.PublishReplicaHealth(replicaHealth));
         }
 
@@ -271,7 +282,7 @@ internal sealed class FailureDetector
     private void PlanDemotion(long now)
     {
         _isPlanDue = false;
-        if (_planner?.NextAction(_view, now) is not { } change)
+        if (_demotionPlanner?.NextAction(_view, now) is not { } change)
             return;
         _isDemotionWriteInFlight = true;
         _actions.Add(change);
@@ -279,7 +290,9 @@ internal sealed class FailureDetector
 
     private void UpdateProbeTargets(long now) =>
         OnProbeInput(
-            new ProbeInput.TargetsChanged(_quorumLeader is null ? _brokerTargets : [.. _brokerTargets, _quorumLeader]),
+            new ProbeInput.TargetsChanged(
+                _remoteQuorumLeader is null ? _brokerTargets : [.. _brokerTargets, _remoteQuorumLeader]
+            ),
             now
         );
 
@@ -336,10 +349,10 @@ internal sealed class FailureDetector
     /// </summary>
     private void CheckQuorumLeader(List<PeerLatency> peers, long now)
     {
-        var isSilent = peers.Exists(peer => peer.Target == _quorumLeader && peer.Level == HealthLevel.Sick);
+        var isSilent = peers.Exists(peer => peer.Target == _remoteQuorumLeader && peer.Level == HealthLevel.Sick);
         if (isSilent && _view.Settings.ReplacesQuorumLeaderEarly)
-            _actions.Add(new HealthAction.QuorumLeaderSilent(new((int)_quorumLeader!.Epoch)));
-        var isActiveController = _planner is not null;
+            _actions.Add(new HealthAction.QuorumLeaderSilent(new((int)_remoteQuorumLeader!.Epoch)));
+        var isActiveController = _demotionPlanner is not null;
         if (isActiveController && _resignation.Decide(_view, now) is { } resigned)
             _actions.Add(new HealthAction.ResignFromQuorum(resigned));
     }
@@ -356,7 +369,7 @@ internal sealed class FailureDetector
         var fencingChange = _voluntaryFencing.Decide(_disks.Reports, mayFenceItself, _view, now);
         if (fencingChange is not null)
             _actions.Add(new HealthAction.Log(fencingChange));
-        var isStale = _metadataStall.IsStale(isFencedByKafka: _voluntaryFencing.Alert is not null, now);
+        var isStale = _metadataStall.IsStale(isFencedByKafka: WantsFence, now);
         if (isStale != _isMetadataStale)
         {
             _isMetadataStale = isStale;
@@ -367,7 +380,7 @@ internal sealed class FailureDetector
         var isUrgent =
             fencingChange is not null || (NeedsTicks && report.DiffersSignificantlyFrom(_reports.LocalReport));
         _reports.LocalReport = report;
-        _actions.Add(new HealthAction.SendReport(report, WantsFence: _voluntaryFencing.Alert is not null, isUrgent));
+        _actions.Add(new HealthAction.SendReport(report, WantsFence, isUrgent));
     }
 
     private HealthReport CreateReport(List<PeerLatency> peers)

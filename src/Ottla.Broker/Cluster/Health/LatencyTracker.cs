@@ -46,11 +46,14 @@ internal sealed class LatencyTracker(LatencyLimits limits)
     /// </summary>
     private const int SuspectTicks = 2;
 
+    private const int PointsPerSlowTick = 1;
+    private const int PointsPerFastTick = -2;
+
     /// <summary>
     /// The score from which an overdue operation can count as hung. Several slow samples are required, because a single
     /// sample can span a jump of the clock.
     /// </summary>
-    private const int HungScoreMin = 4;
+    private const int SlowScoreForHangMin = 4;
 
     /// <summary>
     /// After this many ticks (five seconds) without an operation, the rating is outdated and is reset to Healthy.
@@ -121,8 +124,8 @@ internal sealed class LatencyTracker(LatencyLimits limits)
         _ticksOverBaseLimit = sample.LongestMs >= baseLimitMs ? Math.Min(_ticksOverBaseLimit + 1, SuspectTicks) : 0;
 
         var isSlow = sample.LongestMs >= allowedMs;
-        _slowScore = Math.Clamp(_slowScore + (isSlow ? 1 : -2), 0, limits.SlowTicks);
-        IsHung = _slowScore >= HungScoreMin && sample.PendingMs >= allowedMs + limits.HungMs;
+        _slowScore = Math.Clamp(_slowScore + (isSlow ? PointsPerSlowTick : PointsPerFastTick), 0, limits.SlowTicks);
+        IsHung = _slowScore >= SlowScoreForHangMin && sample.PendingMs >= allowedMs + limits.HungMs;
         var staysSick = _isSick && _slowScore > 0;
         _isSick = IsHung || _slowScore == limits.SlowTicks || staysSick;
     }

@@ -59,14 +59,21 @@ internal abstract record ProbeOutput
 /// machine without I/O, used by brokers and controllers.
 /// </summary>
 /// <remarks>
-/// Part of the <see cref="FailureDetector"/>.
+/// <para>
+/// Part of the <see cref="FailureDetector"/>. A probe is a connection attempt, and a ping is a request on an open
+/// connection.
+/// </para>
+/// <para>
 /// When a process dies, its connections close and its port refuses new ones immediately. A closed connection alone is
 /// only a hint, so the listener is then probed. A refusal counts only if this node has reached the same listener in the
 /// same epoch, because a firewall or a listener that never existed refuses in the same way. A timeout or another
-/// inconclusive failure withdraws the previous result. A hung process or a lost machine shows as silence instead: its
-/// pings and new connections get no response.
+/// inconclusive failure withdraws the previous result.
+/// </para>
+/// <para>A hung process or a lost machine shows as silence instead: its pings and probes get no response.</para>
+/// <para>
 /// A peer that accepts and then closes connections (at its `max.connections`) counts as reached, and is probed with
 /// increasing backoff.
+/// </para>
 /// </remarks>
 internal sealed class PeerProbes
 {
@@ -187,7 +194,7 @@ internal sealed class PeerProbes
     {
         foreach (var peer in _peers)
         {
-            if (!peer.IsOpen || peer.WaitingSinceMs is not null || now < peer.MutedUntilMs)
+            if (!peer.IsOpen || peer.WaitingSinceMs is not null || now < peer.ThrottledUntilMs)
                 continue;
             peer.WaitingSinceMs = now;
             _outputs.Add(new ProbeOutput.Ping(peer.Target));
@@ -201,7 +208,7 @@ internal sealed class PeerProbes
         peer.RoundTripMs = now - since;
         peer.BestRoundTripMs = Math.Min(peer.BestRoundTripMs ?? long.MaxValue, peer.RoundTripMs);
         peer.WaitingSinceMs = null;
-        peer.MutedUntilMs = now + throttleMs;
+        peer.ThrottledUntilMs = now + throttleMs;
     }
 
     private void OnOpened(PeerState peer)
@@ -325,6 +332,6 @@ internal sealed class PeerProbes
         /// The end of the peer's throttle time. No ping is sent before it, because the delayed response would look like
         /// silence.
         /// </summary>
-        public long MutedUntilMs { get; set; }
+        public long ThrottledUntilMs { get; set; }
     }
 }

@@ -17,7 +17,7 @@ namespace Ottla.Broker.Cluster.Health;
 /// <para>
 /// A slow follower is excluded: this broker keeps it out of each ISR in which enough members remain. The exclusion ends
 /// once the follower has stayed healthy for a while (the hold-down period). A demotion is the controller's decision to
-/// do the same in the whole cluster.
+/// do the same in the whole cluster. Messages for operators say "demoted" for both.
 /// </para>
 /// </remarks>
 internal sealed class SlowFollowerDetector(BrokerId self)
@@ -29,7 +29,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
 
     /// <summary>The followers that are currently kept out of this broker's ISRs.</summary>
     public FollowerExclusion[] Exclusions =>
-        [.. _followers.Where(follower => follower.HoldDown.IsActive).Select(follower => follower.Exclusion)];
+        [.. _followers.Where(follower => follower.IsExcluded).Select(follower => follower.Exclusion)];
 
     /// <summary>
     /// Updates each follower's rating with the fetch latencies of one tick. <see cref="Decide"/> acts on the ratings.
@@ -51,7 +51,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
             {
                 // The controller has demoted the follower, or it is no longer active. That supersedes this broker's own
                 // exclusion.
-                if (follower.HoldDown.IsActive && !waitsForSessionTimeout)
+                if (follower.IsExcluded && !waitsForSessionTimeout)
                     follower.HoldDown.End(now);
                 follower.Tracker.Reset();
                 continue;
@@ -79,8 +79,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         {
             // If another follower has become slow, the excluded one is needed again, so its shortest hold-down period
             // applies.
-            var hasRecovered =
-                follower.HoldDown.IsActive && follower.HoldDown.HasElapsed(now, isNeeded: outlier is not null);
+            var hasRecovered = follower.IsExcluded && follower.HoldDown.HasElapsed(now, isNeeded: outlier is not null);
             if (!hasRecovered)
                 continue;
             follower.HoldDown.End(now);
@@ -91,7 +90,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         }
 
         // At most one broker is excluded at a time.
-        if (outlier is null || _followers.Exists(other => other.Id != outlier.Id && other.HoldDown.IsActive))
+        if (outlier is null || _followers.Exists(other => other.Id != outlier.Id && other.IsExcluded))
             yield break;
         var latencyMs = outlier.Tracker.LatencyMs;
         var fault = outlier.Tracker.IsHung
@@ -139,7 +138,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         {
             // A replica outside the ISR delays no producer, so its latency counts only while it is excluded, to show
             // whether it has recovered.
-            var isEvidence = group == follower.Group && (isInSync || follower.HoldDown.IsActive);
+            var isEvidence = group == follower.Group && (isInSync || follower.IsExcluded);
             // Other samples contribute only their size, and no latency.
             merged = merged.Merge(
                 isEvidence ? fetches : new LatencySample(CompletedMs: null, PendingMs: 0, fetches.Bytes)
@@ -155,7 +154,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// </summary>
     private bool IsOutlier(Follower follower)
     {
-        if (follower.HoldDown.IsActive || follower.Tracker.Level != HealthLevel.Sick)
+        if (follower.IsExcluded || follower.Tracker.Level != HealthLevel.Sick)
             return false;
 
         var areOthersHealthy = _followers.TrueForAll(other =>
@@ -182,6 +181,8 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         /// Active for as long as the follower is excluded, which covers both the fault and the healthy period after it.
         /// </summary>
         public RecoveryHoldDown HoldDown { get; } = new();
+
+        public bool IsExcluded => HoldDown.IsActive;
 
         public string Alert { get; set; } = "";
 

@@ -10,16 +10,23 @@ namespace Ottla.Broker.Cluster.Lifecycle;
 /// The state machine of a broker's registration, heartbeats, fencing and controlled shutdown (KIP-631).
 /// </summary>
 /// <remarks>
+/// <para>
 /// Owned by the loop `broker-lifecycle`. It does no I/O and reads no clock. One request is in flight at a time; changes
 /// in the meantime go with the next heartbeat, which then follows immediately.
-/// The controller unfences a broker that has the metadata log up to its own registration record, whose offset is its
-/// epoch. The broker can detect that itself, and then sends a heartbeat without waiting for
-/// <see cref="LifecycleSettings.HeartbeatIntervalMs"/>.
+/// </para>
+/// <para>
+/// The controller unfences a broker once it has applied its own registration record. The broker detects that itself,
+/// and then sends a heartbeat without waiting for <see cref="LifecycleSettings.HeartbeatIntervalMs"/>.
+/// </para>
+/// <para>
 /// If the controller does not know the epoch (the broker was unregistered, or another process took its ID), the broker
 /// registers again with the same incarnation ID. DUPLICATE_BROKER_REGISTRATION is retried until the other session
 /// expires.
+/// </para>
+/// <para>
 /// Non-retriable errors stop the broker: a different cluster ID, an unsupported feature level, or rejected directories.
 /// An unreachable quorum does not: the broker logs a warning and keeps retrying.
+/// </para>
 /// </remarks>
 internal sealed class BrokerLifecycle(LifecycleSettings settings)
 {
@@ -50,7 +57,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     /// The failed log directories that no successful heartbeat has reported yet, oldest first. The broker stops if one
     /// reaches its deadline.
     /// </summary>
-    private readonly List<(Uuid Directory, long UntilMs)> _unreportedDirectoryFailures = [];
+    private readonly List<(Uuid Directory, long DeadlineMs)> _unreportedDirectoryFailures = [];
     private readonly List<Uuid> _offlineDirectories = [];
     private List<Uuid> _cordonedDirectories = [.. settings.Cordoned];
     private BrokerEpoch _epoch = BrokerEpoch.None;
@@ -69,7 +76,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private bool _isRequestInFlight;
 
     /// <summary>Whether the next request should be sent without waiting for the heartbeat interval.</summary>
-    private bool _isUrgent;
+    private bool _hasUrgentChange;
     private bool _hasWarnedOfSlowRegistration;
     private int _consecutiveFailures;
 
@@ -88,7 +95,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         Registering,
 
         /// <summary>Registered, and either fenced or unfenced.</summary>
-        Member,
+        Registered,
 
         /// <summary>In controlled shutdown, waiting for the controller's permission to stop.</summary>
         Stopping,
@@ -105,7 +112,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 return long.MaxValue;
             var nextRequestMs = _isRequestInFlight ? long.MaxValue : _nextRequestMs;
             var directoryTimeoutMs =
-                _unreportedDirectoryFailures.Count > 0 ? _unreportedDirectoryFailures[0].UntilMs : long.MaxValue;
+                _unreportedDirectoryFailures.Count > 0 ? _unreportedDirectoryFailures[0].DeadlineMs : long.MaxValue;
             return Math.Min(Math.Min(nextRequestMs, ShutdownSilenceDeadlineMs), directoryTimeoutMs);
         }
     }
@@ -155,14 +162,14 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             // The node is the only voter, and has registered and unfenced itself without a request.
             case LifecycleInput.Joined(var assignedEpoch):
                 Invariant.That(_stage == Stage.NotStarted);
-                _stage = Stage.Member;
+                _stage = Stage.Registered;
                 _epoch = assignedEpoch;
                 _isReady = true;
                 IsFenced = false;
                 _registrationStartedMs = _lastResponseMs = now;
                 _nextRequestMs = now + settings.HeartbeatIntervalMs;
                 // The local registration covered everything except offline and cordoned directories.
-                _isUrgent = _offlineDirectories.Count > 0 || _cordonedDirectories.Count > 0;
+                _hasUrgentChange = _offlineDirectories.Count > 0 || _cordonedDirectories.Count > 0;
                 _outputs.Add(new LifecycleOutput.EpochAssigned(assignedEpoch));
                 break;
             case LifecycleInput.TimePassed:
@@ -180,7 +187,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 ScheduleRetry(reason, now);
                 break;
             case LifecycleInput.ControllerChanged:
-                _isUrgent = true;
+                _hasUrgentChange = true;
                 _consecutiveFailures = 0;
                 break;
             case LifecycleInput.Applied(var end, var isAwaitedByShutdown):
@@ -189,30 +196,30 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 // Send a heartbeat at once if the new offset allows unfencing, or if another broker's controlled
                 // shutdown waits until all brokers have applied it.
                 var needsFencingChange = wasFenceRequested != WantsFence && WantsFence != IsFenced;
-                _isUrgent |= isAwaitedByShutdown || needsFencingChange;
+                _hasUrgentChange |= isAwaitedByShutdown || needsFencingChange;
                 break;
             case LifecycleInput.Ready:
                 _isReady = true;
-                _isUrgent = true;
+                _hasUrgentChange = true;
                 break;
             case LifecycleInput.DirectoryFailed(var directory):
                 if (_offlineDirectories.Contains(directory))
                     break;
                 _offlineDirectories.Add(directory);
                 _unreportedDirectoryFailures.Add((directory, now + settings.DirectoryFailureTimeoutMs));
-                _isUrgent = true;
+                _hasUrgentChange = true;
                 break;
             case LifecycleInput.Cordoned(var directories):
                 _cordonedDirectories = [.. directories];
-                _isUrgent = true;
+                _hasUrgentChange = true;
                 break;
             case LifecycleInput.ProbeResultsChanged(var probeResults):
                 _probeResults = probeResults;
-                _isUrgent = true;
+                _hasUrgentChange = true;
                 break;
             case LifecycleInput.HealthChanged health:
                 _health = health;
-                _isUrgent |= health.IsUrgent;
+                _hasUrgentChange |= health.IsUrgent;
                 break;
             case LifecycleInput.StopRequested:
                 BeginShutdown(now);
@@ -231,7 +238,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         {
             case ErrorCode.None:
                 _epoch = epoch;
-                _stage = Stage.Member;
+                _stage = Stage.Registered;
                 _consecutiveFailures = 0;
                 _nextRequestMs = now;
                 _offlineSentCount = 0;
@@ -275,7 +282,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
     private void HandleHeartbeatResponse(LifecycleInput.HeartbeatResponded response, long now)
     {
-        if (_stage is not (Stage.Member or Stage.Stopping))
+        if (_stage is not (Stage.Registered or Stage.Stopping))
             return;
         if (response.Error is ErrorCode.StaleBrokerEpoch or ErrorCode.BrokerIdNotRegistered)
         {
@@ -336,7 +343,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
         _stage = Stage.Stopping;
         _stopRequestedMs = _lastResponseMs = now;
-        _isUrgent = true;
+        _hasUrgentChange = true;
     }
 
     private void ScheduleRetry(string reason, long now)
@@ -390,7 +397,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
         // An urgent change skips the heartbeat interval, but not a retry backoff. If a request is in flight, the change
         // is sent right after its response.
-        var isDue = now >= _nextRequestMs || (_isUrgent && _consecutiveFailures == 0);
+        var isDue = now >= _nextRequestMs || (_hasUrgentChange && _consecutiveFailures == 0);
         if (_isRequestInFlight || !isDue)
             return;
         if (_stage == Stage.Registering)
@@ -398,7 +405,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         else
             SendHeartbeat();
         _isRequestInFlight = true;
-        _isUrgent = false;
+        _hasUrgentChange = false;
     }
 
     private void SendRegistration()

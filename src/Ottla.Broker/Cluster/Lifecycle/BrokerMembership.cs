@@ -29,11 +29,11 @@ internal sealed partial class BrokerMembership : IDisposable
 
     private readonly BrokerLifecycle _lifecycle;
     private readonly ControllerChannel _channel;
-    private readonly ActiveController _active;
+    private readonly ActiveController _activeController;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly Action<string> _onFatalError;
-    private readonly Action<Exception> _fault;
+    private readonly Action<Exception> _onUnexpectedException;
     private readonly EventLoop _loop;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _stopping = new();
@@ -42,7 +42,7 @@ internal sealed partial class BrokerMembership : IDisposable
     private readonly TaskCompletionSource _shutdownAllowed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _epoch = BrokerEpoch.None.Value;
     private volatile bool _isFenced = true;
-    private long _timerAt = long.MaxValue;
+    private long _timerDeadlineMs = long.MaxValue;
 
     /// <param name="settings">The broker's registration data and timeouts.</param>
     /// <param name="active">Tracks the active controller.</param>
@@ -64,7 +64,14 @@ internal sealed partial class BrokerMembership : IDisposable
     )
     {
         _lifecycle = new BrokerLifecycle(settings);
-        (_active, _channel, _time, _log, _onFatalError, _fault) = (active, channel, time, log, onFatalError, fault);
+        (_activeController, _channel, _time, _log, _onFatalError, _onUnexpectedException) = (
+            active,
+            channel,
+            time,
+            log,
+            onFatalError,
+            fault
+        );
         _loop = new EventLoop("broker-lifecycle", fault, loops);
         _timer = time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         active.Changed += OnControllerChanged;
@@ -136,7 +143,7 @@ internal sealed partial class BrokerMembership : IDisposable
 
     public void Dispose()
     {
-        _active.Changed -= OnControllerChanged;
+        _activeController.Changed -= OnControllerChanged;
         _stopping.Cancel();
         _timer.Dispose();
         _channel.Dispose();
@@ -153,7 +160,7 @@ internal sealed partial class BrokerMembership : IDisposable
     /// </summary>
     private void OnTimer()
     {
-        _loop.Post(() => _timerAt = long.MaxValue);
+        _loop.Post(() => _timerDeadlineMs = long.MaxValue);
         Post(new LifecycleInput.TimePassed());
     }
 
@@ -269,7 +276,7 @@ internal sealed partial class BrokerMembership : IDisposable
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _fault(fault);
+            _onUnexpectedException(fault);
         }
     }
 
@@ -285,9 +292,9 @@ internal sealed partial class BrokerMembership : IDisposable
 
     private void SetTimer(long at, long now)
     {
-        if (at == _timerAt)
+        if (at == _timerDeadlineMs)
             return;
-        _timerAt = at;
+        _timerDeadlineMs = at;
         var dueTime = at == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, at - now));
         _timer.Change(dueTime, Timeout.InfiniteTimeSpan);
     }

@@ -44,7 +44,8 @@ internal sealed class StopQueue(
 
         // The tool connects only to brokers, so it cannot see by itself that a controller's address is stale.
         var unreachable = isBroker ? [] : await FindUnreachable(sameRole).ConfigureAwait(false);
-        if (ownWait.Reason is not null)
+        var isWaitingToBecomeReachable = ownWait.Reason is not null;
+        if (isWaitingToBecomeReachable)
             unreachable.Add(self.Value);
         var state = new StopQueueState(tickets, sameRole.ConvertAll(node => node.Value), unreachable);
         return JsonSerializer.SerializeToUtf8Bytes(state, StopQueueJson.Default.StopQueueState);

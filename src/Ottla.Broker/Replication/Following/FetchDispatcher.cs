@@ -25,7 +25,7 @@ internal interface IFetchLoop
 /// </summary>
 /// <remarks>
 /// Each partition of a response becomes a command, such as an append or a truncation. Normally the fetch loop applies
-/// the commands itself. If a log is known to be slow, its records are copied (detached from the response) and appended
+/// the commands itself. If a log is known to be slow, its records are copied and appended
 /// on a thread of its log directory. The partition is suspended meanwhile, which means that fetches leave it out.
 /// A run is one execution of the fetch loop. If a run needs more than 100 ms for a response, a watchdog timer starts a
 /// new run for the other partitions. The old run ends when its blocked append returns.
@@ -33,7 +33,7 @@ internal interface IFetchLoop
 internal sealed class FetchDispatcher : IAsyncDisposable
 {
     /// <summary>Beyond this many copied bytes, the records of a slow log are dropped and fetched again later.</summary>
-    private const int DetachedBytesMax = 32 << 20;
+    private const int CopiedBytesMax = 32 << 20;
 
     private static readonly TimeSpan _stallLimit = TimeSpan.FromMilliseconds(100);
 
@@ -43,17 +43,17 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan _flushLimit = TimeSpan.FromMilliseconds(1_500);
 
-    private readonly IFetchLoop _loop;
+    private readonly IFetchLoop _fetcher;
     private readonly FollowerStateMachine _stateMachine;
     private readonly FetcherContext _context;
-    private readonly int _leader;
+    private readonly int _leaderId;
     private readonly CancellationToken _stopping;
     private readonly ITimer _watchdog;
 
     // These three are guarded by the state machine's lock.
     private readonly List<Task> _tasks = [];
     private FetchRun? _applyingRun;
-    private long _detachedBytes;
+    private long _copiedBytes;
 
     public FetchDispatcher(
         IFetchLoop loop,
@@ -63,7 +63,7 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         CancellationToken stopping
     )
     {
-        (_loop, _stateMachine, _leader, _context, _stopping) = (loop, stateMachine, leader, context, stopping);
+        (_fetcher, _stateMachine, _leaderId, _context, _stopping) = (loop, stateMachine, leader, context, stopping);
         _watchdog = context.Platform.Time.CreateTimer(
             _ => ReplaceStalledRun(),
             null,
@@ -78,13 +78,14 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     public void Start()
     {
         lock (_stateMachine)
-            Track(_loop.Run(flushing: null));
+            TrackUntilDisposal(_fetcher.Run(flushing: null));
     }
 
     /// <summary>Waits for all runs and appends. The fetcher must be stopping.</summary>
     public async ValueTask DisposeAsync()
     {
-        while (GetUnfinishedTasks() is [_, ..] running)
+        // A task can start further tasks, so repeat until none is left.
+        while (GetUnfinishedTasks() is { Count: > 0 } running)
             await Task.WhenAll(running).ConfigureAwait(false);
         _watchdog.Dispose();
     }
@@ -108,17 +109,19 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         }
 
         _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
-        while (OffloadSlowAndTakeNextCommand(run, out var mayWait) is { } command)
+        while (OffloadSlowAndTakeNextCommand(run, out var mayBlock) is { } command)
         {
+            // A small response is handled on the network thread. Move to the thread pool before an append that may
+            // block.
             var isOnNetworkThread = Turn.Current is not null;
-            if (mayWait && isOnNetworkThread)
+            if (mayBlock && isOnNetworkThread)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var flushed = _loop.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
+            var flushed = _fetcher.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
             if (TryCompleteCommand(run, command, flushed))
                 continue;
 
             // The append stalled, so the watchdog has suspended this partition and started another run.
-            await ResumeAfter(flushed, command).ConfigureAwait(false);
+            await ResumeFetchingAfterFlush(flushed, command).ConfigureAwait(false);
             return;
         }
 
@@ -182,7 +185,7 @@ internal sealed class FetchDispatcher : IAsyncDisposable
             foreach (var (command, flushed) in flushes.Where(flush => !flush.Flushed.IsCompleted))
             {
                 _stateMachine.Suspend(command);
-                Track(ResumeAfter(flushed, command));
+                TrackUntilDisposal(ResumeFetchingAfterFlush(flushed, command));
             }
         }
     }
@@ -191,20 +194,20 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     /// Returns the next command that the fetch loop can apply itself, and starts any earlier commands that may block on
     /// other threads. Returns null if none is left, which includes a run that was replaced.
     /// </summary>
-    /// <param name="mayWait">Whether the returned command may wait for the disk or for the log's writer lock.</param>
-    private FollowerCommand? OffloadSlowAndTakeNextCommand(FetchRun run, out bool mayWait)
+    /// <param name="mayBlock">Whether the returned command may wait for the disk or for the log's writer lock.</param>
+    private FollowerCommand? OffloadSlowAndTakeNextCommand(FetchRun run, out bool mayBlock)
     {
-        mayWait = false;
+        mayBlock = false;
         lock (_stateMachine)
         {
             while (run.Commands.TryDequeue(out var command))
             {
-                var partition = _loop.Find(command.Key);
+                var partition = _fetcher.Find(command.Key);
                 var isKnownToBeSlow =
                     command.Action == FollowerAction.StartAfterRemote || partition?.Stalls.IsSlow == true;
                 if (!isKnownToBeSlow)
                 {
-                    mayWait = partition?.Follower.MayWait(command) == true;
+                    mayBlock = partition?.Follower.MayWait(command) == true;
                     run.Current = command;
                     return command;
                 }
@@ -234,7 +237,7 @@ internal sealed class FetchDispatcher : IAsyncDisposable
                 _stateMachine.Suspend(current);
             while (blockedRun.Commands.TryDequeue(out var command))
                 RunOutsideFetchLoop(command);
-            Track(_loop.Run(blockedRun.Flushing));
+            TrackUntilDisposal(_fetcher.Run(blockedRun.Flushing));
         }
     }
 
@@ -244,10 +247,10 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     /// </summary>
     private void RunOutsideFetchLoop(FollowerCommand command)
     {
-        if (_loop.Find(command.Key) is not { } partition)
+        if (_fetcher.Find(command.Key) is not { } partition)
             return;
         _stateMachine.Suspend(command);
-        if (_detachedBytes >= DetachedBytesMax)
+        if (_copiedBytes >= CopiedBytesMax)
         {
             // Too many copied records are waiting. Drop the command; the partition fetches the same records again after
             // a backoff.
@@ -255,9 +258,9 @@ internal sealed class FetchDispatcher : IAsyncDisposable
             return;
         }
 
-        _detachedBytes += command.Records.Length;
+        _copiedBytes += command.Records.Length;
         // The records are copied, because the response is disposed before the disk thread has appended them.
-        Track(
+        TrackUntilDisposal(
             command.Action == FollowerAction.StartAfterRemote
                 ? StartAfterRemote(partition, command)
                 : ApplyOnDiskThread(partition, command with { Records = command.Records.ToArray() })
@@ -272,7 +275,7 @@ internal sealed class FetchDispatcher : IAsyncDisposable
     {
         // Leaves the caller's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        var prefix = await partition.Remote!.LoadPrefix(new(_leader), command.Epoch, _stopping).ConfigureAwait(false);
+        var prefix = await partition.Remote!.LoadPrefix(new(_leaderId), command.Epoch, _stopping).ConfigureAwait(false);
         if (prefix is not null)
         {
             await ApplyOnDiskThread(partition, command with { Prefix = prefix }).ConfigureAwait(false);
@@ -282,7 +285,7 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         lock (_stateMachine)
         {
             _stateMachine.Resume(command, _context.NowMs + _context.Limits.BackoffMs);
-            _loop.Wake();
+            _fetcher.Wake();
         }
     }
 
@@ -293,31 +296,31 @@ internal sealed class FetchDispatcher : IAsyncDisposable
         var applied = new TaskCompletionSource<Task?>(TaskCreationOptions.RunContinuationsAsynchronously);
         partition.Stalls.PostToDiskThread(() =>
         {
-            var stillFollowed = _loop.Apply(command, new PendingBatch[FetchRun.BatchesAtOnce]);
+            var stillFollowed = _fetcher.Apply(command, new PendingBatch[FetchRun.BatchesAtOnce]);
             var flush = stillFollowed?.Follower.FlushIfDue();
             applied.SetResult(flush);
         });
         var flushed = await applied.Task.ConfigureAwait(false);
         lock (_stateMachine)
-            _detachedBytes -= command.Records.Length;
-        await ResumeAfter(flushed, command).ConfigureAwait(false);
+            _copiedBytes -= command.Records.Length;
+        await ResumeFetchingAfterFlush(flushed, command).ConfigureAwait(false);
     }
 
-    private async Task ResumeAfter(Task? flushed, FollowerCommand command)
+    private async Task ResumeFetchingAfterFlush(Task? flushed, FollowerCommand command)
     {
         if (flushed is not null)
             await AwaitAndLeaveFlushThread(flushed).ConfigureAwait(false);
         lock (_stateMachine)
         {
             _stateMachine.Resume(command, notBeforeMs: 0);
-            _loop.Wake();
+            _fetcher.Wake();
         }
     }
 
     /// <summary>
     /// Remembers a task, so that <see cref="DisposeAsync"/> waits for it. The caller holds the state machine's lock.
     /// </summary>
-    private void Track(Task task)
+    private void TrackUntilDisposal(Task task)
     {
         _tasks.RemoveAll(static other => other.IsCompleted);
         _tasks.Add(task);

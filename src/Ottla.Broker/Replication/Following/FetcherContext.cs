@@ -55,8 +55,10 @@ internal sealed class FetcherContext
             LinkOptions = new LinkOptions
             {
                 ClientId = $"broker-{settings.NodeId}-fetcher",
+                // The network thread that receives a small response also handles it, which saves waking another thread.
                 ResumesInTurn = true,
-                // Two batches of 16 KiB. For more, another receive is cheaper than copying them out of this buffer.
+                // The read buffer fits a response with two batches of 16 KiB. For a larger response, another receive is
+                // cheaper than copying it out of this buffer.
                 ReadAheadBytes = 36 << 10,
                 ReconnectBackoffMaxMs = settings.Replication.FetchBackoffMs,
                 Tcp = new() { ReceiveBufferBytes = settings.Replication.SocketReceiveBufferBytes },

@@ -25,7 +25,7 @@ internal sealed class FollowedPartition(FollowKey key)
     /// <summary>This many retries take several seconds, which outlasts the transient errors of an election.</summary>
     private const int PersistentFailureThreshold = 12;
 
-    private int _failures;
+    private int _consecutiveFailures;
 
     public FollowKey Key => key;
 
@@ -56,11 +56,11 @@ internal sealed class FollowedPartition(FollowKey key)
     /// <summary>The high watermark from the leader's last response.</summary>
     public Offset LeaderHighWatermark { get; set; }
 
-    /// <summary>Committed records that it lacks.</summary>
+    /// <summary>The number of committed records that this replica has not fetched yet.</summary>
     public long Lag => Math.Max(0, LeaderHighWatermark - Position.LogEnd);
 
     /// <summary>Whether it is stopped until the metadata changes, or keeps failing.</summary>
-    public bool HasFailed => State == FollowState.Stopped || _failures >= PersistentFailureThreshold;
+    public bool HasFailed => State == FollowState.Stopped || _consecutiveFailures >= PersistentFailureThreshold;
 
     public bool MayFetch(long nowMs) => State == FollowState.Fetching && NotBeforeMs <= nowMs;
 
@@ -69,7 +69,7 @@ internal sealed class FollowedPartition(FollowKey key)
         Invariant.That(epoch >= Epoch);
         Epoch = epoch;
         State = FollowState.Fetching;
-        _failures = 0;
+        _consecutiveFailures = 0;
         NotBeforeMs = 0;
         MoveTo(position);
     }
@@ -80,7 +80,7 @@ internal sealed class FollowedPartition(FollowKey key)
         Position = position;
     }
 
-    public void ResetFailures() => _failures = 0;
+    public void ResetFailures() => _consecutiveFailures = 0;
 
     public void MarkOutOfRange() => State = FollowState.OutOfRange;
 
@@ -93,5 +93,5 @@ internal sealed class FollowedPartition(FollowKey key)
     /// <summary>Waits before the next try: twice as long each time, from <paramref name="firstMs"/> up to
     /// <paramref name="maxMs"/>.</summary>
     public void BackOff(long nowMs, int firstMs, int maxMs) =>
-        NotBeforeMs = nowMs + ExponentialDelay.After(++_failures, firstMs, maxMs);
+        NotBeforeMs = nowMs + ExponentialDelay.After(++_consecutiveFailures, firstMs, maxMs);
 }

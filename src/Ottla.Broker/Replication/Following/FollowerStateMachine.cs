@@ -8,13 +8,19 @@ namespace Ottla.Broker.Replication.Following;
 /// the logs.
 /// </summary>
 /// <remarks>
+/// <para>
 /// It does no I/O: the time and the log positions are passed in, and the result of each command comes back through
 /// <see cref="HandleOutcome"/>. Owned by its fetcher, under one lock.
+/// </para>
+/// <para>
 /// It uses a fetch session (KIP-227), so the cost of a round depends on the partitions that changed and not on their
 /// total. Each request carries the last fetched epoch, and the response reports any divergence (KIP-595), so
 /// OffsetForLeaderEpoch is never needed.
+/// </para>
+/// <para>
 /// An error or an invalid response affects only its partition, which retries with a backoff. A leader that keeps
 /// sending invalid data costs only an occasional request.
+/// </para>
 /// </remarks>
 internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> selfEpoch, FollowerLimits limits)
 {
@@ -40,7 +46,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
     /// <summary>
     /// The partitions that are left out of fetches until their `NotBeforeMs`, because of a backoff, a throttle or a
-    /// suspension. Each has `IsWaiting` set.
+    /// suspension. Each has `IsDelayed` set.
     /// </summary>
     private readonly List<FollowedPartition> _delayed = [];
 
@@ -113,24 +119,9 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         };
         request.ReplicaState.ReplicaId = self.Value;
         request.ReplicaState.ReplicaEpoch = selfEpoch().Value;
-        _requestTopics.Clear();
-        if (isFullFetch)
-        {
-            foreach (var partition in _followed.Values)
-                AddToRequestOrDelay(partition, request, nowMs);
-        }
-        else
-        {
-            foreach (var partition in _changed)
-            {
-                if (!partition.IsRemoved)
-                    AddToRequestOrDelay(partition, request, nowMs);
-            }
-        }
+        AddPartitions(request, isFullFetch, nowMs);
 
-        foreach (var partition in _changed)
-            partition.IsChanged = false;
-        _changed.Clear();
+        // A full fetch starts a new session, in which there is nothing to forget.
         if (isFullFetch)
             _toForget.Clear();
         // An incremental request may list nothing, and still fetches all partitions of the session.
@@ -403,7 +394,8 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
         if (!partition.MayFetch(nowMs))
         {
-            if (partition.State != FollowState.Stopped && partition.NotBeforeMs > nowMs && !partition.IsWaiting)
+            var isDueLater = partition.State != FollowState.Stopped && partition.NotBeforeMs > nowMs;
+            if (isDueLater && !partition.IsWaiting)
             {
                 partition.IsWaiting = true;
                 _delayed.Add(partition);
@@ -439,6 +431,31 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         partition.IsInSession = true;
         // It may have been unfollowed and followed again since the last request.
         _toForget.Remove(partition.Key);
+    }
+
+    /// <summary>
+    /// Adds all followed partitions to a full fetch, or only the changed partitions to an incremental fetch.
+    /// </summary>
+    private void AddPartitions(FetchRequest request, bool isFullFetch, long nowMs)
+    {
+        _requestTopics.Clear();
+        if (isFullFetch)
+        {
+            foreach (var partition in _followed.Values)
+                AddToRequestOrDelay(partition, request, nowMs);
+        }
+        else
+        {
+            foreach (var partition in _changed)
+            {
+                if (!partition.IsRemoved)
+                    AddToRequestOrDelay(partition, request, nowMs);
+            }
+        }
+
+        foreach (var partition in _changed)
+            partition.IsChanged = false;
+        _changed.Clear();
     }
 
     private void AddForgottenPartitions(FetchRequest request)

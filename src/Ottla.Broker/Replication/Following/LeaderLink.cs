@@ -28,11 +28,11 @@ internal sealed class LeaderLink : IDisposable
     private readonly FetcherContext _context;
     private readonly ITimer _abandonTimer;
     private volatile NodeLink _link;
-    private bool _shouldAbandon;
+    private bool _isAbandonRequested;
     private bool _isDisposed;
 
     /// <summary>When the pending fetch was sent; null if there is none, or if it has been abandoned.</summary>
-    private long? _sentMs;
+    private long? _pendingFetchSentMs;
 
     /// <summary>How long a fetch may be overdue, beyond its maximum wait, before it counts as hung.</summary>
     private long _hungAfterMs = PendingCall.RequestLimitMs;
@@ -58,7 +58,7 @@ internal sealed class LeaderLink : IDisposable
     public void BeginRound()
     {
         lock (_gate)
-            _shouldAbandon = false;
+            _isAbandonRequested = false;
     }
 
     public ValueTask<Answer<FetchResponse>> SendFetch(FetchRequest request)
@@ -66,10 +66,10 @@ internal sealed class LeaderLink : IDisposable
         NodeLink link;
         lock (_gate)
         {
-            Invariant.That(_sentMs is null);
-            _sentMs = _context.NowMs;
+            Invariant.That(_pendingFetchSentMs is null);
+            _pendingFetchSentMs = _context.NowMs;
             link = _link;
-            if (_shouldAbandon)
+            if (_isAbandonRequested)
                 StartGracePeriod();
         }
 
@@ -81,22 +81,22 @@ internal sealed class LeaderLink : IDisposable
     {
         lock (_gate)
         {
-            wasAbandoned = _sentMs is null;
+            wasAbandoned = _pendingFetchSentMs is null;
             // Adapt to a slow network, so that its fetches are not all abandoned and sent twice.
-            if (hasResponse && _sentMs is { } sentMs)
+            if (hasResponse && _pendingFetchSentMs is { } sentMs)
                 _hungAfterMs = Math.Max(PendingCall.RequestLimitMs, 2 * OverdueMs(sentMs));
-            _sentMs = null;
+            _pendingFetchSentMs = null;
         }
     }
 
-    /// <summary>Abandons the current round's fetch, unless its response arrives within the grace period.</summary>
+    /// <summary>Abandons the current fetch, unless its response arrives within the grace period.</summary>
     public void Abandon()
     {
         lock (_gate)
         {
-            if (!_shouldAbandon && _sentMs is not null)
+            if (!_isAbandonRequested && _pendingFetchSentMs is not null)
                 StartGracePeriod();
-            _shouldAbandon = true;
+            _isAbandonRequested = true;
         }
     }
 
@@ -111,14 +111,16 @@ internal sealed class LeaderLink : IDisposable
     {
         lock (_gate)
         {
-            if (_sentMs is not { } sentMs)
+            if (_pendingFetchSentMs is not { } sentMs)
                 return;
             var overdueMs = OverdueMs(sentMs);
             var seemsHung = overdueMs > _hungAfterMs;
             // The response may be merely slow, so the next attempt gets more time.
             if (seemsHung)
                 _hungAfterMs *= 2;
-            if (seemsHung || (hasUnfollowedPartition && overdueMs > DiskActivity.Hang.TotalMilliseconds))
+            var mayHangOnUnfollowedPartition =
+                hasUnfollowedPartition && overdueMs > DiskActivity.Hang.TotalMilliseconds;
+            if (seemsHung || mayHangOnUnfollowedPartition)
                 Abandon();
         }
     }
@@ -145,11 +147,11 @@ internal sealed class LeaderLink : IDisposable
         NodeLink abandoned;
         lock (_gate)
         {
-            if (_isDisposed || !_shouldAbandon || _sentMs is null)
+            if (_isDisposed || !_isAbandonRequested || _pendingFetchSentMs is null)
                 return;
             abandoned = _link;
             _link = new(abandoned.Address, _context.LinkOptions, _context.Platform);
-            _sentMs = null;
+            _pendingFetchSentMs = null;
         }
 
         // This fails the pending fetch.

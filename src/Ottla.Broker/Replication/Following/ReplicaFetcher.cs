@@ -9,22 +9,28 @@ namespace Ottla.Broker.Replication.Following;
 
 /// <summary>Replicates a set of partitions from one leader: sends a fetch, applies the response, and repeats.</summary>
 /// <remarks>
+/// <para>
 /// It does the I/O for a <see cref="FollowerStateMachine"/>, which also serves as the lock. The loop that applies
 /// metadata adds and removes partitions. The fetch loop runs on the thread pool, or on the polling thread after a small
 /// response, and holds one link and one response at a time.
+/// </para>
+/// <para>
 /// If a partition is added while a fetch waits at the leader, that fetch is abandoned, because a new leader cannot
 /// commit until its followers fetch.
+/// </para>
+/// <para>
 /// A failed request is retried with a backoff, starting at <see cref="LinkOptions.ReconnectBackoffMs"/>. No response
 /// can stop the fetcher: invalid data is an error of its partition.
+/// </para>
 /// </remarks>
 internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
 {
     private readonly FollowerStateMachine _stateMachine;
     private readonly Dictionary<FollowKey, Partition> _partitions = [];
-    private readonly FetchDispatcher _dispatcher;
+    private readonly FetchDispatcher _responseApplier;
     private readonly LeaderLink _link;
     private readonly FetcherContext _context;
-    private readonly int _leader;
+    private readonly int _leaderId;
     private readonly int _fetcherId;
     private readonly CancellationTokenSource _stopping = new();
 
@@ -36,7 +42,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
 
     public ReplicaFetcher(int leader, int number, NodeAddress address, FetcherContext context)
     {
-        (_leader, _fetcherId, _context) = (leader, number, context);
+        (_leaderId, _fetcherId, _context) = (leader, number, context);
         _stateMachine = new FollowerStateMachine(context.Self, context.SelfEpoch, context.Limits)
         {
             HasRemoteStorage = context.HasRemoteStorage,
@@ -44,8 +50,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             OnPersistentError = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
         _link = new(address, context);
-        _dispatcher = new(this, _stateMachine, leader, context, _stopping.Token);
-        _dispatcher.Start();
+        _responseApplier = new(this, _stateMachine, leader, context, _stopping.Token);
+        _responseApplier.Start();
     }
 
     public NodeAddress Address => _link.Address;
@@ -69,10 +75,10 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             var partitions = _partitions.Select(known => (known.Value.Name, Followed: _stateMachine.Find(known.Key)!));
             return new(
-                $"ReplicaFetcherThread-{_fetcherId}-{_leader}",
+                $"ReplicaFetcherThread-{_fetcherId}-{_leaderId}",
                 Address,
                 _responseCount,
-                _dispatcher.FetchedBytes,
+                _responseApplier.FetchedBytes,
                 [.. partitions.Select(p => (p.Name, p.Followed.Lag, p.Followed.HasFailed))]
             );
         }
@@ -125,7 +131,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         _link.Dispose();
-        await _dispatcher.DisposeAsync().ConfigureAwait(false);
+        await _responseApplier.DisposeAsync().ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -136,8 +142,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// Runs the fetch loop until the fetcher stops. If an append blocks this run, the dispatcher starts a new run, and
-    /// this one ends once the append returns.
+    /// Runs the fetch loop until the fetcher stops. If an append blocks this run, the response applier starts a new
+    /// run, and this one ends once the append returns.
     /// </summary>
     async Task IFetchLoop.Run(List<PendingFlush>? flushing)
     {
@@ -145,13 +151,14 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         try
         {
             if (flushing is not null)
-                await _dispatcher.AwaitFlushes(flushing).ConfigureAwait(false);
+                await _responseApplier.AwaitFlushes(flushing).ConfigureAwait(false);
             var run = new FetchRun();
             while (!_stopping.IsCancellationRequested && !run.IsReplaced)
             {
                 if (await PrepareFetch(run).ConfigureAwait(false) is not { } request)
                     continue;
-                // This is the only wait of a steady round. In a separate method, it would allocate each time.
+                // This is usually the only await that suspends. It stays in this method, because a separate async
+                // method would allocate for each fetch.
                 using var response = await _link.SendFetch(request).ConfigureAwait(false);
                 await HandleResponse(response, run).ConfigureAwait(false);
             }
@@ -213,7 +220,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         }
 
         _responseCount++;
-        await _dispatcher.ApplyAll(response.Message, run).ConfigureAwait(false);
+        await _responseApplier.ApplyAll(response.Message, run).ConfigureAwait(false);
         if (run.IsReplaced)
             return;
         // A session error only leads to a full fetch, so it does not count as a failure.
@@ -225,7 +232,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         )
         {
             if (_consecutiveFailures > 0)
-                LogHealed(_context.Log, _leader, Address);
+                LogHealed(_context.Log, _leaderId, Address);
             _consecutiveFailures = 0;
         }
         else
@@ -268,11 +275,11 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         if (outcome.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError))
         {
             var error = outcome.Error.ProtocolName();
-            LogRefused(_context.Log, partition.Name, _leader, error, outcome.Position.LogEnd);
+            LogRefused(_context.Log, partition.Name, _leaderId, error, outcome.Position.LogEnd);
         }
         else if (command.Action == FollowerAction.TruncateFullyAndStartAt)
         {
-            LogStartedAnew(_context.Log, partition.Name, _leader, command.At);
+            LogStartedAnew(_context.Log, partition.Name, _leaderId, command.At);
         }
         else if (command.Prefix is { } prefix)
         {
@@ -284,20 +291,20 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             // The log was emptied, because the leader has removed tombstones or markers that this replica had not
             // fetched.
             if (outcome.Error == ErrorCode.None)
-                LogCopiesAgain(_context.Log, partition.Name, _leader, command.Removals.UpTo);
+                LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.Removals.UpTo);
         }
         else if (command.Action != FollowerAction.Append)
         {
-            LogTruncated(_context.Log, partition.Name, outcome.Position.LogEnd, _leader);
+            LogTruncated(_context.Log, partition.Name, outcome.Position.LogEnd, _leaderId);
         }
     }
 
     private void LogFetchError(TopicPartition partition, ErrorCode error)
     {
         if (error == ErrorCode.OffsetMovedToTieredStorage)
-            LogTiered(_context.Log, partition, _leader);
+            LogTiered(_context.Log, partition, _leaderId);
         else
-            LogNotGiven(_context.Log, partition, _leader, error.ProtocolName());
+            LogNotGiven(_context.Log, partition, _leaderId, error.ProtocolName());
     }
 
     /// <summary>
@@ -396,7 +403,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         var isFirstFailure = _consecutiveFailures == 0;
         _consecutiveFailures++;
         if (isFirstFailure && !_stopping.IsCancellationRequested)
-            LogUnreachable(_context.Log, PartitionCount, _leader, error.Text);
+            LogUnreachable(_context.Log, PartitionCount, _leaderId, error.Text);
         var backoff = Backoff.After(
             _consecutiveFailures,
             _context.Limits.FirstBackoffMs,

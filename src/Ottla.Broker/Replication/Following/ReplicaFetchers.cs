@@ -10,22 +10,23 @@ namespace Ottla.Broker.Replication.Following;
 /// </remarks>
 internal sealed class ReplicaFetchers(FetcherContext context, string listener, Func<int> fetchersPerLeader)
 {
-    private readonly Dictionary<int, LeaderFetchers> _leaders = [];
-    private readonly Dictionary<Partition, (int Leader, ReplicaFetcher Fetcher)> _followed = [];
-    private readonly HashSet<Partition> _stalled = [];
+    private readonly Dictionary<int, LeaderFetchers> _fetchersByLeader = [];
+    private readonly Dictionary<Partition, (int Leader, ReplicaFetcher Fetcher)> _assignments = [];
+    private readonly HashSet<Partition> _partitionsAwaitingWriterLock = [];
     private readonly List<Task> _stoppingFetchers = [];
 
     /// <summary>
     /// All running fetchers. The array is replaced on each change, so that other threads can read it without a lock.
     /// </summary>
-    private volatile ReplicaFetcher[] _running = [];
+    private volatile ReplicaFetcher[] _runningFetchers = [];
     private bool _isStopped;
 
     /// <summary>Any thread.</summary>
-    public FetcherSnapshot[] GetSnapshots() => Array.ConvertAll(_running, static fetcher => fetcher.GetSnapshot());
+    public FetcherSnapshot[] GetSnapshots() =>
+        Array.ConvertAll(_runningFetchers, static fetcher => fetcher.GetSnapshot());
 
     /// <summary>Some partitions wait for a stalled write before they can follow their leader.</summary>
-    public bool HasStalledPartitions => _stalled.Count > 0;
+    public bool HasStalledPartitions => _partitionsAwaitingWriterLock.Count > 0;
 
     /// <summary>
     /// Starts, moves or stops the fetching of a partition after its registration or its log has changed.
@@ -41,18 +42,19 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
             return;
         }
 
-        if (_followed.TryGetValue(partition, out var before) && before.Leader != registration.Leader)
+        if (_assignments.TryGetValue(partition, out var before) && before.Leader != registration.Leader)
             Unfollow(partition);
         // The position cannot be read while a write to the log is stalled. RetryStalled tries again later.
         if (!partition.Follower.TryGetPosition(registration.LeaderEpoch, out var position))
         {
-            _stalled.Add(partition);
+            _partitionsAwaitingWriterLock.Add(partition);
             return;
         }
 
-        _stalled.Remove(partition);
+        _partitionsAwaitingWriterLock.Remove(partition);
         var fetcher = GetOrCreateFetcher(partition, registration.Leader, cluster);
-        _followed[partition] = (registration.Leader, fetcher);
+        _assignments[partition] = (registration.Leader, fetcher);
+        // There is no position if the log has gone offline or the partition's role has changed meanwhile.
         if (position is not null)
             fetcher.Follow(partition, registration.LeaderEpoch, position.Value);
     }
@@ -61,22 +63,22 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     /// Abandons the fetches that are long overdue. Called about once a second, because a read can hang at the leader
     /// without causing any metadata change. Any thread.
     /// </summary>
-    public void AbandonHungFetches() => Array.ForEach(_running, static fetcher => fetcher.AbandonIfHung());
+    public void AbandonHungFetches() => Array.ForEach(_runningFetchers, static fetcher => fetcher.AbandonIfHung());
 
     /// <summary>
     /// Tries again to follow the partitions whose log position could not be read because of a stalled write.
     /// </summary>
     public void RetryStalled(ClusterImage cluster)
     {
-        foreach (var partition in _stalled.ToArray())
+        foreach (var partition in _partitionsAwaitingWriterLock.ToArray())
             Update(partition, cluster);
         CompleteUpdate();
     }
 
     public void Unfollow(Partition partition)
     {
-        _stalled.Remove(partition);
-        if (_followed.Remove(partition, out var before))
+        _partitionsAwaitingWriterLock.Remove(partition);
+        if (_assignments.Remove(partition, out var before))
             before.Fetcher.Unfollow(partition);
     }
 
@@ -89,24 +91,24 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     public void UpdateAll(IEnumerable<Partition> partitions, ClusterImage cluster)
     {
         var hasStoppedFetchers = false;
-        foreach (var (id, leader) in _leaders.ToArray())
+        foreach (var (id, leader) in _fetchersByLeader.ToArray())
         {
             if (AddressOf(id, cluster) == leader.Address && leader.Fetchers.Length == FetcherCount)
                 continue;
             hasStoppedFetchers = true;
-            _leaders.Remove(id);
-            var partitionsOfLeader = _followed
+            _fetchersByLeader.Remove(id);
+            var partitionsOfLeader = _assignments
                 .Where(entry => entry.Value.Leader == id)
                 .Select(entry => entry.Key)
                 .ToArray();
             foreach (var partition in partitionsOfLeader)
-                _followed.Remove(partition);
+                _assignments.Remove(partition);
             StopFetchers(leader);
         }
 
         foreach (var partition in partitions)
         {
-            if (hasStoppedFetchers || !_followed.ContainsKey(partition))
+            if (hasStoppedFetchers || !_assignments.ContainsKey(partition))
                 Update(partition, cluster);
         }
 
@@ -119,7 +121,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     /// </summary>
     public void CompleteUpdate()
     {
-        foreach (var (id, leader) in _leaders.ToArray())
+        foreach (var (id, leader) in _fetchersByLeader.ToArray())
         {
             foreach (var fetcher in leader.Fetchers)
                 fetcher?.AbandonIfOutdated();
@@ -128,7 +130,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
             );
             if (hasPartitions)
                 continue;
-            _leaders.Remove(id);
+            _fetchersByLeader.Remove(id);
             StopFetchers(leader);
         }
     }
@@ -136,11 +138,11 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     public async Task Stop()
     {
         _isStopped = true;
-        foreach (var leader in _leaders.Values)
+        foreach (var leader in _fetchersByLeader.Values)
             StopFetchers(leader);
-        _leaders.Clear();
-        _followed.Clear();
-        _stalled.Clear();
+        _fetchersByLeader.Clear();
+        _assignments.Clear();
+        _partitionsAwaitingWriterLock.Clear();
         await Task.WhenAll(_stoppingFetchers).ConfigureAwait(false);
     }
 
@@ -148,8 +150,8 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 
     private ReplicaFetcher GetOrCreateFetcher(Partition partition, int leaderId, ClusterImage cluster)
     {
-        if (!_leaders.TryGetValue(leaderId, out var leader))
-            _leaders.Add(
+        if (!_fetchersByLeader.TryGetValue(leaderId, out var leader))
+            _fetchersByLeader.Add(
                 leaderId,
                 leader = new(AddressOf(leaderId, cluster)!.Value, new ReplicaFetcher?[FetcherCount])
             );
@@ -161,7 +163,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
         {
             var fetcher = new ReplicaFetcher(leaderId, number, leader.Address, context);
             leader.Fetchers[number] = fetcher;
-            _running = [.. _running, fetcher];
+            _runningFetchers = [.. _runningFetchers, fetcher];
         }
 
         return leader.Fetchers[number]!;
@@ -179,7 +181,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 
     private void StopFetchers(LeaderFetchers leader)
     {
-        _running = Array.FindAll(_running, fetcher => !leader.Fetchers.Contains(fetcher));
+        _runningFetchers = Array.FindAll(_runningFetchers, fetcher => !leader.Fetchers.Contains(fetcher));
         foreach (var fetcher in leader.Fetchers)
         {
             if (fetcher is not null)

@@ -36,8 +36,8 @@ internal sealed class FetchEntry(FetchKey key)
     /// </summary>
     public bool IsWoken
     {
-        get => _isWoken;
-        set => _isWoken = value;
+        get => _hasUnreadChange;
+        set => _hasUnreadChange = value;
     }
 
     public Offset FetchOffset { get; private set; }
@@ -64,15 +64,18 @@ internal sealed class FetchEntry(FetchKey key)
     public FetchStateVersion UpToDateVersion { get; set; }
 
     private LinkedListNode<FetchEntry>? _activeNode;
-    private volatile bool _isWoken;
+    private volatile bool _hasUnreadChange;
 
     // The values in the last response, or -1 before the first response and after an error.
     private long _sentHighWatermark = -1;
     private long _sentLogStartOffset = -1;
 
+    /// <summary>Makes the next fetch read the partition, even if the partition has not changed.</summary>
+    public void MarkForReread() => UpToDateVersion = default;
+
     public void Update(FetchRequest.FetchPartition requested)
     {
-        UpToDateVersion = default;
+        MarkForReread();
         FetchOffset = new(requested.FetchOffset);
         CurrentLeaderEpoch = new(requested.CurrentLeaderEpoch);
         LastFetchedEpoch = new(requested.LastFetchedEpoch);

@@ -4,7 +4,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Replication.Waiting;
 
 /// <summary>
-/// All partition state that affects a fetch response. If two versions are equal, the same request gets the same
+/// All partition state that affects a fetch response. If two states are equal, the same request gets the same
 /// response.
 /// </summary>
 /// <param name="LeadershipCheckCount">

@@ -14,11 +14,11 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
-    private CancellationTokenRegistration _stop;
-    private long _started;
+    private CancellationTokenRegistration _cancellationRegistration;
+    private long _startTimestamp;
 
     /// <summary>The length of the current wait, or null between two waits.</summary>
-    private TimeSpan? _wait;
+    private TimeSpan? _timeout;
     private Action? _continuation;
     private volatile bool _isSignalled;
     private volatile bool _isExpired;
@@ -74,12 +74,12 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     /// <summary>Shortens the wait, unless it ends sooner anyway. Only the fetch itself may call it.</summary>
     public void EndWithin(TimeSpan delay)
     {
-        var shortened = _time.GetElapsedTime(_started) + delay;
-        if (shortened >= _wait)
+        var shortened = _time.GetElapsedTime(_startTimestamp) + delay;
+        if (shortened >= _timeout)
             return;
         lock (_gate)
         {
-            _wait = shortened;
+            _timeout = shortened;
             _timer.Change(delay, Timeout.InfiniteTimeSpan);
         }
     }
@@ -91,23 +91,23 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     {
         lock (_gate)
         {
-            Invariant.That(_wait is null && _continuation is null);
-            _started = _time.GetTimestamp();
-            _wait = wait;
+            Invariant.That(_timeout is null && _continuation is null);
+            _startTimestamp = _time.GetTimestamp();
+            _timeout = wait;
             _isExpired = false;
             _isSignalled = false;
             _timer.Change(wait, Timeout.InfiniteTimeSpan);
         }
 
-        _stop = stopping.UnsafeRegister(static waiter => ((FetchWaiter)waiter!).Expire(), this);
+        _cancellationRegistration = stopping.UnsafeRegister(static waiter => ((FetchWaiter)waiter!).Expire(), this);
     }
 
     public void Stop()
     {
-        _stop.Dispose();
+        _cancellationRegistration.Dispose();
         lock (_gate)
         {
-            _wait = null;
+            _timeout = null;
             _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
     }
@@ -144,9 +144,9 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     {
         lock (_gate)
         {
-            if (_wait is not { } wait)
+            if (_timeout is not { } wait)
                 return;
-            var remainingMs = (long)(wait - _time.GetElapsedTime(_started)).TotalMilliseconds;
+            var remainingMs = (long)(wait - _time.GetElapsedTime(_startTimestamp)).TotalMilliseconds;
             if (remainingMs > 0)
             {
                 _timer.Change(TimeSpan.FromMilliseconds(remainingMs), Timeout.InfiniteTimeSpan);

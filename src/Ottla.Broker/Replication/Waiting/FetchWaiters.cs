@@ -24,14 +24,14 @@ internal enum FetchSignal
 /// </summary>
 /// <remarks>
 /// Thread-safe. Without watchers, an append only reads one counter. An entry is this partition's part of one fetch or
-/// session. It is "woken" from a change until its fetch reads the partition, and is not notified again meanwhile, so
+/// session. After a change, the entry is not notified again until its fetch has read the partition, so
 /// abandoned sessions cost almost nothing.
 /// </remarks>
 internal sealed class FetchWaiters
 {
     private readonly Lock _gate = new();
     private List<Subscription>? _subscriptions;
-    private volatile int _count;
+    private volatile int _subscriptionCount;
 
     /// <summary>For share partitions, which queue their fetches themselves.</summary>
     public event Action? HighWatermarkChanged;
@@ -42,7 +42,7 @@ internal sealed class FetchWaiters
         {
             var subscriptions = _subscriptions ??= [];
             subscriptions.Add(new(watch, entry, signals));
-            _count = subscriptions.Count;
+            _subscriptionCount = subscriptions.Count;
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class FetchWaiters
             var index = subscriptions.FindIndex(subscription => subscription.Entry == entry);
             Invariant.That(index >= 0);
             subscriptions.RemoveAt(index);
-            _count = subscriptions.Count;
+            _subscriptionCount = subscriptions.Count;
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class FetchWaiters
     {
         if ((signal & FetchSignal.HighWatermark) != 0)
             HighWatermarkChanged?.Invoke();
-        if (_count == 0)
+        if (_subscriptionCount == 0)
             return;
         lock (_gate)
         {

@@ -4,23 +4,23 @@ namespace Ottla.Broker.Replication.Waiting;
 
 /// <summary>
 /// Collects which partitions of a fetch have changed, for one request or for all requests of a session. An entry is one
-/// partition of the fetch. When the partition changes, its entry is "woken": it is queued here until the fetch takes it
+/// partition of the fetch. When the partition changes, its entry is queued here until the fetch takes it
 /// and reads the partition.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A session's watch stays registered between requests, so each request reads only the partitions that
 /// changed: a follower of 10,000 partitions pays only for those that are written to. Each partition is queued at most
 /// once.
-/// It has two locks. One guards the subscriptions at partitions. The other guards the woken entries, and is taken
+/// It has two locks. One guards the subscriptions at partitions. The other guards the changed entries, and is taken
 /// inside a partition's own lock.
 /// </remarks>
 internal sealed class FetchWatch
 {
     private readonly Lock _subscriptionLock = new();
-    private readonly Lock _wokenLock = new();
-    private readonly List<FetchEntry> _woken = [];
+    private readonly Lock _changedEntriesLock = new();
+    private readonly List<FetchEntry> _changedEntries = [];
     private FetchWaiter? _waiter;
-    private FetchWaiter? _idleWaiter;
+    private FetchWaiter? _reusableWaiter;
     private volatile bool _isClosed;
 
     /// <summary>
@@ -60,7 +60,7 @@ internal sealed class FetchWatch
                 Unsubscribe(entry);
         }
 
-        DisposeIdleWaiter();
+        DisposeReusableWaiter();
     }
 
     /// <summary>Marks an entry's partition as changed, and signals the waiting fetch.</summary>
@@ -71,10 +71,10 @@ internal sealed class FetchWatch
     public void Wake(FetchEntry entry, Turn? turn = null)
     {
         FetchWaiter? waiter;
-        lock (_wokenLock)
+        lock (_changedEntriesLock)
         {
             if (!entry.IsWoken)
-                _woken.Add(entry);
+                _changedEntries.Add(entry);
             entry.IsWoken = true;
             waiter = _waiter;
         }
@@ -83,19 +83,19 @@ internal sealed class FetchWatch
     }
 
     /// <summary>
-    /// Starts a fetch's wait. The waiter is signaled when an entry is woken, or at once if one already is.
+    /// Starts a fetch's wait. The waiter is signaled when a partition changes, or at once if one already has.
     /// </summary>
     public FetchWaiter BeginWait(TimeProvider time, TimeSpan wait, CancellationToken stopping)
     {
-        var waiter = Interlocked.Exchange(ref _idleWaiter, null);
+        var waiter = Interlocked.Exchange(ref _reusableWaiter, null);
         if (waiter is null)
             waiter = new FetchWaiter(time, wait, stopping);
         else
             waiter.Start(wait, stopping);
-        lock (_wokenLock)
+        lock (_changedEntriesLock)
         {
             _waiter = waiter;
-            if (_woken.Count > 0)
+            if (_changedEntries.Count > 0)
                 waiter.Signal();
         }
 
@@ -106,41 +106,42 @@ internal sealed class FetchWatch
     public void EndWait(FetchWaiter waiter)
     {
         waiter.Stop();
-        lock (_wokenLock)
+        lock (_changedEntriesLock)
         {
             if (_waiter == waiter)
                 _waiter = null;
         }
 
-        Interlocked.Exchange(ref _idleWaiter, waiter)?.Dispose();
+        Interlocked.Exchange(ref _reusableWaiter, waiter)?.Dispose();
         if (_isClosed)
-            DisposeIdleWaiter();
+            DisposeReusableWaiter();
     }
 
     /// <summary>
-    /// Returns the entries that were woken since the last call. Read their partitions only after this call.
+    /// Returns the entries whose partitions have changed since the last call. Read their partitions only after this
+    /// call.
     /// </summary>
     public FetchEntry[] TakeWoken()
     {
         FetchEntry[] taken;
-        lock (_wokenLock)
+        lock (_changedEntriesLock)
         {
-            if (_woken.Count == 0)
+            if (_changedEntries.Count == 0)
                 return [];
-            taken = _woken.ToArray();
-            _woken.Clear();
+            taken = _changedEntries.ToArray();
+            _changedEntries.Clear();
             foreach (var entry in taken)
                 entry.IsWoken = false;
         }
 
-        // The lock is not enough here. An appending thread changes the partition, reads IsWoken without the lock (in
-        // FetchWaiters.Wake), and skips the entry if it is set. The barrier makes the cleared flag visible before the
-        // caller reads the partition, so that a change is either read now or wakes the entry again.
+        // The lock is not enough here. An appending thread changes the partition, reads HasUnreadChange without the
+        // lock (in FetchWaiters.Wake), and skips the entry if it is set. The barrier makes the cleared flag visible
+        // before the caller reads the partition, so that a change is either read now or queues the entry again.
         Interlocked.MemoryBarrier();
         return taken;
     }
 
-    private void DisposeIdleWaiter() => Interlocked.Exchange(ref _idleWaiter, null)?.Dispose();
+    private void DisposeReusableWaiter() => Interlocked.Exchange(ref _reusableWaiter, null)?.Dispose();
 
     private static void Unsubscribe(FetchEntry entry)
     {

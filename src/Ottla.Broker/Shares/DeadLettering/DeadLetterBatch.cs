@@ -41,7 +41,7 @@ internal sealed class DeadLetterBatch(
     private const int TargetBatchBytes = 1 << 20;
 
     private readonly BatchBuilder _builder = new(new BatchOptions());
-    private long _bytes = BatchHeader.Size;
+    private long _estimatedBatchBytes = BatchHeader.Size;
 
     public int Count => _builder.RecordCount;
 
@@ -92,7 +92,7 @@ internal sealed class DeadLetterBatch(
                 file.ReadInto(bytes);
             try
             {
-                if (!AddRecords(range, bytes))
+                if (!TryAddLettersForRecords(range, bytes))
                     return false;
             }
             catch (MalformedMessageException)
@@ -116,7 +116,7 @@ internal sealed class DeadLetterBatch(
     /// Adds a letter for each unprocessed record of a source batch that is in the range. Returns false if the batch of
     /// letters is full.
     /// </summary>
-    private bool AddRecords(in InFlightRange range, byte[] batch)
+    private bool TryAddLettersForRecords(in InFlightRange range, byte[] batch)
     {
         using var records = BatchRecords.Open(batch);
         if (records.Header.IsControl)
@@ -128,7 +128,7 @@ internal sealed class DeadLetterBatch(
             var headers = settings.DeadLettersCopyHeaders ? WithoutDeadLetterHeaders(record.Headers.ToArray()) : [];
             var recordKey = settings.DeadLettersCopyRecord ? record.Key : default;
             var value = settings.DeadLettersCopyRecord ? record.Value : default;
-            if (!TryAdd(range, record.Offset.Value, recordKey, value, headers))
+            if (!TryAddLetter(range, record.Offset.Value, recordKey, value, headers))
                 return false;
         }
 
@@ -139,7 +139,7 @@ internal sealed class DeadLetterBatch(
     /// Adds one letter and marks its offset as processed. Returns false if the batch is full. A letter that is too
     /// large even for an empty batch is added without its contents.
     /// </summary>
-    private bool TryAdd(
+    private bool TryAddLetter(
         in InFlightRange range,
         long offset,
         NullableBytes recordKey,
@@ -161,19 +161,19 @@ internal sealed class DeadLetterBatch(
             ),
         ];
         var size = MaxRecordSize(recordKey, value, headers);
-        if (Count > 0 && _bytes + size > Math.Min(bytesMax, TargetBatchBytes))
+        if (Count > 0 && _estimatedBatchBytes + size > Math.Min(bytesMax, TargetBatchBytes))
             return false;
         var hasContents = !recordKey.IsNull || !value.IsNull || originalHeaders.Length > 0;
-        if (hasContents && _bytes + size > bytesMax)
+        if (hasContents && _estimatedBatchBytes + size > bytesMax)
             return TryAddWithoutContents(range, offset);
         _builder.Append(nowMs, recordKey, value, headers);
-        _bytes += size;
+        _estimatedBatchBytes += size;
         LastProcessedOffset = offset;
         return true;
     }
 
     private bool TryAddWithoutContents(in InFlightRange range, long offset) =>
-        TryAdd(range, offset, recordKey: default, value: default, []);
+        TryAddLetter(range, offset, recordKey: default, value: default, []);
 
     /// <summary>
     /// A source record can itself be a dead letter. Its old dead-letter headers are dropped, because the new letter

@@ -49,7 +49,7 @@ internal sealed partial class DeadLetterWriter(
     /// <summary>The maximum number of ranges in one attempt, so that a log line can name them all.</summary>
     private const int RangesMax = 200;
 
-    private readonly SparseLog _delayWarnings = new(time, TimeSpan.FromSeconds(30));
+    private readonly SparseLog _delayWarningLimiter = new(time, TimeSpan.FromSeconds(30));
 
     /// <summary>Writes or skips the records at the start of the ranges, as many as fit into one batch.</summary>
     /// <returns>The last offset that was written or skipped; null after a retriable failure.</returns>
@@ -97,7 +97,7 @@ internal sealed partial class DeadLetterWriter(
         // ends.
         if (!error.IsRetriable() && error != ErrorCode.PolicyViolation)
             return SkipAndLog(key, source, name, ranges, lastOffset, $"it rejected them with {error.ProtocolName()}");
-        if (_delayWarnings.MaySay(out var suppressed))
+        if (_delayWarningLimiter.MaySay(out var suppressed))
             LogDelayed(log, Quote.Of(key.Group), source.Name, name, error.ProtocolName(), suppressed);
         return null;
     }
@@ -106,7 +106,7 @@ internal sealed partial class DeadLetterWriter(
     /// Builds the next batch of letters, with the last source offset that it covers. Returns null if the source log
     /// cannot be read now, so that the write is retried.
     /// </summary>
-    private (byte[] Batch, int Count, long Through)? Build(
+    private (byte[] Batch, int Count, long LastSourceOffset)? Build(
         SharePartitionKey key,
         Partition source,
         List<InFlightRange> ranges,

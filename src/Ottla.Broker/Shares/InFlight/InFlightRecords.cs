@@ -38,7 +38,10 @@ internal sealed partial class InFlightRecords
 
                     // The stored state does not show whether an archiving record was rejected or reached the delivery
                     // limit. A record below the limit can only have been rejected.
-                    DeliveryState.Archiving => range with { IsRejected = deliveryCount < settings.DeliveryCountLimit },
+                    DeliveryState.Archiving => range with
+                    {
+                        IsRejected = deliveryCount < settings.DeliveryCountLimit,
+                    },
                     _ => range with
                     {
                         State = DeliveryState.Available,
@@ -85,9 +88,9 @@ internal sealed partial class InFlightRecords
         {
             for (var offset = Math.Max(first, _ranges.StartOffset); offset <= last; )
             {
-                var held = _ranges.PieceAt(offset, last);
-                offset = held.Last + 1;
-                ApplyAcknowledgement(held, type, settings, nowMs);
+                var acquiredRange = _ranges.PieceAt(offset, last);
+                offset = acquiredRange.Last + 1;
+                ApplyAcknowledgement(acquiredRange, type, settings, nowMs);
             }
         }
 
@@ -197,6 +200,7 @@ internal sealed partial class InFlightRecords
     )
     {
         var (first, last, type) = acknowledged;
+        // The offsets are already complete, so there is nothing to acknowledge.
         if (last < _ranges.StartOffset)
             return (ErrorCode.None, null);
         if (_ranges.All.IsEmpty)
@@ -234,65 +238,70 @@ internal sealed partial class InFlightRecords
     /// Makes acquired records available again, after the retry backoff if there is one. At the delivery limit, they are
     /// archived or dead-lettered instead.
     /// </summary>
-    private void Release(InFlightRange held, ShareGroupSettings settings, long nowMs)
+    private void Release(InFlightRange acquiredRange, ShareGroupSettings settings, long nowMs)
     {
-        Invariant.That(held.State == DeliveryState.Acquired);
-        if (held.DeliveryCount >= settings.DeliveryCountLimit)
+        Invariant.That(acquiredRange.State == DeliveryState.Acquired);
+        if (acquiredRange.DeliveryCount >= settings.DeliveryCountLimit)
         {
-            ArchiveOrDeadLetter(held, isRejected: false, settings);
+            ArchiveOrDeadLetter(acquiredRange, isRejected: false, settings);
             return;
         }
 
-        var delayMs = settings.RetryDelayMs(held.DeliveryCount);
+        var delayMs = settings.RetryDelayMs(acquiredRange.DeliveryCount);
         PutAndMarkChanged(
-            held.WithState(DeliveryState.Available) with
+            acquiredRange.WithState(DeliveryState.Available) with
             {
-                FirstDeliverySize = held.FirstDeliverySize,
+                FirstDeliverySize = acquiredRange.FirstDeliverySize,
                 DueMs = delayMs > 0 ? nowMs + delayMs : 0,
             }
         );
     }
 
-    private void ApplyAcknowledgement(InFlightRange held, AcknowledgeType type, ShareGroupSettings settings, long nowMs)
+    private void ApplyAcknowledgement(
+        InFlightRange acquiredRange,
+        AcknowledgeType type,
+        ShareGroupSettings settings,
+        long nowMs
+    )
     {
         switch (type)
         {
             case AcknowledgeType.Renew:
-                Put(held with { DueMs = nowMs + settings.RecordLockDurationMs });
+                Put(acquiredRange with { DueMs = nowMs + settings.RecordLockDurationMs });
                 break;
             case AcknowledgeType.Release:
-                Release(held, settings, nowMs);
+                Release(acquiredRange, settings, nowMs);
                 break;
             case AcknowledgeType.Reject:
-                ArchiveOrDeadLetter(held, isRejected: true, settings);
+                ArchiveOrDeadLetter(acquiredRange, isRejected: true, settings);
                 break;
             case AcknowledgeType.Accept:
-                PutAndMarkChanged(held.WithState(DeliveryState.Acknowledged));
+                PutAndMarkChanged(acquiredRange.WithState(DeliveryState.Acknowledged));
                 break;
             default:
                 // Gap: the offsets have no records.
-                PutAndMarkChanged(held.WithState(DeliveryState.Archived));
+                PutAndMarkChanged(acquiredRange.WithState(DeliveryState.Archived));
                 break;
         }
     }
 
-    private void ArchiveOrDeadLetter(InFlightRange held, bool isRejected, ShareGroupSettings settings) =>
+    private void ArchiveOrDeadLetter(InFlightRange acquiredRange, bool isRejected, ShareGroupSettings settings) =>
         PutAndMarkChanged(
             settings.DeadLetterTopic.Length > 0
-                ? held.WithState(DeliveryState.Archiving) with
+                ? acquiredRange.WithState(DeliveryState.Archiving) with
                 {
                     IsRejected = isRejected,
                 }
-                : held.WithState(DeliveryState.Archived)
+                : acquiredRange.WithState(DeliveryState.Archived)
         );
 
-    private void Archive(long first, long last, Func<InFlightRange, bool> applies)
+    private void Archive(long first, long last, Func<InFlightRange, bool> shouldArchive)
     {
         for (var offset = Math.Max(first, _ranges.StartOffset); offset <= last; )
         {
             var range = _ranges.PieceAt(offset, last);
             offset = range.Last + 1;
-            if (applies(range))
+            if (shouldArchive(range))
                 PutAndMarkChanged(range.WithState(DeliveryState.Archived));
         }
     }

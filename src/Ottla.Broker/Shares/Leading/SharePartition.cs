@@ -37,8 +37,8 @@ internal sealed class SharePartition(
     private const int EmptyReadsMax = 16;
 
     private readonly Lock _gate = new();
-    private readonly ShareWaiters _waiters = new();
-    private readonly StoredShareState _stored = new(key, partition, services);
+    private readonly ShareWaiters _waitingFetches = new();
+    private readonly StoredShareState _statePersister = new(key, partition, services);
 
     /// <summary>Null while loading.</summary>
     private InFlightRecords? _records;
@@ -55,11 +55,11 @@ internal sealed class SharePartition(
     /// Set when a session attaches after a time without any session. The group's offsets may have been reset meanwhile,
     /// so no records are delivered until the share coordinator's state has been checked.
     /// </summary>
-    private bool _mayBeStale;
+    private bool _awaitsOffsetResetCheck;
     private bool _isWritingDeadLetters;
 
     /// <summary>When the timer retries a failed write; 0 if none has failed.</summary>
-    private long _retryAtMs;
+    private long _writeRetryAtMs;
 
     public SharePartitionKey Key => key;
 
@@ -98,7 +98,7 @@ internal sealed class SharePartition(
             if (_isReadingState)
                 return true;
             _isReadingState = true;
-            _mayBeStale = isLoaded && _sessionCount == 1;
+            _awaitsOffsetResetCheck = isLoaded && _sessionCount == 1;
         }
 
         Unawaited.Watch(isLoaded ? CloseIfStateWasReset() : Load(), services.Fault);
@@ -144,7 +144,13 @@ internal sealed class SharePartition(
         bool needsFlush;
         lock (_gate)
         {
-            if (_isClosed || _records is null || _mayBeStale || partition.Log is not { } log || sessionEnded())
+            if (
+                _isClosed
+                || _records is null
+                || _awaitsOffsetResetCheck
+                || partition.Log is not { } log
+                || sessionEnded()
+            )
                 return default;
             var startBefore = _records.StartOffset;
             try
@@ -167,6 +173,8 @@ internal sealed class SharePartition(
                     emptyReads++;
                 }
 
+                // Skipping or discarding offsets can move the in-flight window, which makes records available to other
+                // fetches.
                 if (emptyReads > 0 || _records.StartOffset != startBefore)
                     WakeWaitersUnderLock();
             }
@@ -176,8 +184,8 @@ internal sealed class SharePartition(
             }
 
             ArmTimer();
-            var isRetryScheduled = _retryAtMs != 0;
-            needsFlush = _records.HasChanges && !_stored.IsWriting && !isRetryScheduled;
+            var isRetryScheduled = _writeRetryAtMs != 0;
+            needsFlush = _records.HasChanges && !_statePersister.IsWriting && !isRetryScheduled;
         }
 
         if (needsFlush)
@@ -207,11 +215,11 @@ internal sealed class SharePartition(
         {
             if (_isClosed)
                 return new(ErrorCode.NotLeaderOrFollower);
-            if (_stored.IsWriting)
-                return new(_stored.WhenWritten(_records!.HasChanges));
+            if (_statePersister.IsWriting)
+                return new(_statePersister.WhenWritten(hasNewerChanges: _records!.HasChanges));
             if (_records is not { HasChanges: true })
                 return new(ErrorCode.None);
-            write = _stored.BeginWrite(_records, mayRunInline: true);
+            write = _statePersister.BeginWrite(_records, mayRunInline: true);
         }
 
         return WriteState(write);
@@ -256,7 +264,7 @@ internal sealed class SharePartition(
             if (_isClosed)
                 waiterNode.Value.Signal();
             else
-                _waiters.Add(waiterNode, isSelective);
+                _waitingFetches.Add(waiterNode, isSelective);
         }
     }
 
@@ -268,9 +276,9 @@ internal sealed class SharePartition(
     {
         lock (_gate)
         {
-            _waiters.Remove(waiterNode);
-            if (!_waiters.IsEmpty && HasAcquirable())
-                _waiters.WakeNext();
+            _waitingFetches.Remove(waiterNode);
+            if (!_waitingFetches.IsEmpty && HasAcquirable())
+                _waitingFetches.WakeNext();
         }
     }
 
@@ -280,7 +288,7 @@ internal sealed class SharePartition(
         // The check below takes no lock. This barrier and the interlocked increment in ShareWaiters.Add ensure that
         // either this thread sees a new waiter, or that waiter sees the available records.
         Interlocked.MemoryBarrier();
-        if (_waiters.IsEmpty)
+        if (_waitingFetches.IsEmpty)
             return;
         lock (_gate)
             WakeWaitersUnderLock();
@@ -297,9 +305,9 @@ internal sealed class SharePartition(
             lock (_gate)
             {
                 // If the epoch rose by one, no other broker can have led in between, and the locks remain valid.
-                if (registration.LeaderEpoch.Value == _stored.LeaderEpoch.Value + 1)
-                    _stored.LeaderEpoch = registration.LeaderEpoch;
-                if (registration.LeaderEpoch <= _stored.LeaderEpoch)
+                if (registration.LeaderEpoch.Value == _statePersister.LeaderEpoch.Value + 1)
+                    _statePersister.LeaderEpoch = registration.LeaderEpoch;
+                if (registration.LeaderEpoch <= _statePersister.LeaderEpoch)
                     return;
             }
         }
@@ -327,10 +335,10 @@ internal sealed class SharePartition(
         ShareStateOperation? nextWrite;
         lock (_gate)
         {
-            nextWrite = _stored.EndWrite(write, error, _records!);
+            nextWrite = _statePersister.EndWrite(write, error, _records!);
             if (error != ErrorCode.None)
             {
-                _retryAtMs = services.ClockMs + RetryMs;
+                _writeRetryAtMs = services.ClockMs + RetryMs;
                 ArmTimer();
             }
         }
@@ -350,12 +358,12 @@ internal sealed class SharePartition(
     private async Task Load()
     {
         var startTimestamp = services.Time.GetTimestamp();
-        var stored = await _stored.ReadOrInitializeStartOffset().ConfigureAwait(false);
+        var stored = await _statePersister.ReadOrInitializeStartOffset().ConfigureAwait(false);
         while (stored.Error == ErrorCode.CoordinatorNotAvailable && !_isClosed)
         {
             services.ReportUnavailable(key, partition.Name, stored.Error);
             await Task.Delay(TimeSpan.FromMilliseconds(RetryMs), services.Time).ConfigureAwait(false);
-            stored = await _stored.ReadOrInitializeStartOffset().ConfigureAwait(false);
+            stored = await _statePersister.ReadOrInitializeStartOffset().ConfigureAwait(false);
         }
 
         if (stored.Error != ErrorCode.None)
@@ -368,7 +376,7 @@ internal sealed class SharePartition(
         {
             _records = new InFlightRecords(stored.StartOffset, stored.Ranges, services.SettingsOf(key.Group));
             _reader = new(partition, _records, services);
-            _stored.SetLoaded(stored);
+            _statePersister.SetLoaded(stored);
             _isReadingState = false;
             WakeWaitersAndArmTimer();
         }
@@ -385,19 +393,19 @@ internal sealed class SharePartition(
     {
         long confirmedStartOffset;
         lock (_gate)
-            confirmedStartOffset = _stored.StartOffset;
+            confirmedStartOffset = _statePersister.StartOffset;
         var stored = await services.Store.Execute(new(ShareStateAction.ReadSummary, key)).ConfigureAwait(false);
         lock (_gate)
         {
             // Without a reset, the stored start offset is between the last confirmed one and the one in memory, because
             // a write may be in flight. If the read has failed, deliveries continue with the state in memory.
             var isCurrent =
-                _stored.HasSameStateEpoch(stored)
+                _statePersister.HasSameStateEpoch(stored)
                 && stored.StartOffset >= confirmedStartOffset
                 && stored.StartOffset <= _records!.StartOffset;
             if (isCurrent || stored.Error != ErrorCode.None)
             {
-                (_isReadingState, _mayBeStale) = (false, false);
+                (_isReadingState, _awaitsOffsetResetCheck) = (false, false);
                 WakeWaitersUnderLock();
                 return;
             }
@@ -430,7 +438,7 @@ internal sealed class SharePartition(
             }
             else
             {
-                _retryAtMs = services.ClockMs + RetryMs;
+                _writeRetryAtMs = services.ClockMs + RetryMs;
             }
 
             _isWritingDeadLetters = false;
@@ -440,7 +448,7 @@ internal sealed class SharePartition(
 
     private bool HasAcquirable() =>
         _reader is not null
-        && !_mayBeStale
+        && !_awaitsOffsetResetCheck
         && partition.Log is { } log
         && _reader.HasAcquirable(log, services.SettingsOf(key.Group));
 
@@ -448,7 +456,7 @@ internal sealed class SharePartition(
     {
         lock (_gate)
         {
-            var hasUnstoredChanges = _stored.IsWriting || _records is { HasChanges: true };
+            var hasUnstoredChanges = _statePersister.IsWriting || _records is { HasChanges: true };
             var hasTimerWork = _records is not null && (_records.ArchivingCount > 0 || _records.DelayedCount > 0);
             var isPending = hasUnstoredChanges || hasTimerWork;
             if (_isClosed || _sessionCount > 0 || isPending)
@@ -463,7 +471,7 @@ internal sealed class SharePartition(
     {
         _isClosed = true;
         _timer?.Dispose();
-        _waiters.WakeAll();
+        _waitingFetches.WakeAll();
     }
 
     private void WakeWaitersAndArmTimer()
@@ -474,10 +482,10 @@ internal sealed class SharePartition(
 
     private void WakeWaitersUnderLock()
     {
-        if (_waiters.IsEmpty || !HasAcquirable())
+        if (_waitingFetches.IsEmpty || !HasAcquirable())
             return;
-        _waiters.WakeNext();
-        _waiters.WakeSelective();
+        _waitingFetches.WakeNext();
+        _waitingFetches.WakeSelective();
     }
 
     /// <summary>
@@ -489,10 +497,11 @@ internal sealed class SharePartition(
         if (_isClosed || _records is null)
             return;
         var hasDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters;
-        var hasWriteToRetry = _retryAtMs > 0 && _records.HasChanges && !_stored.IsWriting;
+        var hasWriteToRetry = _writeRetryAtMs > 0 && _records.HasChanges && !_statePersister.IsWriting;
 
-        // Unless a write has failed, _retryAtMs is 0, so dead letters are due at once.
-        var dueMs = hasDeadLetters || hasWriteToRetry ? Math.Min(_retryAtMs, _records.NextDueMs) : _records.NextDueMs;
+        // Unless a write has failed, _writeRetryAtMs is 0, so dead letters are due at once.
+        var dueMs =
+            hasDeadLetters || hasWriteToRetry ? Math.Min(_writeRetryAtMs, _records.NextDueMs) : _records.NextDueMs;
         if (dueMs >= _timerDueMs)
             return;
         _timerDueMs = dueMs;
@@ -516,10 +525,10 @@ internal sealed class SharePartition(
                 return;
             var nowMs = services.ClockMs;
             _timerDueMs = long.MaxValue;
-            if (nowMs >= _retryAtMs)
-                _retryAtMs = 0;
+            if (nowMs >= _writeRetryAtMs)
+                _writeRetryAtMs = 0;
             services.Counters.AddExpiredLocks(_records!.Expire(services.SettingsOf(key.Group), nowMs));
-            writesDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters && _retryAtMs == 0;
+            writesDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters && _writeRetryAtMs == 0;
             _isWritingDeadLetters |= writesDeadLetters;
             WakeWaitersAndArmTimer();
         }

@@ -30,8 +30,8 @@ internal readonly record struct Acquisition(
 internal sealed class ShareReader(Partition partition, InFlightRecords records, SharePartitionServices services)
 {
     /// <summary>Receives the batch headers of each read. It and the list of their offsets are reused.</summary>
-    private readonly BatchListing _listing = new();
-    private readonly List<BatchOffsets> _batches = [];
+    private readonly BatchListing _headerListing = new();
+    private readonly List<BatchOffsets> _batchOffsets = [];
 
     /// <summary>How many bytes an acquisition would find, up to about <paramref name="enoughBytes"/>.</summary>
     public int AvailableBytes(PartitionLog log, int enoughBytes, ShareGroupSettings settings)
@@ -84,14 +84,14 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         var (from, through) = next;
 
         // The read ends with the batch that contains this offset.
-        _listing.Through = new(through);
+        _headerListing.Through = new(through);
         partition.Cache.NoteRead(new Offset(from));
         var slice = log.ReadBatches(
             new(from),
             maxBytes,
             new(readableEnd),
             atLeastOneBatch,
-            _listing,
+            _headerListing,
             settings.IsReadCommitted,
             out var aborted
         );
@@ -103,7 +103,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         {
             var remote = partition.Remote!.Read(
                 log,
-                new(new(from), maxBytes, new(readableEnd), atLeastOneBatch, settings.IsReadCommitted)
+                new(new Offset(from), maxBytes, new Offset(readableEnd), atLeastOneBatch, settings.IsReadCommitted)
             );
             return TryAcquireRemote(remote, request, from, settings, out acquisition);
         }
@@ -121,7 +121,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
             return !hasSkippedHole;
         }
 
-        if (AcquireListed(request, from, aborted, settings) is not { } acquired)
+        if (AcquireFromListedBatches(request, from, aborted, settings) is not { } acquired)
         {
             file.Dispose();
             return false;
@@ -154,8 +154,8 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
             return !hasSkippedHole;
         }
 
-        _listing.ListFrom(batches.Span);
-        if (AcquireListed(request, from, slice.Aborted, settings) is not { } acquired)
+        _headerListing.ListFrom(batches.Span);
+        if (AcquireFromListedBatches(request, from, slice.Aborted, settings) is not { } acquired)
         {
             batches.Dispose();
             return false;
@@ -170,24 +170,30 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     /// Acquires records from the batches whose headers were just read. Returns the acquired ranges, and the number of
     /// bytes to send, which ends with the last batch that has an acquired record. Null if nothing was acquired.
     /// </summary>
-    private (List<ShareFetchResponse.AcquiredRecords> Ranges, int Length)? AcquireListed(
+    private (List<ShareFetchResponse.AcquiredRecords> Ranges, int Length)? AcquireFromListedBatches(
         in AcquireRequest request,
         long from,
         IReadOnlyList<AbortedTransaction> aborted,
         ShareGroupSettings settings
     )
     {
-        _batches.Clear();
-        foreach (ref readonly var header in CollectionsMarshal.AsSpan(_listing.Headers))
-            _batches.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
-        var ranges = records.Acquire(request, from, CollectionsMarshal.AsSpan(_batches), settings, services.ClockMs);
+        _batchOffsets.Clear();
+        foreach (ref readonly var header in CollectionsMarshal.AsSpan(_headerListing.Headers))
+            _batchOffsets.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
+        var ranges = records.Acquire(
+            request,
+            from,
+            CollectionsMarshal.AsSpan(_batchOffsets),
+            settings,
+            services.ClockMs
+        );
         if (ranges.Count == 0)
             return null;
         var length = 0;
         var lastAcquiredOffset = ranges[^1].LastOffset;
         // The first batch is always sent, even if only the hole before it was acquired.
-        for (var i = 0; i < _batches.Count && (i == 0 || _batches[i].First <= lastAcquiredOffset); i++)
-            length += _listing.Headers[i].SizeInBytes;
+        for (var i = 0; i < _batchOffsets.Count && (i == 0 || _batchOffsets[i].First <= lastAcquiredOffset); i++)
+            length += _headerListing.Headers[i].SizeInBytes;
         return (ranges, length);
     }
 

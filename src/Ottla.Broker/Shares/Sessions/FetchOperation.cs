@@ -85,7 +85,7 @@ internal sealed class FetchOperation(
 
                 // TryComplete may have attached a share partition that does not know this waiter yet. If so, loop at
                 // once to register with it.
-                if (!HasNewAttachment(registrations))
+                if (!HasSharePartitionWithoutWaiter(registrations))
                     await waiter;
             }
         }
@@ -122,7 +122,7 @@ internal sealed class FetchOperation(
         }
     }
 
-    private bool HasNewAttachment(WaiterRegistration[] registrations)
+    private bool HasSharePartitionWithoutWaiter(WaiterRegistration[] registrations)
     {
         for (var i = 0; i < registrations.Length; i++)
         {
@@ -155,7 +155,7 @@ internal sealed class FetchOperation(
     /// </returns>
     private bool AuthorizeAndAttachAll()
     {
-        var (hasNewError, hasUsable) = (false, false);
+        var (hasNewError, hasUsablePartition) = (false, false);
         for (var i = 0; i < _entries.Length; i++)
         {
             if (_results?[i].Failure is not null)
@@ -164,12 +164,12 @@ internal sealed class FetchOperation(
             var result =
                 error == ErrorCode.None ? session.EnsureAttached(_entries[i]) : ShareStateResult.Failure(error);
             if (result.Error == ErrorCode.None)
-                hasUsable = true;
+                hasUsablePartition = true;
             else
                 hasNewError |= RecordFailure(i, result);
         }
 
-        return hasNewError || !hasUsable;
+        return hasNewError || !hasUsablePartition;
     }
 
     /// <summary>Records a partition's error. Returns true if the last response did not already report it.</summary>

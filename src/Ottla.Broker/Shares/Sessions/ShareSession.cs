@@ -44,7 +44,7 @@ internal sealed class ShareSession
     public const int NonLeaderPartitionsMax = 1_000;
 
     private readonly Lock _gate = new();
-    private readonly SharePartitions _partitions;
+    private readonly SharePartitions _sharePartitions;
     private readonly Dictionary<TopicIdPartition, SessionPartition> _entries = [];
 
     /// <summary>Caches <see cref="PartitionsToFetch"/>; null after a change.</summary>
@@ -54,7 +54,7 @@ internal sealed class ShareSession
 
     public ShareSession(string group, string member, SharePartitions partitions)
     {
-        (Group, Member, _partitions) = (group, member, partitions);
+        (Group, Member, _sharePartitions) = (group, member, partitions);
         IsClosed = () => _isClosed;
     }
 
@@ -119,7 +119,7 @@ internal sealed class ShareSession
             {
                 if (_entries.Count >= NonLeaderPartitionsMax)
                 {
-                    var error = _partitions.FindLeaderPartition(id).Error;
+                    var error = _sharePartitions.FindLeaderPartition(id).Error;
                     if (error != ErrorCode.None)
                         return error;
                 }
@@ -156,7 +156,7 @@ internal sealed class ShareSession
     /// <summary>The share partition in which the member can hold records, or else why there is none.</summary>
     public (ErrorCode Error, SharePartition? Attached) FindAttached(TopicIdPartition id)
     {
-        var error = _partitions.FindLeaderPartition(id).Error;
+        var error = _sharePartitions.FindLeaderPartition(id).Error;
         if (error != ErrorCode.None)
             return (error, null);
         lock (_gate)
@@ -188,7 +188,7 @@ internal sealed class ShareSession
             entry.Attached = null;
             if (failure is not null)
                 return failure;
-            (var error, entry.Attached) = _partitions.Attach(Group, entry.Id);
+            (var error, entry.Attached) = _sharePartitions.Attach(Group, entry.Id);
             return error == ErrorCode.None ? ShareStateResult.Success : ShareStateResult.Failure(error);
         }
     }

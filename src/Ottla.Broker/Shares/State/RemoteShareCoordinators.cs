@@ -29,13 +29,13 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
     private const int OperationsPerRequestMax = 500;
 
     private readonly Lock _gate = new();
-    private readonly BrokerLinks?[] _links = new BrokerLinks?[LaneCount];
+    private readonly BrokerLinks?[] _linksByLane = new BrokerLinks?[LaneCount];
 
     /// <summary>
     /// The operations that wait for each connection. An entry, even an empty one, means that the connection's send loop
     /// is running.
     /// </summary>
-    private readonly Dictionary<(BrokerId Broker, int Lane), List<PendingOperation>> _waiting = [];
+    private readonly Dictionary<(BrokerId Broker, int Lane), List<PendingOperation>> _queuesByConnection = [];
     private bool _isDisposed;
 
     /// <summary>Makes one attempt. A missing response is also reported as COORDINATOR_NOT_AVAILABLE.</summary>
@@ -48,14 +48,14 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
         {
             if (_isDisposed)
                 return Task.FromResult(ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable));
-            if (_waiting.TryGetValue((broker, lane), out var waiting))
+            if (_queuesByConnection.TryGetValue((broker, lane), out var waiting))
             {
                 waiting.Add(pending);
                 return pending.Done.Task;
             }
 
-            _waiting[(broker, lane)] = [pending];
-            links = _links[lane] ??= newLinks();
+            _queuesByConnection[(broker, lane)] = [pending];
+            links = _linksByLane[lane] ??= newLinks();
         }
 
         // This connection was idle, so start its send loop. An unexpected exception from it is passed to the fault
@@ -68,7 +68,7 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
     {
         lock (_gate)
             _isDisposed = true;
-        foreach (var links in _links)
+        foreach (var links in _linksByLane)
             links?.Dispose();
     }
 
@@ -101,10 +101,10 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
     {
         lock (_gate)
         {
-            var waiting = _waiting[(broker, lane)];
+            var waiting = _queuesByConnection[(broker, lane)];
             if (waiting.Count == 0)
             {
-                _waiting.Remove((broker, lane));
+                _queuesByConnection.Remove((broker, lane));
                 return null;
             }
 

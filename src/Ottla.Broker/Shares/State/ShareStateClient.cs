@@ -25,12 +25,13 @@ internal sealed class ShareStateClient(
     CancellationToken stopping
 ) : IShareStateStore
 {
+    private const int FirstBackoffMs = 5;
     private const int BackoffMsMax = 500;
 
     /// <summary>
     /// Long enough for a coordinator's failover, and shorter than a client's default request timeout (30 s).
     /// </summary>
-    private static readonly TimeSpan _retryTime = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _retryTimeout = TimeSpan.FromSeconds(15);
 
     public Task<ShareStateResult> Execute(ShareStateOperation operation)
     {
@@ -46,9 +47,9 @@ internal sealed class ShareStateClient(
             var result = await attempt.ConfigureAwait(false);
             if (!IsRetriable(operation.Key, result.Error))
                 return result;
-            if (stopping.IsCancellationRequested || time.GetElapsedTime(startTimestamp) >= _retryTime)
+            if (stopping.IsCancellationRequested || time.GetElapsedTime(startTimestamp) >= _retryTimeout)
                 return ShareStateResult.Failure(ErrorCode.CoordinatorNotAvailable);
-            var backoffMs = ExponentialDelay.After(failures, 5, BackoffMsMax);
+            var backoffMs = ExponentialDelay.After(failures, FirstBackoffMs, BackoffMsMax);
             await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             attempt = Attempt(operation);
