@@ -15,7 +15,7 @@ public sealed partial class GroupCoordinator
     /// </summary>
     public async Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, Caller context)
     {
-        var lists = await RunOnAllShards(
+        var shardResponses = await RunOnAllShards(
                 context,
                 (shard, _) =>
                     new ListGroupsResponse
@@ -26,12 +26,12 @@ public sealed partial class GroupCoordinator
             )
             .ConfigureAwait(false);
         // A partition that this node has just given up contributes no groups, which is not an error.
-        var error = lists
+        var error = shardResponses
             .Select(static l => l.ErrorCode)
             .FirstOrDefault(static e => e is not (ErrorCode.None or ErrorCode.NotCoordinator));
         return error != ErrorCode.None
             ? new ListGroupsResponse { ErrorCode = error }
-            : new ListGroupsResponse { Groups = [.. lists.SelectMany(static l => l.Groups)] };
+            : new ListGroupsResponse { Groups = [.. shardResponses.SelectMany(static l => l.Groups)] };
     }
 
     /// <summary>DescribeGroups, versions 0 to 6. The handler fills in the authorized operations.</summary>
@@ -40,7 +40,8 @@ public sealed partial class GroupCoordinator
         {
             Groups =
             [
-                .. await Task.WhenAll(request.Groups.Select(id => DescribeOne(id, context))).ConfigureAwait(false),
+                .. await Task.WhenAll(request.Groups.Select(id => DescribeSingleGroup(id, context)))
+                    .ConfigureAwait(false),
             ],
         };
 
@@ -50,12 +51,12 @@ public sealed partial class GroupCoordinator
         {
             Results =
             [
-                .. await Task.WhenAll(request.GroupsNames.Distinct().Select(id => DeleteOne(id, context)))
+                .. await Task.WhenAll(request.GroupsNames.Distinct().Select(id => DeleteSingleGroup(id, context)))
                     .ConfigureAwait(false),
             ],
         };
 
-    private Task<DescribeGroupsResponse.DescribedGroup> DescribeOne(string groupId, Caller context) =>
+    private Task<DescribeGroupsResponse.DescribedGroup> DescribeSingleGroup(string groupId, Caller context) =>
         RunOnGroupShard<DescribeGroupsResponse.DescribedGroup>(
             groupId,
             context,
@@ -64,7 +65,7 @@ public sealed partial class GroupCoordinator
                 decision.Respond(reply, shard.Administration.Describe(groupId, context.ApiVersion))
         );
 
-    private async Task<DeleteGroupsResponse.DeletableGroupResult> DeleteOne(string groupId, Caller context)
+    private async Task<DeleteGroupsResponse.DeletableGroupResult> DeleteSingleGroup(string groupId, Caller context)
     {
         var result = await DeleteStateless(groupId, context).ConfigureAwait(false);
         // A share group is deleted only after its state in the share coordinator.

@@ -20,31 +20,35 @@ public sealed partial class GroupCoordinator
     /// </summary>
     public async Task<JoinGroupResponse> Join(JoinGroupRequest request, Caller context)
     {
-        var isSessionTimeoutValid =
-            request.SessionTimeoutMs >= settings.MinSessionTimeoutMs
-            && request.SessionTimeoutMs <= settings.MaxSessionTimeoutMs;
-        var validationError = ErrorCode.None;
-        if (request.GroupId.Length == 0)
-            validationError = ErrorCode.InvalidGroupId;
-        else if (!isSessionTimeoutValid)
-            validationError = ErrorCode.InvalidSessionTimeout;
-
-        var response =
-            validationError != ErrorCode.None
-                ? ClassicResponses.JoinError(validationError, request.MemberId)
-                : await RunOnGroupShard<JoinGroupResponse>(
-                        request.GroupId,
-                        context,
-                        error => ClassicResponses.JoinError(error, request.MemberId),
-                        (shard, reply, decision) => shard.Join(request, context, reply, decision),
-                        canRunInline: shard =>
-                            request.Protocols.Count <= InlineProtocolsMax && shard.IsSmallClassicGroup(request.GroupId)
-                    )
-                    .ConfigureAwait(false);
+        var response = await ValidateAndJoin(request, context).ConfigureAwait(false);
         // The field is nullable only from version 7.
         if (context.ApiVersion < 7)
             response.ProtocolName ??= "";
+
         return response;
+    }
+
+    private Task<JoinGroupResponse> ValidateAndJoin(JoinGroupRequest request, Caller context)
+    {
+        if (request.GroupId.Length == 0)
+            return Task.FromResult(ErrorResponse(ErrorCode.InvalidGroupId));
+
+        var isSessionTimeoutValid =
+            request.SessionTimeoutMs >= settings.MinSessionTimeoutMs
+            && request.SessionTimeoutMs <= settings.MaxSessionTimeoutMs;
+        if (!isSessionTimeoutValid)
+            return Task.FromResult(ErrorResponse(ErrorCode.InvalidSessionTimeout));
+
+        return RunOnGroupShard<JoinGroupResponse>(
+            request.GroupId,
+            context,
+            ErrorResponse,
+            (shard, reply, decision) => shard.Join(request, context, reply, decision),
+            canRunInline: shard =>
+                request.Protocols.Count <= InlineProtocolsMax && shard.IsSmallClassicGroup(request.GroupId)
+        );
+
+        JoinGroupResponse ErrorResponse(ErrorCode error) => ClassicResponses.JoinError(error, request.MemberId);
     }
 
     /// <summary>

@@ -63,8 +63,8 @@ public sealed partial class GroupCoordinator
             return deleted.Error.Code;
         var result = await DeleteStateless(groupId, caller).ConfigureAwait(false);
 
-        // HasState is an internal result that means that the share coordinator still holds state of the group. The
-        // client gets a retriable error instead.
+        // If the group still has state, the internal error code must not reach the client, which gets a retriable error
+        // instead.
         return result.ErrorCode == ShareGroup.HasState ? ErrorCode.CoordinatorNotAvailable : result.ErrorCode;
     }
 }

@@ -9,15 +9,26 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Coordination;
 
 /// <summary>
-/// The group coordinator of this node: one shard for each partition of `__consumer_offsets` that it leads.
+/// The group coordinator of this node. It has one shard for each partition of `__consumer_offsets` that the node leads.
+/// A <see cref="GroupShard"/> holds the partition's groups, and its host runs it on an event loop and writes its
+/// records.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Thread-safe. A request runs on the loop of its group's shard (<see cref="PartitionOf"/>), and nothing here blocks on
-/// a disk. Only the metadata loop reports leadership changes. A request fails with NOT_COORDINATOR if this node does
-/// not lead the group's partition, and with COORDINATOR_LOAD_IN_PROGRESS while that partition is loading.
-/// The requests are in the other files of this class, such as Members, Offsets and Administration. The handlers are
-/// responsible for authorization and quotas.
+/// a disk. Only the node's metadata loop calls <see cref="OnElected"/> and <see cref="OnResigned"/>, so those calls
+/// never overlap.
+/// </para>
+/// <para>
+/// A request fails with NOT_COORDINATOR if this node does not lead the group's partition, and with
+/// COORDINATOR_LOAD_IN_PROGRESS while that partition is loading.
+/// </para>
+/// <para>
+/// The requests are in the other files of this class, such as Members, Offsets and Administration. The broker's request
+/// handlers are responsible for authorization and quotas.
+/// </para>
 /// </remarks>
+/// <param name="fault">Ends the process after an unexpected exception on a shard's loop.</param>
 public sealed partial class GroupCoordinator(
     GroupSettings settings,
     ICoordinatorLog log,
@@ -51,7 +62,10 @@ public sealed partial class GroupCoordinator(
     internal MembershipHistory History =>
         field ?? Interlocked.CompareExchange(ref field, new(time, logger), null) ?? field;
 
-    /// <summary>Created on first use. If threads race, all get the instance that was stored first.</summary>
+    /// <summary>
+    /// Changes the start offsets and delivery state of share groups. Created on first use. If threads race, all get the
+    /// instance that was stored first.
+    /// </summary>
     internal ShareOffsets ShareOffsets =>
         field ?? Interlocked.CompareExchange(ref field, new(this, fault), null) ?? field;
 

@@ -16,8 +16,15 @@ namespace Ottla.Broker.Coordination;
 /// The state machine of one <c>__consumer_offsets</c> partition, with all its groups and their offsets.
 /// </summary>
 /// <remarks>
-/// Owned by its shard's loop. It reads no clock, never blocks and accesses no file. Time and randomness are passed in,
-/// each operation produces a <see cref="Decision"/>, and <see cref="Replay"/> applies records to the state.
+/// <para>
+/// Only the partition's event loop uses it. It reads no clock, never blocks and accesses no file. Each request or
+/// timeout fills a <see cref="Decision"/> with records and responses. The caller appends the records to the log, and
+/// passes them to <see cref="Replay"/>, which applies them to the state.
+/// </para>
+/// <para>
+/// This class only routes requests, records and timeouts to the code for the group's type. The keys of this shard are
+/// group IDs.
+/// </para>
 /// </remarks>
 internal sealed class GroupShard : IShard
 {
@@ -31,7 +38,7 @@ internal sealed class GroupShard : IShard
     private readonly ConsumerReplay _consumerReplay;
     private readonly ShareReplay _shareReplay;
     private readonly StreamsReplay _streamsReplay;
-    private readonly ShardUsage _usage;
+    private readonly ShardUsage _memoryUsage;
     private readonly JoinAdmission _joinAdmission;
 
     /// <summary>The size of the committed offsets when it was last added to the memory accounting.</summary>
@@ -47,12 +54,12 @@ internal sealed class GroupShard : IShard
         MembershipHistory? history = null
     )
     {
-        _usage = new ShardUsage(limits);
+        _memoryUsage = new ShardUsage(limits);
         _table = new GroupTable(settings, Deadlines, topics, random)
         {
             History = history,
             Events = events ?? new(),
-            Usage = new(_usage),
+            Usage = new(_memoryUsage),
         };
         _joinAdmission = new JoinAdmission(_table);
         Classic = new ClassicGroups(_table);
@@ -162,6 +169,10 @@ internal sealed class GroupShard : IShard
             Classic.ResetAfterFault(classic);
     }
 
+    /// <summary>
+    /// Routes JoinGroup by the group's type. A consumer group also serves members that use the classic protocol, which
+    /// allows a rolling upgrade (KIP-848).
+    /// </summary>
     public void Join(JoinGroupRequest request, Caller context, Reply<JoinGroupResponse> reply, Decision decision)
     {
         var join = JoinAttempt.Of(request, context, reply);
@@ -222,8 +233,8 @@ internal sealed class GroupShard : IShard
     {
         // A decision reserves memory only if it adds state.
         var hasGrown = decision.Reserved is not null;
-        _usage.Release(decision);
-        _usage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
+        _memoryUsage.Release(decision);
+        _memoryUsage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
         _reportedOffsetBytes = Offsets.Store.Bytes;
         var writesGroup = decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;
         // The key is the ID of the group that the operation was for. An offset commit alone does not change a group's
@@ -238,7 +249,7 @@ internal sealed class GroupShard : IShard
     /// </summary>
     public void Resign()
     {
-        _usage.Close();
+        _memoryUsage.Close();
         foreach (var group in _table.All.Values)
         {
             if (group is ClassicGroup classic)

@@ -23,7 +23,7 @@ internal static class GroupSizeEstimator
     /// extrapolated from its member count N / 32 times between two measurements: 10 times with 320 members, and never
     /// with 31.
     /// </summary>
-    private const int MembersPerChange = 32;
+    private const int MembersPerExtrapolation = 32;
 
     /// <summary>An object header and a reference, or an entry of an array.</summary>
     private const int EntryBytes = 32;
@@ -31,7 +31,7 @@ internal static class GroupSizeEstimator
     /// <summary>
     /// An assigned partition or task, with its entries in the target assignment and the table of owners.
     /// </summary>
-    private const int AssignedBytes = 128;
+    private const int AssignedPartitionBytes = 128;
 
     /// <summary>The fixed overhead of a streams subtopology, and of each of its copartition groups.</summary>
     private const long SubtopologyBytes = 32L * EntryBytes;
@@ -68,8 +68,8 @@ internal static class GroupSizeEstimator
         var sharePartitionCount = group is ShareGroup share
             ? share.Partitions.Initialized.Count + share.Partitions.Initializing.Count
             : 0;
-        // Estimates counts the extrapolations since the last measurement. For fewer than 32 members, the maximum is 0.
-        var extrapolationsMax = Math.Min(memberCount, previousSize.Members) / MembersPerChange;
+        // For fewer than 32 members, the maximum is 0, so a small group is always measured.
+        var extrapolationsMax = Math.Min(memberCount, previousSize.Members) / MembersPerExtrapolation;
         var canExtrapolate = !previousSize.IsStale && previousSize.Estimates < extrapolationsMax;
         if (canExtrapolate)
         {
@@ -137,7 +137,7 @@ internal static class GroupSizeEstimator
         TextBytes(member.Id, member.InstanceId, member.ClientId, member.RackId, member.SubscribedTopicRegex)
         + NameListBytes(member.SubscribedTopicNames)
         + (member.ClassicInfo?.Protocols.Sum(BytesOf) ?? 0)
-        + (long)AssignedBytes * (member.Assigned.Partitions.Count + member.PendingRevocation.Partitions.Count);
+        + (long)AssignedPartitionBytes * (member.Assigned.Partitions.Count + member.PendingRevocation.Partitions.Count);
 
     private static long BytesOf(ShareMember member) =>
         TextBytes(member.Id, member.ClientId, member.RackId)
@@ -147,7 +147,7 @@ internal static class GroupSizeEstimator
     private static long BytesOf(StreamsMember member) =>
         TextBytes(member.Id, member.InstanceId, member.ClientId, member.RackId, member.ProcessId, member.Endpoint?.Host)
         + member.Tags.Sum(tag => NameListBytes([tag.Key, tag.Value]))
-        + 2L * AssignedBytes * (member.Assigned.All.Count + member.PendingRevocation.All.Count);
+        + 2L * AssignedPartitionBytes * (member.Assigned.All.Count + member.PendingRevocation.All.Count);
 
     private static long BytesOf(StreamsGroupTopologyValue.Subtopology subtopology) =>
         SubtopologyBytes * (1 + subtopology.CopartitionGroups.Count)

@@ -9,26 +9,28 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Coordination;
 
 /// <summary>
-/// Initializes, alters and deletes the state of share groups, which their coordinator stores at the share coordinators.
+/// Initializes, alters and deletes the delivery state of share groups: each partition's start offset and record states.
+/// The group coordinator decides on these changes, but the share coordinators, which may be on other nodes, store the
+/// state.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A change is first recorded as pending by the group's shard, the state machine of its
 /// <c>__consumer_offsets</c> partition. This class then sends the operations to the share coordinators, and has the
 /// shard record which of them succeeded.
 /// </remarks>
-internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fault)
+internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exception> fault)
 {
     /// <summary>
     /// Serializes the changes to one group's share state, because each takes several steps on several nodes.
     /// </summary>
-    private readonly KeyedSequencer _shareStateChanges = new();
+    private readonly KeyedSequencer _changeSequencer = new();
 
     /// <summary>Sends operations to the share coordinators. Set once, before the first partition is loaded.</summary>
     public IShareStateStore? Store { get; set; }
 
     /// <summary>The partitions for which a share group has state; none for an unknown group.</summary>
     public Task<GroupResult<PartitionSet>> PartitionsOf(string groupId, Caller caller) =>
-        RunStep<PartitionSet>(groupId, caller, (shard, _) =>
+        RunOnShard<PartitionSet>(groupId, caller, (shard, _) =>
             (null, shard.SharePartitions.PartitionsWithState(groupId, withInitializing: false))
         );
 
@@ -39,9 +41,9 @@ internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fa
         string groupId,
         IReadOnlyDictionary<TopicIdPartition, long> offsets,
         Caller caller
-    ) => _shareStateChanges.Run(groupId, async () =>
+    ) => _changeSequencer.Run(groupId, async () =>
         {
-            var work = await groups
+            var work = await groupCoordinator
                 .RunOnGroupShard<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
                     decision.Respond(reply, shard.SharePartitions.BeginAlter(groupId, offsets, decision))
                 )
@@ -57,20 +59,20 @@ internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fa
         string groupId,
         IEnumerable<Uuid>? topicIds,
         Caller caller
-    ) => _shareStateChanges.Run(groupId, async () =>
+    ) => _changeSequencer.Run(groupId, async () =>
         {
-            var marked = await RunStep<HashSet<Uuid>>(groupId, caller, (shard, decision) =>
+            var markedTopics = await RunOnShard<HashSet<Uuid>>(groupId, caller, (shard, decision) =>
                     shard.SharePartitions.BeginDelete(groupId, topicIds, decision)
                 )
                 .ConfigureAwait(false);
-            if (marked.Error is not null)
-                return new GroupResult<Dictionary<Uuid, ShareStateResult>>(marked.Error, Value: null);
-            var failed = await ExecutePendingWork(groupId, caller).ConfigureAwait(false);
-            if (failed.Error is not null)
-                return new(failed.Error, Value: null);
-            var results = marked.Value!.ToDictionary(static topic => topic, static _ => ShareStateResult.Success);
+            if (markedTopics.Error is not null)
+                return new GroupResult<Dictionary<Uuid, ShareStateResult>>(markedTopics.Error, Value: null);
+            var failures = await ExecutePendingWork(groupId, caller).ConfigureAwait(false);
+            if (failures.Error is not null)
+                return new(failures.Error, Value: null);
+            var results = markedTopics.Value!.ToDictionary(static topic => topic, static _ => ShareStateResult.Success);
             // Pending work can include other topics, so report only the failures of the requested ones.
-            foreach (var (partition, result) in failed.Value!)
+            foreach (var (partition, result) in failures.Value!)
             {
                 if (results.ContainsKey(partition.Topic))
                     results[partition.Topic] = result;
@@ -84,14 +86,14 @@ internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fa
     /// to the node's fault handler.
     /// </summary>
     public void StartPendingWork(string groupId) =>
-        Unawaited.Watch(_shareStateChanges.Run(groupId, () => ExecutePendingWork(groupId, default)), fault);
+        Unawaited.Watch(_changeSequencer.Run(groupId, () => ExecutePendingWork(groupId, default)), fault);
 
     private async Task<GroupResult<Dictionary<TopicIdPartition, ShareStateResult>>> ExecutePendingWork(
         string groupId,
         Caller caller
     )
     {
-        var work = await groups
+        var work = await groupCoordinator
             .RunOnGroupShard<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
                 decision.Respond(reply, shard.SharePartitions.PendingWork(groupId, decision))
             )
@@ -112,20 +114,20 @@ internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fa
             return new(work.Error, Value: null);
         var results = await Task.WhenAll(work.Operations.Select(operation => Store!.Execute(operation)))
             .ConfigureAwait(false);
-        Dictionary<TopicIdPartition, ShareStateResult> failed = [];
+        Dictionary<TopicIdPartition, ShareStateResult> failures = [];
         foreach (var (sent, result) in work.Operations.Zip(results))
         {
             if (result.Error != ErrorCode.None)
-                failed.Add(new TopicIdPartition(sent.Key.TopicId, sent.Key.Partition), result);
+                failures.Add(new TopicIdPartition(sent.Key.TopicId, sent.Key.Partition), result);
         }
 
         // A topic counts as done only if all of its operations succeeded.
-        var failedTopics = failed.Keys.Select(static partition => partition.Topic).ToHashSet();
+        var failedTopics = failures.Keys.Select(static partition => partition.Topic).ToHashSet();
         var succeeded = work.Operations.Where(operation => !failedTopics.Contains(operation.Key.TopicId)).ToList();
-        return await RunStep<Dictionary<TopicIdPartition, ShareStateResult>>(groupId, caller, (shard, decision) =>
+        return await RunOnShard<Dictionary<TopicIdPartition, ShareStateResult>>(groupId, caller, (shard, decision) =>
             {
                 shard.SharePartitions.Complete(groupId, succeeded, decision);
-                return (null, failed);
+                return (null, failures);
             })
             .ConfigureAwait(false);
     }
@@ -134,13 +136,13 @@ internal sealed class ShareOffsets(GroupCoordinator groups, Action<Exception> fa
     /// Runs a function on the event loop of the group's shard. The task completes with its result once any records that
     /// it added are committed.
     /// </summary>
-    private Task<GroupResult<T>> RunStep<T>(
+    private Task<GroupResult<T>> RunOnShard<T>(
         string groupId,
         Caller caller,
         Func<GroupShard, Decision, (GroupError? Error, T Value)> step
     )
         where T : class =>
-        groups.RunOnGroupShard<GroupResult<T>>(
+        groupCoordinator.RunOnGroupShard<GroupResult<T>>(
             groupId,
             caller,
             static error => new(GroupError.Of(error), null),

@@ -16,9 +16,9 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
 {
     public const string ConsumerProtocolType = "consumer";
 
-    private static readonly Membership _emptyMembership = new();
+    private static readonly Membership _sharedEmptyMembership = new();
 
-    private Membership _membership = _emptyMembership;
+    private Membership _membership = _sharedEmptyMembership;
 
     /// <summary>
     /// The topics of all members. Null if they are unknown, because the group does not use the consumer protocol or a
@@ -62,7 +62,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     /// <summary>Null if no member has ever joined, so that the group only holds offsets.</summary>
     public string? ProtocolType { get; private set; }
 
-    /// <summary>The strategy that was elected for this generation.</summary>
+    /// <summary>The protocol (assignment strategy) that was elected for this generation, such as `range`.</summary>
     public string? ProtocolName { get; private set; }
 
     public string? LeaderId { get; private set; }
@@ -133,16 +133,14 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     /// </summary>
     public void AddPendingMember(string memberId)
     {
-        // The shared empty instance must never be modified.
-        if (_membership == _emptyMembership)
-            _membership = new();
+        EnsureOwnMembership();
         PendingMemberIds.Add(memberId);
     }
 
     public void Add(ClassicMember member, Reply<JoinGroupResponse>? pendingJoin)
     {
-        if (_membership == _emptyMembership)
-            _membership = new();
+        EnsureOwnMembership();
+
         if (member.InstanceId is not null)
         {
             Invariant.That(!_membership.StaticMemberIds.ContainsKey(member.InstanceId));
@@ -347,7 +345,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     public override void TrimExcess()
     {
         if (Members.Count == 0 && PendingMemberIds.Count == 0)
-            _membership = _emptyMembership;
+            _membership = _sharedEmptyMembership;
     }
 
     public override void AppendTombstones(Decision decision) =>
@@ -456,6 +454,13 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         group.State = group.PreviousState = ClassicState.Stable;
         group._subscribedTopics = Subscriptions.Of(group);
         return group;
+    }
+
+    /// <summary>Must be called before a member is added, because the shared instance must stay empty.</summary>
+    private void EnsureOwnMembership()
+    {
+        if (_membership == _sharedEmptyMembership)
+            _membership = new();
     }
 
     private void UpdateSupportCounts(IReadOnlyList<ClassicProtocol> protocols, int delta)

@@ -7,17 +7,18 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Classic;
 
 /// <summary>
-/// The classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) for the groups of one shard. A shard is the
-/// coordinator state of one partition of `__consumer_offsets`, and has its own event loop.
+/// Manages the classic groups of one `__consumer_offsets` partition. It loads them, and handles Heartbeat, LeaveGroup
+/// and session timeouts. <see cref="Joins"/> and <see cref="Syncs"/> handle JoinGroup and SyncGroup.
 /// </summary>
 /// <remarks>
-/// Owned by the shard's loop. It is a state machine without I/O: the <see cref="Decision"/> supplies the time and
-/// collects records and responses, and `_table` holds the shard's groups and timers. As in Kafka, members and rebalance
-/// phases are soft state that changes immediately, because a rebalance in progress does not survive a failover anyway.
-/// The durable state, a generation with its assignments, takes effect only when its record is in the log.
-/// Pending JoinGroup and SyncGroup requests wait in <see cref="ClassicMember.PendingJoin"/> and
-/// <see cref="ClassicMember.PendingSync"/>.
-/// This class loads groups and handles Heartbeat, LeaveGroup and session timeouts.
+/// <para>
+/// It runs on the partition's event loop and does no I/O. Each operation gets a <see cref="Decision"/>, which supplies
+/// the time and collects the records to write and the responses to send.
+/// </para>
+/// <para>
+/// As in Kafka, members and rebalance phases change immediately in memory, because a rebalance in progress does not
+/// survive a failover anyway. A generation's assignments take effect only when their record is in the log.
+/// </para>
 /// </remarks>
 internal sealed class ClassicGroups
 {
@@ -127,22 +128,22 @@ internal sealed class ClassicGroups
 
     public void Heartbeat(HeartbeatRequest request, Reply<HeartbeatResponse> reply, Decision decision)
     {
-        decision.Respond(reply, new HeartbeatResponse { ErrorCode = ValidateAndRenewSession() });
+        decision.Respond(reply, new HeartbeatResponse { ErrorCode = ValidateAndRenewSession(request, decision) });
+    }
 
-        ErrorCode ValidateAndRenewSession()
-        {
-            if (!_table.TryGet<ClassicGroup>(request.GroupId, out var group))
-                return ErrorCode.UnknownMemberId;
-            var error = group.ValidateMember(request.MemberId, request.GroupInstanceId);
-            if (error != ErrorCode.None)
-                return error;
-            if (request.GenerationId != group.Generation)
-                return ErrorCode.IllegalGeneration;
-            if (group.State == ClassicState.Empty)
-                return ErrorCode.UnknownMemberId;
-            _timers.RenewSession(group, group.Members[request.MemberId], decision);
-            return group.State == ClassicState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
-        }
+    private ErrorCode ValidateAndRenewSession(HeartbeatRequest request, Decision decision)
+    {
+        if (!_table.TryGet<ClassicGroup>(request.GroupId, out var group))
+            return ErrorCode.UnknownMemberId;
+        var error = group.ValidateMember(request.MemberId, request.GroupInstanceId);
+        if (error != ErrorCode.None)
+            return error;
+        if (request.GenerationId != group.Generation)
+            return ErrorCode.IllegalGeneration;
+        if (group.State == ClassicState.Empty)
+            return ErrorCode.UnknownMemberId;
+        _timers.RenewSession(group, group.Members[request.MemberId], decision);
+        return group.State == ClassicState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
     /// <summary>A commit by a member counts as a heartbeat.</summary>
@@ -174,8 +175,7 @@ internal sealed class ClassicGroups
     }
 
     /// <summary>
-    /// Returns a result for each member, even if the group does not exist. Before version 3 there is one member, and
-    /// its error is the top-level error.
+    /// Removes the listed members. The response has a result for each, even if the group does not exist.
     /// </summary>
     public void LeaveGroup(LeaveGroupRequest request, Reply<LeaveGroupResponse> reply, Decision decision)
     {

@@ -53,6 +53,7 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
         var memberId = join.Request.MemberId;
         if (!HasCapacityFor(group, memberId))
         {
+            // The sender may be an existing member that rejoins after the group has filled up. It loses its place.
             group.Remove(memberId);
             decision.Respond(join.Reply, ClassicResponses.JoinError(ErrorCode.GroupMaxSizeReached, ""));
         }
@@ -135,6 +136,7 @@ internal sealed class ClassicJoins(GroupTable table, ClassicTimers timers, Class
         }
         else if (join.RequiresKnownMemberId)
         {
+            // The client must join again with this ID (KIP-394). The timer discards the ID if it does not.
             group.AddPendingMember(newId);
             timers.StartSessionTimer(group, newId, join.Request.SessionTimeoutMs, decision);
             decision.Respond(join.Reply, ClassicResponses.JoinError(ErrorCode.MemberIdRequired, newId));

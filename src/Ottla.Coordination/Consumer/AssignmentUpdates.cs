@@ -10,7 +10,8 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// changed, computes a new target assignment at most once per assignment interval, and moves the member toward it.
 /// </summary>
 /// <remarks>
-/// The methods add records to the request's <see cref="Decision"/>. The group changes when those records are replayed.
+/// The methods do not change the members. They add records to the request's <see cref="Decision"/>, and the group
+/// changes once those records have been appended to `__consumer_offsets` and replayed.
 /// </remarks>
 internal sealed class AssignmentUpdates(GroupTable table)
 {
@@ -27,7 +28,7 @@ internal sealed class AssignmentUpdates(GroupTable table)
         bool HasSubscriptionChanged,
         Dictionary<string, ResolvedRegex> Regexes,
         int Epoch,
-        PartitionSet Target
+        PartitionSet Partitions
     );
 
     /// <summary>
@@ -58,12 +59,12 @@ internal sealed class AssignmentUpdates(GroupTable table)
             decision.Append(ConsumerRecords.Member(group.Id, member));
         // The fast path of nearly every heartbeat: nothing changed, so the other members need not be examined.
         var isSteadyState = isUnchanged && replacedId is null && IsUpToDate(group, decision.NowMs);
-        var goal = isSteadyState ? ExistingTarget(group, member) : UpdateGroupTarget(sender, member, decision);
+        var target = isSteadyState ? UnchangedTarget(group, member) : UpdateGroupTarget(sender, member, decision);
 
         var reconciled = member;
-        if (goal.HasSubscriptionChanged || !member.IsReconciledTo(goal.Epoch))
+        if (target.HasSubscriptionChanged || !member.IsReconciledTo(target.Epoch))
         {
-            reconciled = Reconcile(sender, member, goal, owned);
+            reconciled = Reconcile(sender, member, target, owned);
             if (!reconciled.HasSameAssignmentState(member))
                 decision.Append(ConsumerRecords.CurrentAssignment(group.Id, reconciled));
             // If no partition changes its owner, the other members' requests need not wait until this record is
@@ -78,7 +79,7 @@ internal sealed class AssignmentUpdates(GroupTable table)
         return reconciled;
     }
 
-    private static ReconciliationTarget ExistingTarget(ConsumerGroup group, ConsumerMember member) =>
+    private static ReconciliationTarget UnchangedTarget(ConsumerGroup group, ConsumerMember member) =>
         new(HasSubscriptionChanged: false, group.ResolvedRegexes, group.AssignmentEpoch, group.TargetOf(member.Id));
 
     /// <summary>
@@ -88,22 +89,22 @@ internal sealed class AssignmentUpdates(GroupTable table)
     private ConsumerMember Reconcile(
         RequestSender sender,
         ConsumerMember member,
-        ReconciliationTarget goal,
+        ReconciliationTarget target,
         IEnumerable<TopicIdPartition>? owned
     )
     {
         HashSet<Uuid> subscribedTopicIds = [];
-        foreach (var name in member.ResolveTopics(goal.Regexes))
+        foreach (var name in member.ResolveTopics(target.Regexes))
         {
             if (table.Topics.TryGet(name, out var topic))
                 subscribedTopicIds.Add(topic.Id);
         }
         var reconciliation = new Reconciliation(
             member,
-            goal.Epoch,
-            goal.Target,
+            target.Epoch,
+            target.Partitions,
             p => subscribedTopicIds.Contains(p.Topic),
-            goal.HasSubscriptionChanged,
+            target.HasSubscriptionChanged,
             CurrentOwnerOf,
             owned
         );

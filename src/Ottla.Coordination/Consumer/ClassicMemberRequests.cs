@@ -15,7 +15,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 internal sealed class ClassicMemberRequests(
     GroupTable table,
     MemberTimers timers,
-    AssignmentUpdates assignments,
+    AssignmentUpdates assignmentUpdater,
     MemberLookup lookup,
     GroupMigration migration
 )
@@ -33,22 +33,11 @@ internal sealed class ClassicMemberRequests(
             decision.Respond(join.Reply, ClassicResponses.JoinError(error, assignedMemberId));
             return;
         }
-        var member = sender.Member with
-        {
-            InstanceId = join.Request.GroupInstanceId ?? sender.Member.InstanceId,
-            RackId = subscription!.RackId ?? sender.Member.RackId,
-            RebalanceTimeoutMs = join.RebalanceTimeoutMs,
-            ServerAssignor = null,
-            SubscribedTopicNames = [.. subscription.Topics.Distinct().Order(StringComparer.Ordinal)],
-            SubscribedTopicRegex = "",
-            ClientId = join.Context.ClientId,
-            ClientHost = join.Context.ClientHost,
-            ClassicInfo = new ClassicMemberInfo(join.Request.SessionTimeoutMs, join.Protocols),
-        };
-        var owned = subscription
+        var member = ApplyJoinRequest(sender.Member, join, subscription!);
+        var owned = subscription!
             .OwnedPartitions.SelectMany(t => ClassicAssignments.PartitionsOf(table.Topics, t.Topic, t.Partitions))
             .ToHashSet();
-        var reconciled = assignments.UpdateAndReconcile(
+        var reconciled = assignmentUpdater.UpdateAndReconcile(
             sender with
             {
                 MayDescribeTopic = join.Context.MayDescribeTopic,
@@ -70,7 +59,7 @@ internal sealed class ClassicMemberRequests(
                 MemberId = reconciled.Id,
                 GenerationId = reconciled.Epoch,
                 ProtocolType = ClassicGroup.ConsumerProtocolType,
-                ProtocolName = member.ClassicInfo.ProtocolName,
+                ProtocolName = member.ClassicInfo!.ProtocolName,
                 Leader = "",
             }
         );
@@ -80,6 +69,24 @@ internal sealed class ClassicMemberRequests(
                 (appendError, nextDecision) => migration.DowngradeIfAllAreClassic(group.Id, appendError, nextDecision)
             );
     }
+
+    private static ConsumerMember ApplyJoinRequest(
+        ConsumerMember existing,
+        JoinAttempt join,
+        ConsumerProtocolSubscription subscription
+    ) =>
+        existing with
+        {
+            InstanceId = join.Request.GroupInstanceId ?? existing.InstanceId,
+            RackId = subscription.RackId ?? existing.RackId,
+            RebalanceTimeoutMs = join.RebalanceTimeoutMs,
+            ServerAssignor = null,
+            SubscribedTopicNames = [.. subscription.Topics.Distinct().Order(StringComparer.Ordinal)],
+            SubscribedTopicRegex = "",
+            ClientId = join.Context.ClientId,
+            ClientHost = join.Context.ClientHost,
+            ClassicInfo = new ClassicMemberInfo(join.Request.SessionTimeoutMs, join.Protocols),
+        };
 
     /// <summary>Returns the assignment of a member that has joined in the current epoch.</summary>
     public void SyncGroup(
@@ -131,10 +138,11 @@ internal sealed class ClassicMemberRequests(
         if (error == ErrorCode.None)
         {
             timers.RenewSession(group.Id, member!, decision);
-            var isBehind = member!.Epoch < group.GroupEpoch || member.State == MemberState.UnrevokedPartitions;
+            var isBehind = member!.Epoch < group.GroupEpoch;
+            var mustRevokePartitions = member.State == MemberState.UnrevokedPartitions;
             var canTakeReleasedPartitions =
                 member.State == MemberState.UnreleasedPartitions && !group.WaitsForUnreleasedPartition(member);
-            if (isBehind || canTakeReleasedPartitions)
+            if (isBehind || mustRevokePartitions || canTakeReleasedPartitions)
                 error = RequireRejoin(group, member, decision);
         }
         decision.Respond(reply, new HeartbeatResponse { ErrorCode = error });

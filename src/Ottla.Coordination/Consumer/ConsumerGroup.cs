@@ -15,11 +15,15 @@ internal sealed record ResolvedRegex(string[] Topics, long Version, long Timesta
 /// One consumer group (KIP-848): its epochs, members, target assignment and resolved regular expressions.
 /// </summary>
 /// <remarks>
-/// Owned by its shard's loop. The state comes from records (<see cref="ConsumerReplay"/>), so a failover loses only the
-/// heartbeat times.
+/// <para>
+/// Only the event loop of the group's `__consumer_offsets` partition uses it. The state comes from records
+/// (<see cref="ConsumerReplay"/>), so a failover loses only the heartbeat times.
+/// </para>
+/// <para>
 /// The group epoch counts changes of members, subscriptions and topics. The assignment epoch is the group epoch for
 /// which the target assignment was computed. A member's epoch identifies the target that it is reconciling to.
-/// A partition has at most one owner, which keeps two members from consuming it at the same time.
+/// </para>
+/// <para>A partition has at most one owner, which keeps two members from consuming it at the same time.</para>
 /// </remarks>
 internal sealed class ConsumerGroup(string id) : Group(id)
 {
@@ -38,7 +42,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     public int AssignmentEpoch { get; set; }
 
-    /// <summary>When the target was computed; 0 for that of an empty group.</summary>
+    /// <summary>
+    /// When the target assignment was computed. 0 lets the next assignment run without waiting for the assignment
+    /// interval.
+    /// </summary>
     public long AssignmentTimestampMs { get; set; }
 
     /// <summary>
@@ -112,7 +119,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>Adds a member, or replaces the one with the same ID.</summary>
     public void Put(ConsumerMember member)
     {
-        // The lookup tables are still valid if the member's instance ID, topics and partitions are the same.
+        // The dictionaries by instance ID, topic and partition are still valid if those fields are unchanged. Members
+        // are immutable and an update reuses the unchanged objects, so comparing references is enough.
         var areLookupsCurrent =
             Member(member.Id) is { } known
             && known.InstanceId == member.InstanceId
@@ -228,7 +236,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
             decision.Append(ConsumerRecords.CurrentAssignmentTombstone(Id, member));
         foreach (var member in _members.Keys)
             decision.Append(ConsumerRecords.TargetTombstone(Id, member));
-        decision.Append(ConsumerRecords.TargetTombstone(Id));
+        decision.Append(ConsumerRecords.TargetEpochTombstone(Id));
         foreach (var member in _members.Keys)
             decision.Append(ConsumerRecords.MemberTombstone(Id, member));
         foreach (var regex in ResolvedRegexes.Keys)

@@ -25,7 +25,7 @@ internal sealed class ConsumerGroups
 
     private readonly GroupTable _table;
     private readonly MemberTimers _timers;
-    private readonly AssignmentUpdates _assignments;
+    private readonly AssignmentUpdates _assignmentUpdater;
     private readonly MemberLookup _lookup;
     private readonly GroupMigration _migration;
 
@@ -33,15 +33,16 @@ internal sealed class ConsumerGroups
     {
         _table = table;
         _timers = new MemberTimers(table);
-        _assignments = new AssignmentUpdates(table);
+        _assignmentUpdater = new AssignmentUpdates(table);
         _lookup = new MemberLookup(table);
-        _migration = new GroupMigration(table, _timers, _assignments, classicGroups);
-        Departures = new MemberDepartures(table, _timers, _assignments, _migration);
-        ClassicMembers = new ClassicMemberRequests(table, _timers, _assignments, _lookup, _migration);
+        _migration = new GroupMigration(table, _timers, _assignmentUpdater, classicGroups);
+        Departures = new MemberDepartures(table, _timers, _assignmentUpdater, _migration);
+        ClassicMembers = new ClassicMemberRequests(table, _timers, _assignmentUpdater, _lookup, _migration);
     }
 
     public MemberDepartures Departures { get; }
 
+    /// <summary>Serves the members that still use the classic protocol after their group was upgraded.</summary>
     public ClassicMemberRequests ClassicMembers { get; }
 
     /// <summary>Starts the members' timers after the log has been loaded.</summary>
@@ -49,17 +50,17 @@ internal sealed class ConsumerGroups
 
     public void Heartbeat(
         ConsumerGroupHeartbeatRequest request,
-        Caller context,
+        Caller caller,
         Reply<ConsumerGroupHeartbeatResponse> reply,
         Decision decision
     )
     {
-        var status = HeartbeatRules.Check(request, context.ApiVersion, _table.Settings.ConsumerAssignors);
+        var status = HeartbeatRules.Check(request, caller.ApiVersion, _table.Settings.ConsumerAssignors);
         var isLeaving = request.MemberEpoch is ConsumerMember.LeaveEpoch or ConsumerMember.LeaveStaticEpoch;
         if (status.Error == ErrorCode.None && isLeaving)
             status = Departures.Leave(request, reply, decision);
         else if (status.Error == ErrorCode.None)
-            status = HandleMemberHeartbeat(request, context, reply, decision);
+            status = HandleMemberHeartbeat(request, caller, reply, decision);
         if (status.Error == ErrorCode.None)
             return;
         decision.Respond(
@@ -69,16 +70,21 @@ internal sealed class ConsumerGroups
     }
 
     /// <summary>
-    /// Whether the heartbeat is cheap, because it triggers neither regex resolution nor an assignment.
+    /// Whether the heartbeat cannot affect other members: its sender neither joins, leaves nor changes its
+    /// subscription, and no regex resolution or assignment is due.
     /// </summary>
     public bool AffectsOnlySender(ConsumerGroupHeartbeatRequest request, long nowMs) =>
         request is { MemberEpoch: > 0, SubscribedTopicNames: null, SubscribedTopicRegex: null, ServerAssignor: null }
         && _table.TryGet<ConsumerGroup>(request.GroupId, out var group)
-        && _assignments.IsUpToDate(group, nowMs);
+        && _assignmentUpdater.IsUpToDate(group, nowMs);
 
+    /// <summary>
+    /// Handles a member that joins or stays. On success it adds the response. On failure the caller responds with the
+    /// returned error.
+    /// </summary>
     private HeartbeatStatus HandleMemberHeartbeat(
         ConsumerGroupHeartbeatRequest request,
-        Caller context,
+        Caller caller,
         Reply<ConsumerGroupHeartbeatResponse> reply,
         Decision decision
     )
@@ -104,11 +110,11 @@ internal sealed class ConsumerGroups
             return new(ErrorCode.GroupMaxSizeReached, capacityError);
         if (classicGroup is not null)
             _migration.AppendUpgradeRecords(classicGroup, group!, decision);
-        var updated = ApplyRequest(sender.Member, request, context);
-        var reconciled = _assignments.UpdateAndReconcile(
+        var updated = ApplyRequest(sender.Member, request, caller);
+        var reconciled = _assignmentUpdater.UpdateAndReconcile(
             sender with
             {
-                MayDescribeTopic = context.MayDescribeTopic,
+                MayDescribeTopic = caller.MayDescribeTopic,
             },
             updated,
             owned,
@@ -208,7 +214,7 @@ internal sealed class ConsumerGroups
     private static ConsumerMember ApplyRequest(
         ConsumerMember existing,
         ConsumerGroupHeartbeatRequest request,
-        Caller context
+        Caller caller
     ) =>
         existing with
         {
@@ -222,7 +228,7 @@ internal sealed class ConsumerGroups
                 : existing.SubscribedTopicNames,
             SubscribedTopicRegex = request.SubscribedTopicRegex ?? existing.SubscribedTopicRegex,
             ClassicInfo = null,
-            ClientId = context.ClientId,
-            ClientHost = context.ClientHost,
+            ClientId = caller.ClientId,
+            ClientHost = caller.ClientHost,
         };
 }

@@ -9,18 +9,18 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// </summary>
 internal static class ConsumerRecords
 {
-    public static CoordinatorRecord Epoch(string group, int epoch, long metadataHash) =>
+    public static CoordinatorRecord Epoch(string groupId, int epoch, long metadataHash) =>
         new(
-            new ConsumerGroupMetadataKey { GroupId = group },
+            new ConsumerGroupMetadataKey { GroupId = groupId },
             new ConsumerGroupMetadataValue { Epoch = epoch, MetadataHash = metadataHash }
         );
 
-    public static CoordinatorRecord EpochTombstone(string group) =>
-        new(new ConsumerGroupMetadataKey { GroupId = group }, null);
+    public static CoordinatorRecord EpochTombstone(string groupId) =>
+        new(new ConsumerGroupMetadataKey { GroupId = groupId }, null);
 
-    public static CoordinatorRecord Member(string group, ConsumerMember member) =>
+    public static CoordinatorRecord Member(string groupId, ConsumerMember member) =>
         new(
-            new ConsumerGroupMemberMetadataKey { GroupId = group, MemberId = member.Id },
+            new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = member.Id },
             new ConsumerGroupMemberMetadataValue
             {
                 InstanceId = member.InstanceId,
@@ -36,9 +36,9 @@ internal static class ConsumerRecords
             }
         );
 
-    public static CoordinatorRecord TargetEpoch(string group, int epoch, long timestampMs) =>
+    public static CoordinatorRecord TargetEpoch(string groupId, int epoch, long timestampMs) =>
         new(
-            new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group },
+            new ConsumerGroupTargetAssignmentMetadataKey { GroupId = groupId },
             new ConsumerGroupTargetAssignmentMetadataValue
             {
                 AssignmentEpoch = epoch,
@@ -46,15 +46,12 @@ internal static class ConsumerRecords
             }
         );
 
-    /// <summary>
-    /// Deletes the record that <see cref="TargetEpoch"/> builds. Each member's target has a tombstone of its own.
-    /// </summary>
-    public static CoordinatorRecord TargetTombstone(string group) =>
-        new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group }, null);
+    public static CoordinatorRecord TargetEpochTombstone(string groupId) =>
+        new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = groupId }, null);
 
-    public static CoordinatorRecord Target(string group, string member, PartitionSet partitions) =>
+    public static CoordinatorRecord Target(string groupId, string member, PartitionSet partitions) =>
         new(
-            new ConsumerGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member },
+            new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = member },
             new ConsumerGroupTargetAssignmentMemberValue
             {
                 TopicPartitions = partitions.ByTopic(
@@ -68,9 +65,9 @@ internal static class ConsumerRecords
             }
         );
 
-    public static CoordinatorRecord CurrentAssignment(string group, ConsumerMember member) =>
+    public static CoordinatorRecord CurrentAssignment(string groupId, ConsumerMember member) =>
         new(
-            new ConsumerGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member.Id },
+            new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = member.Id },
             new ConsumerGroupCurrentMemberAssignmentValue
             {
                 MemberEpoch = member.Epoch,
@@ -82,9 +79,9 @@ internal static class ConsumerRecords
         );
 
     /// <param name="resolved">The matched topics, or null for a tombstone if no member uses the regex any more.</param>
-    public static CoordinatorRecord Regex(string group, string regex, ResolvedRegex? resolved) =>
+    public static CoordinatorRecord Regex(string groupId, string regex, ResolvedRegex? resolved) =>
         new(
-            new ConsumerGroupRegularExpressionKey { GroupId = group, RegularExpression = regex },
+            new ConsumerGroupRegularExpressionKey { GroupId = groupId, RegularExpression = regex },
             resolved is null
                 ? null
                 : new ConsumerGroupRegularExpressionValue
@@ -96,21 +93,21 @@ internal static class ConsumerRecords
         );
 
     /// <summary>Uses the order that replay expects: the assignments first, and the member last.</summary>
-    public static void AppendMemberTombstones(Decision decision, string group, string member)
+    public static void AppendMemberTombstones(Decision decision, string groupId, string member)
     {
-        decision.Append(CurrentAssignmentTombstone(group, member));
-        decision.Append(TargetTombstone(group, member));
-        decision.Append(MemberTombstone(group, member));
+        decision.Append(CurrentAssignmentTombstone(groupId, member));
+        decision.Append(TargetTombstone(groupId, member));
+        decision.Append(MemberTombstone(groupId, member));
     }
 
-    public static CoordinatorRecord CurrentAssignmentTombstone(string group, string member) =>
-        new(new ConsumerGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member }, null);
+    public static CoordinatorRecord CurrentAssignmentTombstone(string groupId, string member) =>
+        new(new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = member }, null);
 
-    public static CoordinatorRecord TargetTombstone(string group, string member) =>
-        new(new ConsumerGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member }, null);
+    public static CoordinatorRecord TargetTombstone(string groupId, string member) =>
+        new(new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = member }, null);
 
-    public static CoordinatorRecord MemberTombstone(string group, string member) =>
-        new(new ConsumerGroupMemberMetadataKey { GroupId = group, MemberId = member }, null);
+    public static CoordinatorRecord MemberTombstone(string groupId, string member) =>
+        new(new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = member }, null);
 
     private static ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData ToClassicMetadata(
         ClassicMemberInfo classic

@@ -51,13 +51,7 @@ internal sealed class MemberDepartures(
         List<ConsumerMember> leaving = [];
         foreach (var identity in request.Members)
         {
-            var instanceOwner = identity.GroupInstanceId is null ? null : group.StaticMember(identity.GroupInstanceId);
-            var member = identity.MemberId.Length > 0 ? group.Member(identity.MemberId) : instanceOwner;
-            var error = ErrorCode.None;
-            if (member is null)
-                error = ErrorCode.UnknownMemberId;
-            else if (instanceOwner is not null && instanceOwner.Id != member.Id)
-                error = ErrorCode.FencedInstanceId;
+            var error = FindLeavingMember(group, identity.MemberId, identity.GroupInstanceId, out var member);
 
             if (error == ErrorCode.None && !leaving.Contains(member!))
             {
@@ -85,6 +79,27 @@ internal sealed class MemberDepartures(
         decision.Respond(reply, new LeaveGroupResponse { Members = responses });
     }
 
+    /// <summary>Finds a member by its ID, or by its instance ID if the member ID is empty.</summary>
+    private static ErrorCode FindLeavingMember(
+        ConsumerGroup group,
+        string memberId,
+        string? instanceId,
+        out ConsumerMember? member
+    )
+    {
+        var instanceOwner = instanceId is null ? null : group.StaticMember(instanceId);
+        member = memberId.Length > 0 ? group.Member(memberId) : instanceOwner;
+        if (member is null)
+            return ErrorCode.UnknownMemberId;
+
+        var isFenced = instanceOwner is not null && instanceOwner.Id != member.Id;
+        return isFenced ? ErrorCode.FencedInstanceId : ErrorCode.None;
+    }
+
+    /// <summary>
+    /// Handles a ConsumerGroupHeartbeat with which a member leaves (epoch -1 or -2). On success it adds the response.
+    /// On failure the caller responds with the returned error.
+    /// </summary>
     public HeartbeatStatus Leave(
         ConsumerGroupHeartbeatRequest request,
         Reply<ConsumerGroupHeartbeatResponse> reply,

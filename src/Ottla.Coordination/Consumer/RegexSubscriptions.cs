@@ -16,6 +16,12 @@ internal sealed class RegexSubscriptions(GroupTable table)
     /// <summary>
     /// Resolves the regexes that are new or due for a refresh, and deletes those that no member uses.
     /// </summary>
+    /// <param name="members">The members as they will be after the current request.</param>
+    /// <param name="mayDescribe">
+    /// Whether the requesting client is authorized to describe a topic. Other topics do not match.
+    /// </param>
+    /// <param name="changed">Whether a regex is new or now matches other topics.</param>
+    /// <returns>The group's regexes as they will be once the records are replayed.</returns>
     public Dictionary<string, ResolvedRegex> ResolveRegexes(
         ConsumerGroup group,
         List<ConsumerMember> members,

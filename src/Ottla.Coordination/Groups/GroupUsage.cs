@@ -48,12 +48,12 @@ internal readonly record struct GroupSize(
 /// The reservation belongs to the <see cref="Decision"/>, which collects the records and responses of one request. It
 /// lasts until those records are applied or their append fails.
 /// </remarks>
-internal sealed class GroupUsage(ShardUsage usage)
+internal sealed class GroupUsage(ShardUsage shardUsage)
 {
     /// <summary>
     /// Metadata or an assignment up to this size is always admitted, so ordinary groups can always rebalance.
     /// </summary>
-    private const int OrdinaryBytes = 4096;
+    private const int AlwaysAdmittedBytes = 4096;
 
     private readonly Dictionary<string, GroupSize> _sizes = [];
 
@@ -71,9 +71,9 @@ internal sealed class GroupUsage(ShardUsage usage)
             _sizes.Remove(groupId);
         else
             _sizes[groupId] = size;
-        usage.Add(StateKind.Groups, size.GroupBytes - old.GroupBytes);
-        usage.Add(StateKind.Members, size.MemberBytes - old.MemberBytes);
-        usage.Add(StateKind.SharePartitions, size.SharePartitionBytes(groupId) - old.SharePartitionBytes(groupId));
+        shardUsage.Add(StateKind.Groups, size.GroupBytes - old.GroupBytes);
+        shardUsage.Add(StateKind.Members, size.MemberBytes - old.MemberBytes);
+        shardUsage.Add(StateKind.SharePartitions, size.SharePartitionBytes(groupId) - old.SharePartitionBytes(groupId));
     }
 
     /// <summary>
@@ -86,7 +86,8 @@ internal sealed class GroupUsage(ShardUsage usage)
     }
 
     /// <summary>
-    /// Admits a new member of a group that commits offsets. A new group is refused if it could not commit.
+    /// Admits a new member of a group that commits offsets. A new group is refused if there is no memory left for its
+    /// first offset.
     /// </summary>
     public string? AdmitMember(string groupId, Decision decision) =>
         AdmitMember(groupId, StateKind.Offsets, items: 1, decision);
@@ -99,14 +100,14 @@ internal sealed class GroupUsage(ShardUsage usage)
     /// Admits the metadata of a member that got its ID with MEMBER_ID_REQUIRED. Its fixed size is already counted.
     /// </summary>
     public string? AdmitPendingMember(string groupId, Decision decision) =>
-        AdmitMemberGrowth(groupId, MemberBytes(decision) - StateKind.Members.ItemBytes, decision);
+        AdmitMemberGrowth(groupId, EstimateMemberBytes(decision) - StateKind.Members.ItemBytes, decision);
 
     /// <summary>
     /// Returns the additional bytes that an existing member needs to replace its metadata or assignment. Negative if it
     /// shrinks.
     /// </summary>
     public static long GrowthOf(int oldBytes, int newBytes) =>
-        Math.Max(newBytes, OrdinaryBytes) - Math.Max(oldBytes, OrdinaryBytes);
+        Math.Max(newBytes, AlwaysAdmittedBytes) - Math.Max(oldBytes, AlwaysAdmittedBytes);
 
     public string? AdmitMemberGrowth(string groupId, long bytes, Decision decision) =>
         Admit(groupId, StateKind.Members, bytes, SizeOf(groupId).MemberBytes, decision);
@@ -122,15 +123,16 @@ internal sealed class GroupUsage(ShardUsage usage)
     public string? Admit(string groupId, StateKind kind, long bytes, long heldBytes, Decision decision)
     {
         if (_sizes.ContainsKey(groupId))
-            return usage.Reserve(kind, bytes, decision, heldBytes);
+            return shardUsage.Reserve(kind, bytes, decision, heldBytes);
 
         // A group that this decision has admitted counts as existing, so its first commit is not cut off at the limit.
         if (decision.Reserved?.ContainsKey(StateKind.Groups) == true)
-            return usage.Reserve(kind, bytes, decision, heldBytes);
-        var error = usage.Reserve(kind, bytes, decision)
-            ?? usage.Reserve(StateKind.Groups, GroupSize.OfGroup(groupId), decision);
+            return shardUsage.Reserve(kind, bytes, decision, heldBytes);
+        // A new group passes no held bytes, so it gets no headroom. Both the state and the group itself must fit.
+        var error = shardUsage.Reserve(kind, bytes, decision)
+            ?? shardUsage.Reserve(StateKind.Groups, GroupSize.OfGroup(groupId), decision);
         if (error is not null)
-            usage.Release(decision);
+            shardUsage.Release(decision);
         return error;
     }
 
@@ -138,16 +140,16 @@ internal sealed class GroupUsage(ShardUsage usage)
     /// Admits a member. For a new group, it first checks that there is capacity for the offsets or share partitions
     /// that the group will need.
     /// </summary>
-    private string? AdmitMember(string groupId, StateKind needed, long items, Decision decision)
+    private string? AdmitMember(string groupId, StateKind kindNeededNext, long items, Decision decision)
     {
-        if (!_sizes.ContainsKey(groupId) && usage.CheckCapacity(needed, items, decision) is { } error)
+        if (!_sizes.ContainsKey(groupId) && shardUsage.CheckCapacity(kindNeededNext, items, decision) is { } error)
             return error;
-        return Admit(groupId, StateKind.Members, MemberBytes(decision), SizeOf(groupId).MemberBytes, decision);
+        return Admit(groupId, StateKind.Members, EstimateMemberBytes(decision), SizeOf(groupId).MemberBytes, decision);
     }
 
     /// <summary>
     /// Estimates a new member's memory from the size of its request, as if every byte became a UTF-16 character.
     /// </summary>
-    private static long MemberBytes(Decision decision) =>
+    private static long EstimateMemberBytes(Decision decision) =>
         StateKind.Members.SizeOf(sizeof(char) * (long)decision.Caller.RequestBytes);
 }

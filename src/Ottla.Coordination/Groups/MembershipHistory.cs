@@ -43,11 +43,12 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
         var reason = string.IsNullOrWhiteSpace(clientReason)
             ? DefaultReason(change)
             : Printable.Of(clientReason.TrimEnd('.'));
+        // Clients choose these strings, so they are made safe for a log line. The host has Java's format, `/10.0.0.1`.
         member = new MemberName(Printable.Of(member.Id), Printable.Of(member.ClientId), member.Host.TrimStart('/'));
         // A group with a very long ID is only logged, which keeps the memory of the history bounded.
         if (group.Length <= Quote.CharsMax)
             Store(group, new MembershipEvent(change, member, reason, time.GetTimestamp()));
-        if (!TryAdmitLine())
+        if (!TryAcquireLogPermit())
             return;
 
         var verb = change switch
@@ -78,13 +79,13 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
 
     public void RecordGeneration(string group, int generation, int members)
     {
-        if (TryAdmitLine())
+        if (TryAcquireLogPermit())
             LogGeneration(logger, Printable.Of(group), generation, members);
     }
 
     public void RecordTargetAssignment(string group, int epoch)
     {
-        if (TryAdmitLine())
+        if (TryAcquireLogPermit())
             LogTargetAssignment(logger, Printable.Of(group), epoch);
     }
 
@@ -146,7 +147,7 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
         }
     }
 
-    private bool TryAdmitLine()
+    private bool TryAcquireLogPermit()
     {
         if (!logger.IsEnabled(LogLevel.Information))
             return false;

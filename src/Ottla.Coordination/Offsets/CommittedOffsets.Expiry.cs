@@ -5,7 +5,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Offsets;
 
 // Deletes expired offsets and the offsets of deleted topics. The methods only add tombstones to a Decision, which the
-// caller appends to __consumer_offsets. MaySplit allows the tombstones to span several batches.
+// caller appends to __consumer_offsets. A group can have more tombstones than fit into one batch.
 internal sealed partial class CommittedOffsets
 {
     /// <summary>
@@ -55,11 +55,11 @@ internal sealed partial class CommittedOffsets
             return false;
         foreach (var ((topic, partition), committed) in offsets)
         {
-            if (
+            var mustKeep =
                 !IsExpired(committed, retentionStart)
                 || group.IsSubscribedTo(topic)
-                || Store.HasPending(group.Id, topic, partition)
-            )
+                || Store.HasPending(group.Id, topic, partition);
+            if (mustKeep)
             {
                 hasRemaining = true;
                 continue;

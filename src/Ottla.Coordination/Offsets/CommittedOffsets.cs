@@ -13,9 +13,8 @@ namespace Ottla.Broker.Coordination.Offsets;
 /// Fetching, expiry and transactions are in separate files.
 /// </summary>
 /// <remarks>
-/// Owned by the shard's loop. A request only produces records and a response; <see cref="OffsetStore"/> changes when
-/// the records are replayed. Replaying a non-member's commit for an unknown group also creates a group that only holds
-/// offsets.
+/// Only the shard's event loop uses it. A request adds records and a response to a <see cref="Decision"/>. The
+/// <see cref="Store"/> changes once those records have been appended to the log and are passed to <see cref="Replay"/>.
 /// </remarks>
 internal sealed partial class CommittedOffsets(GroupTable table, ClassicGroups classicGroups)
 {
@@ -23,6 +22,8 @@ internal sealed partial class CommittedOffsets(GroupTable table, ClassicGroups c
 
     public void Replay(Offset recordOffset, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)
     {
+        // An admin client or a consumer with manual assignment commits without joining. Its commit creates a group that
+        // only holds offsets.
         if (value is not null && !table.All.ContainsKey(key.Group))
             table.Put(new ClassicGroup(key.Group, value.CommitTimestamp));
         // Share the catalog's topic name string instead of keeping one per record.
@@ -89,6 +90,7 @@ internal sealed partial class CommittedOffsets(GroupTable table, ClassicGroups c
             // A client without a generation or epoch is no member, and its commit creates the group.
             if (request.GenerationIdOrMemberEpoch < 0)
                 return CommitValidation.Accepted;
+            // OffsetCommit can return GROUP_ID_NOT_FOUND only from version 9.
             return version >= 9 ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
         }
         var validation = group.ValidateOffsetCommit(

@@ -32,7 +32,7 @@ internal sealed class OffsetStore
     > _pendingByProducer = [];
 
     /// <summary>For each group and partition, the number of open transactions with a pending offset.</summary>
-    private readonly Dictionary<string, Dictionary<(string Topic, int Partition), int>> _pendingPartitions = [];
+    private readonly Dictionary<string, Dictionary<(string Topic, int Partition), int>> _openTransactionCounts = [];
     private readonly Dictionary<string, int> _pendingCountByGroup = [];
 
     private static readonly Dictionary<(string Topic, int Partition), OffsetAndMetadata> _noOffsets = [];
@@ -53,17 +53,17 @@ internal sealed class OffsetStore
         _committedByGroup.GetValueOrDefault(group)?.GetValueOrDefault((topic, partition));
 
     public bool HasPending(string group, string topic, int partition) =>
-        _pendingPartitions.TryGetValue(group, out var transactionCounts)
+        _openTransactionCounts.TryGetValue(group, out var transactionCounts)
         && transactionCounts.ContainsKey((topic, partition));
 
     /// <summary>The number of a group's offsets, including those of open transactions.</summary>
     public int CountOf(string group) => OfGroup(group).Count + _pendingCountByGroup.GetValueOrDefault(group);
 
-    public bool HasPending(string group) => _pendingPartitions.ContainsKey(group);
+    public bool HasPending(string group) => _openTransactionCounts.ContainsKey(group);
 
     /// <summary>Returns the partitions for which the group has pending transactional offsets.</summary>
     public IEnumerable<(string Topic, int Partition)> PendingPartitions(string group) =>
-        _pendingPartitions.TryGetValue(group, out var transactionCounts)
+        _openTransactionCounts.TryGetValue(group, out var transactionCounts)
             ? transactionCounts.Keys
             : Enumerable.Empty<(string, int)>();
 
@@ -101,17 +101,24 @@ internal sealed class OffsetStore
         }
         var offset = OffsetAndMetadata.From(recordOffset, value);
         if (producer == ProducerId.None)
-        {
             Put(offsetKey, offset);
-            return;
-        }
+        else
+            PutPending(producer, offsetKey, offset);
+    }
+
+    private void PutPending(
+        ProducerId producer,
+        (string Group, string Topic, int Partition) offsetKey,
+        OffsetAndMetadata offset
+    )
+    {
         if (!_pendingByProducer.TryGetValue(producer, out var pendingEntries))
             _pendingByProducer[producer] = pendingEntries = [];
         if (pendingEntries.TryGetValue(offsetKey, out var replaced))
-            Bytes -= PendingSizeOf(key.Group, replaced.Metadata);
+            Bytes -= PendingSizeOf(offsetKey.Group, replaced.Metadata);
         else
             TrackPending(offsetKey);
-        Bytes += PendingSizeOf(key.Group, offset.Metadata);
+        Bytes += PendingSizeOf(offsetKey.Group, offset.Metadata);
         pendingEntries[offsetKey] = offset;
     }
 
@@ -126,16 +133,15 @@ internal sealed class OffsetStore
             if (!commit)
                 continue;
             // A commit that is later in the log wins over the transaction's.
-            if (
-                Find(offsetKey.Group, offsetKey.Topic, offsetKey.Partition) is { } current
-                && current.RecordOffset > offset.RecordOffset
-            )
-                continue;
-            Put(offsetKey, offset);
+            var current = Find(offsetKey.Group, offsetKey.Topic, offsetKey.Partition);
+            var isSuperseded = current is not null && current.RecordOffset > offset.RecordOffset;
+            if (!isSuperseded)
+                Put(offsetKey, offset);
         }
     }
 
-    private static long SizeOf(string metadata) => StateKind.Offsets.SizeOf(sizeof(char) * metadata.Length);
+    /// <summary>The estimated bytes of one table entry that holds this string.</summary>
+    private static long SizeOf(string text) => StateKind.Offsets.SizeOf(sizeof(char) * text.Length);
 
     /// <summary>A pending offset is in two tables, and has its own copy of the group ID.</summary>
     private static long PendingSizeOf(string group, string metadata) => SizeOf(group) + SizeOf(metadata);
@@ -173,8 +179,8 @@ internal sealed class OffsetStore
     /// <summary>Counts a new pending offset. The caller adds its bytes.</summary>
     private void TrackPending((string Group, string Topic, int Partition) key)
     {
-        if (!_pendingPartitions.TryGetValue(key.Group, out var transactionCounts))
-            _pendingPartitions[key.Group] = transactionCounts = [];
+        if (!_openTransactionCounts.TryGetValue(key.Group, out var transactionCounts))
+            _openTransactionCounts[key.Group] = transactionCounts = [];
         _pendingCountByGroup[key.Group] = _pendingCountByGroup.GetValueOrDefault(key.Group) + 1;
         transactionCounts[(key.Topic, key.Partition)] =
             transactionCounts.GetValueOrDefault((key.Topic, key.Partition)) + 1;
@@ -186,11 +192,11 @@ internal sealed class OffsetStore
         Bytes -= PendingSizeOf(key.Group, pending.Metadata);
         if (--_pendingCountByGroup[key.Group] == 0)
             _pendingCountByGroup.Remove(key.Group);
-        var transactionCounts = _pendingPartitions[key.Group];
+        var transactionCounts = _openTransactionCounts[key.Group];
         if (--transactionCounts[(key.Topic, key.Partition)] > 0)
             return;
         transactionCounts.Remove((key.Topic, key.Partition));
         if (transactionCounts.Count == 0)
-            _pendingPartitions.Remove(key.Group);
+            _openTransactionCounts.Remove(key.Group);
     }
 }

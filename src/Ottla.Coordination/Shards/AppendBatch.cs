@@ -3,23 +3,29 @@ using System.Runtime.InteropServices;
 namespace Ottla.Broker.Coordination.Shards;
 
 /// <summary>
-/// The decisions that share one append to a partition of a coordinator's topic (a shard). A step handles one request or
-/// timeout for a key, such as a group ID or transactional ID. Its decision holds the resulting records and responses.
-/// Only the shard's event loop may use this class.
+/// Collects the records of several coordinator operations into one record batch. Only the event loop of the batch's
+/// partition uses it.
 /// </summary>
 /// <remarks>
+/// <para>
+/// An operation, called a step, handles one request or timeout for a key, such as a group ID. Its records and responses
+/// are a <see cref="Decision"/>. A decision is serialized as one part, or as several if it is too large for a batch.
+/// </para>
+/// <para>
 /// Records change the in-memory state only after the append, when they are replayed. A second step on the same key
 /// would see outdated state, so it waits for the next batch. For example, commits of groups A and B share a batch, but
 /// two commits of group A do not. The exception is a decision that affects a single member, as most do in a rebalance:
 /// steps of the group's other members may join the same batch.
-/// A part is the serialized form of a decision, or a piece of a large decision that was split.
-/// A decision that does not fit waits for the next append. An oversized one is appended alone, so that its failure
-/// affects no other. So is a transactional one, because a batch has one producer.
+/// </para>
+/// <para>
+/// A part that does not fit waits for the next batch. An oversized part is appended alone, so that its failure affects
+/// no other request. A transactional part is also appended alone, because a batch has one producer.
+/// </para>
 /// </remarks>
-/// <param name="bytesMax">The maximum record bytes of decisions that share the append.</param>
+/// <param name="bytesMax">The maximum record bytes of the parts that share the batch.</param>
 /// <param name="incarnation">
-/// How often the shard's in-memory state had been discarded when the batch was built. It identifies a batch that
-/// predates a reload.
+/// How often the partition's in-memory state had been discarded when the batch was built. The caller uses it to
+/// recognize a batch that predates a reload.
 /// </param>
 internal sealed class AppendBatch(long bytesMax, int incarnation)
 {
@@ -56,7 +62,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
     {
         if (IsEmpty)
             return false;
-        // A null key stands for all keys of the shard.
+        // A null key stands for all keys of the partition.
         if (scope.Key is null || _affectsAllKeys)
             return true;
 
@@ -72,7 +78,9 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
         return scope.Member is null || members is null || members.Contains(scope.Member);
     }
 
-    /// <summary>Adds the decision, unless it conflicts with the others or does not fit.</summary>
+    /// <summary>
+    /// Adds the part, unless it conflicts with the others or does not fit. An empty batch accepts any part.
+    /// </summary>
     public bool TryAdd(EncodedDecision part)
     {
         if (!IsEmpty)

@@ -10,17 +10,22 @@ namespace Ottla.Broker.Coordination.Shards;
 /// describe their effects here. To replay a record is to apply it to the shard's in-memory state.
 /// </summary>
 /// <remarks>
-/// Filled and executed on the shard's loop. All records go into one batch and succeed or fail together, unless
-/// <see cref="MaySplit"/> is set. The order is: append, replay, the <see cref="WhenAppended"/> callbacks in their
-/// order, and the responses once the batch is committed. If the append fails, nothing is replayed and every request
-/// gets an error response.
+/// <para>
+/// The shard's event loop executes a decision in this order: it appends the records, replays them, runs the
+/// <see cref="WhenAppended"/> callbacks, and sends the responses once the high watermark has passed the records (they
+/// are then committed).
+/// </para>
+/// <para>
+/// All records go into one batch and succeed or fail together, unless <see cref="MaySplit"/> is set. If the append
+/// fails, nothing is replayed and every request gets an error response.
+/// </para>
 /// </remarks>
 internal sealed class Decision(long nowMs, long clockMs)
 {
     private List<(CoordinatorRecord Record, bool Replay)>? _records;
     private List<(Reply Reply, object Response)>? _responses;
-    private List<Action<ErrorCode, Decision>>? _whenAppended;
-    private List<Action>? _whenCommitted;
+    private List<Action<ErrorCode, Decision>>? _appendCallbacks;
+    private List<Action>? _commitCallbacks;
 
     /// <summary>
     /// The Unix time of the step in milliseconds, for timestamps in records. It is constant during the step.
@@ -51,11 +56,12 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// </summary>
     public TransactionalWrite? Transaction { get; set; }
 
-    /// <summary>The client whose request is decided; the default if there is none.</summary>
+    /// <summary>The client that sent the request. It has the default value for a timeout or a callback.</summary>
     public Caller Caller { get; init; }
 
     /// <summary>
-    /// The bytes that <see cref="ShardUsage"/> has reserved until the records are replayed or refused.
+    /// The memory that is reserved, against the node's limits, for the state that this decision creates. It is released
+    /// when the records are replayed or rejected. Null if nothing is reserved.
     /// </summary>
     public Dictionary<StateKind, long>? Reserved { get; set; }
 
@@ -66,9 +72,9 @@ internal sealed class Decision(long nowMs, long clockMs)
 
     public ReadOnlySpan<(Reply Reply, object Response)> Responses => CollectionsMarshal.AsSpan(_responses);
 
-    public ReadOnlySpan<Action<ErrorCode, Decision>> AppendCallbacks => CollectionsMarshal.AsSpan(_whenAppended);
+    public ReadOnlySpan<Action<ErrorCode, Decision>> AppendCallbacks => CollectionsMarshal.AsSpan(_appendCallbacks);
 
-    public ReadOnlySpan<Action> CommitCallbacks => CollectionsMarshal.AsSpan(_whenCommitted);
+    public ReadOnlySpan<Action> CommitCallbacks => CollectionsMarshal.AsSpan(_commitCallbacks);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
     public void Append(CoordinatorRecord record) => (_records ??= new(1)).Add((record, true));
@@ -84,13 +90,13 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// Registers a callback that runs after the append, whether or not it succeeded. The callback gets the error to
     /// return to clients (or <see cref="ErrorCode.None"/>), and a new decision for its own effects.
     /// </summary>
-    public void WhenAppended(Action<ErrorCode, Decision> step) => (_whenAppended ??= []).Add(step);
+    public void WhenAppended(Action<ErrorCode, Decision> callback) => (_appendCallbacks ??= []).Add(callback);
 
     /// <summary>
     /// Registers a side effect that runs on the loop once everything appended so far is committed. It does not run if
     /// the commit is never confirmed; the next coordinator then finds the pending work when it loads the log.
     /// </summary>
-    public void WhenCommitted(Action step) => (_whenCommitted ??= []).Add(step);
+    public void WhenCommitted(Action callback) => (_commitCallbacks ??= []).Add(callback);
 
     /// <summary>
     /// Responds to the current request or to a waiting one, once this decision's records are committed.

@@ -7,12 +7,15 @@ namespace Ottla.Broker.Coordination.Shards;
 /// transactional ID.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Each shard has its own event loop, and only that loop calls it. The shard reads no clock, never blocks and accesses
 /// no file; time and randomness are passed in. A step handles one request or timeout, and adds records and responses to
 /// a <see cref="Decision"/>. The state changes when those records have been appended and are passed to
 /// <see cref="Replay"/>.
-/// A sweep is a periodic task, such as offset expiry. When its shard-wide deadline is due, the loop calls
+/// </para>
+/// <para>A sweep is a periodic task, such as offset expiry. When its shard-wide deadline is due, the loop calls
 /// <see cref="KeysToSweep"/>, then <see cref="Sweep"/> for each key, and finally <see cref="ScheduleSweep"/>.
+/// </para>
 /// </remarks>
 internal interface IShard
 {

@@ -11,17 +11,29 @@ namespace Ottla.Broker.Coordination.Shards;
 /// and sends the responses.
 /// </summary>
 /// <remarks>
-/// The loop owns all state, and requests are posted to it. Queued steps share one append (<see cref="AppendBatch"/>).
-/// Further steps wait while an append is in flight, so each sees the state that the log holds.
-/// A step runs and its records are serialized before the append. A failure there returns UNKNOWN_SERVER_ERROR and
-/// changes nothing. Records are replayed once they are in the local log, and responses are sent once they are
-/// committed. A response without records waits for the earlier records, so that no client sees state that may still be
+/// <para>
+/// The partition's event loop owns all state, and requests are posted to it. Queued steps share one append
+/// (<see cref="AppendBatch"/>). Further steps wait while an append is in flight, so each sees the state that the log
+/// holds.
+/// </para>
+/// <para>
+/// Records are replayed once they are in the local log, and responses are sent once the high watermark has passed the
+/// records. A response without records waits for the earlier records, so that no client sees state that may still be
 /// lost.
-/// Failure: a rejected append fails its requests and changes nothing. If appended records are not committed, they have
-/// already changed the state. The state is then discarded, pending requests get NOT_COORDINATOR, and the log is
-/// reloaded as a new incarnation, which ignores the completions of earlier ones. If the log cannot be read, the shard
-/// returns NOT_COORDINATOR. Only an exception during append or replay ends the process, because it cannot be undone.
-/// One timer is armed for the earliest deadline, if any, and another for the append linger time.
+/// </para>
+/// <para>
+/// If a step throws or its records cannot be serialized, its request gets UNKNOWN_SERVER_ERROR. If the log rejects an
+/// append, the batch's requests fail. Neither changes the state.
+/// </para>
+/// <para>
+/// If appended records are not committed, they have already changed the state. The host then discards the state, fails
+/// the pending requests with NOT_COORDINATOR, and reloads the log. Each such load starts a new incarnation of the
+/// shard.
+/// </para>
+/// <para>
+/// If the log cannot be read, requests get NOT_COORDINATOR. Only an exception during append or replay ends the process,
+/// because it cannot be undone.
+/// </para>
 /// </remarks>
 internal sealed class ShardHost<TShard>
     where TShard : class, IShard
@@ -54,8 +66,14 @@ internal sealed class ShardHost<TShard>
     /// </summary>
     private readonly Queue<EncodedDecision> _partsAwaitingAppend = new();
     private readonly DeferredResponses _responsesAwaitingCommit = new();
-    private readonly Queue<(Task<ErrorCode> Committed, Action Step)> _callbacksAwaitingCommit = new();
-    private readonly ITimer _timer;
+    private readonly Queue<(Task<ErrorCode> Committed, Action Callback)> _callbacksAwaitingCommit = new();
+
+    /// <summary>
+    /// Fires at the earliest deadline of the shard or of a waiting response. It also retries a paused load.
+    /// </summary>
+    private readonly ITimer _deadlineTimer;
+
+    /// <summary>Delays an append so that more steps share it. Null if no linger time is configured.</summary>
     private readonly ITimer? _lingerTimer;
     private TShard _shard;
     private State _state = State.Loading;
@@ -67,7 +85,7 @@ internal sealed class ShardHost<TShard>
     private AppendBatch? _appendInFlight;
     private bool _isDrainScheduled;
     private bool _hasLoggedAppendFailure;
-    private long? _timerDueMs;
+    private long? _deadlineTimerDueMs;
     private Task<ErrorCode> _lastAppendCommit = Task.FromResult(ErrorCode.None);
 
     public ShardHost(
@@ -93,7 +111,7 @@ internal sealed class ShardHost<TShard>
         _faultLogger = faults;
         _loader = new(partition, epoch, log, options, logger);
         _shard = createShard();
-        _timer = time.CreateTimer(
+        _deadlineTimer = time.CreateTimer(
             static host => ((ShardHost<TShard>)host!).OnTimer(),
             this,
             Timeout.InfiniteTimeSpan,
@@ -169,7 +187,7 @@ internal sealed class ShardHost<TShard>
         where T : class
     {
         var reply = new Reply<T>(errorResponse);
-        // PostShort runs the action on this thread if the loop is idle.
+        // For a step that may run inline, EnqueueStep runs on this thread if the loop is idle.
         if (canRunInline is null)
             _loop.Post(EnqueueStep);
         else
@@ -225,7 +243,7 @@ internal sealed class ShardHost<TShard>
                 return true;
             _state = State.Resigned;
             EndIncarnation();
-            _timer.Dispose();
+            _deadlineTimer.Dispose();
             _lingerTimer?.Dispose();
             _loaded.TrySetResult();
             return true;
@@ -252,7 +270,7 @@ internal sealed class ShardHost<TShard>
                 // The retry reads the log from its start, so discard the partial state.
                 if (_loader.RecordsRead > 0)
                     _shard = _createShard();
-                _timer.Change(LoadRetryDelay, Timeout.InfiniteTimeSpan);
+                _deadlineTimer.Change(LoadRetryDelay, Timeout.InfiniteTimeSpan);
                 break;
             case LoadStatus.Failed:
                 EnterFailedState();
@@ -312,7 +330,7 @@ internal sealed class ShardHost<TShard>
     private void OnTimer() =>
         _loop.Post(() =>
         {
-            _timerDueMs = null;
+            _deadlineTimerDueMs = null;
             if (_loader.Status == LoadStatus.Paused)
                 BeginLoading();
             if (_state != State.Active)
@@ -384,7 +402,7 @@ internal sealed class ShardHost<TShard>
             else
                 _ = AwaitAppend(append, batch);
         }
-        ArmTimer();
+        ArmDeadlineTimer();
     }
 
     /// <summary>
@@ -563,14 +581,14 @@ internal sealed class ShardHost<TShard>
         if (DeferredResponses.IsCommitted(committed))
         {
             decision.SendResponses();
-            foreach (var step in decision.CommitCallbacks)
-                step();
+            foreach (var callback in decision.CommitCallbacks)
+                callback();
             return;
         }
         if (!decision.Responses.IsEmpty)
             _responsesAwaitingCommit.Add(decision, committed, decision.ClockMs + _options.CommitTimeoutMs);
-        foreach (var step in decision.CommitCallbacks)
-            _callbacksAwaitingCommit.Enqueue((committed, step));
+        foreach (var callback in decision.CommitCallbacks)
+            _callbacksAwaitingCommit.Enqueue((committed, callback));
     }
 
     /// <summary>Makes later responses wait for this commit, because they may reflect its records.</summary>
@@ -597,7 +615,7 @@ internal sealed class ShardHost<TShard>
             while (_callbacksAwaitingCommit.TryPeek(out var next) && DeferredResponses.IsCommitted(next.Committed))
             {
                 _callbacksAwaitingCommit.Dequeue();
-                next.Step();
+                next.Callback();
             }
 
             return;
@@ -624,7 +642,7 @@ internal sealed class ShardHost<TShard>
         EndIncarnation();
     }
 
-    private void ArmTimer()
+    private void ArmDeadlineTimer()
     {
         if (_state != State.Active)
             return;
@@ -633,9 +651,9 @@ internal sealed class ShardHost<TShard>
             _responsesAwaitingCommit.NextDeadlineMs ?? long.MaxValue
         );
         // Nothing is due, or the timer already fires early enough.
-        if (dueMs == long.MaxValue || (_timerDueMs is { } armed && armed <= dueMs))
+        if (dueMs == long.MaxValue || (_deadlineTimerDueMs is { } armed && armed <= dueMs))
             return;
-        _timerDueMs = dueMs;
-        _timer.Change(TimerWait.OfMs(dueMs - ClockMs), Timeout.InfiniteTimeSpan);
+        _deadlineTimerDueMs = dueMs;
+        _deadlineTimer.Change(TimerWait.OfMs(dueMs - ClockMs), Timeout.InfiniteTimeSpan);
     }
 }

@@ -14,6 +14,11 @@ namespace Ottla.Broker.Coordination.Shards;
 internal sealed class ShardUsage(StateLimits? limits)
 {
     private readonly Dictionary<StateKind, long> _bytesByKind = [];
+
+    /// <summary>
+    /// The node-wide limit for each kind of state, such as groups or offsets. Null without limits, and after
+    /// <see cref="Close"/>.
+    /// </summary>
     private StateLimits? _limits = limits;
 
     /// <summary>Reserves memory for new state, or returns the error message if the limit is reached.</summary>
@@ -31,6 +36,7 @@ internal sealed class ShardUsage(StateLimits? limits)
         var limit = _limits[kind];
         var reserved = decision.Reserved?.GetValueOrDefault(kind) ?? 0;
         var fits = heldBytes is { } held ? limit.HasRoomToGrow(bytes, held + reserved) : limit.HasRoom(bytes);
+        // The limit counts refusals and created bytes for each client. Recording a refusal returns its error message.
         if (!fits)
             return limit.RecordRefusal(CreatorOf(decision), bytes);
         limit.RecordCreated(CreatorOf(decision), bytes);
@@ -46,9 +52,10 @@ internal sealed class ShardUsage(StateLimits? limits)
     public string? CheckCapacity(StateKind kind, long items, Decision decision)
     {
         var bytes = items * kind.ItemBytes;
-        return _limits is null || _limits[kind].HasRoom(bytes)
-            ? null
-            : _limits[kind].RecordRefusal(CreatorOf(decision), bytes);
+        if (_limits is null || _limits[kind].HasRoom(bytes))
+            return null;
+
+        return _limits[kind].RecordRefusal(CreatorOf(decision), bytes);
     }
 
     /// <summary>

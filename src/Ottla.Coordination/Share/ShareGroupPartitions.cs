@@ -12,7 +12,10 @@ internal sealed record ShareStateWork(IReadOnlyList<ShareStateOperation> Operati
     public static ShareStateWork Failed(ErrorCode error) => new([], GroupError.Of(error));
 }
 
-/// <summary>The group coordinator's half of creating, resetting and deleting the state of share partitions.</summary>
+/// <summary>
+/// Tracks which partitions of a share group have delivery state (a start offset and the states of records), and decides
+/// when that state is created, reset or deleted. The share coordinators store the state itself.
+/// </summary>
 /// <remarks>
 /// Only the event loop of the group's <c>__consumer_offsets</c> partition (its shard) may use it. The methods do no
 /// I/O, and add their records to a <see cref="Decision"/>. Each change has three steps:
@@ -55,18 +58,18 @@ internal sealed class ShareGroupPartitions(GroupTable table, Action<string> star
     /// </summary>
     public bool InitializeMissing(ShareGroup group, IEnumerable<TopicInfo> subscribed, Decision decision)
     {
-        var known = group.Partitions;
+        var current = group.Partitions;
         var missing = subscribed
-            .Where(topic => !known.Deleting.Contains(topic.Id))
+            .Where(topic => !current.Deleting.Contains(topic.Id))
             .SelectMany(PartitionsOf)
-            .Where(partition => !known.Contains(partition))
+            .Where(partition => !current.Contains(partition))
             .ToList();
         if (missing.Count == 0)
             return true;
         var limitError = table.Usage.AdmitSharePartitions(group.Id, missing.Count, decision);
         if (limitError is not null)
             return false;
-        AppendIfChanged(group, known.WithInitializing(missing), decision);
+        AppendIfChanged(group, current.WithInitializing(missing), decision);
         decision.WhenCommitted(() => startWork(group.Id));
         return true;
     }
@@ -147,8 +150,8 @@ internal sealed class ShareGroupPartitions(GroupTable table, Action<string> star
             return new([], error);
         if (!table.TryGet<ShareGroup>(groupId, out var group))
             group = new ShareGroup(groupId);
-        var added = offsets.Keys.Count(partition => !group.Partitions.Contains(partition));
-        if (table.Usage.AdmitSharePartitions(groupId, added, decision) is { } limitError)
+        var newPartitionCount = offsets.Keys.Count(partition => !group.Partitions.Contains(partition));
+        if (table.Usage.AdmitSharePartitions(groupId, newPartitionCount, decision) is { } limitError)
             return new([], new(ErrorCode.PolicyViolation, limitError));
 
         // The new epoch becomes the state epoch, which fences leaders that still hold the old state.
@@ -177,18 +180,18 @@ internal sealed class ShareGroupPartitions(GroupTable table, Action<string> star
             return (error, []);
         var group = (ShareGroup)table.All[groupId];
         // Topics builds a new set, so changing it does not affect the group.
-        var deleted = group.Partitions.Topics;
+        var deletedTopicIds = group.Partitions.Topics;
         if (topics is not null)
-            deleted.IntersectWith(topics);
-        AppendIfChanged(group, group.Partitions.WithDeleting(deleted), decision);
-        return (null, deleted);
+            deletedTopicIds.IntersectWith(topics);
+        AppendIfChanged(group, group.Partitions.WithDeleting(deletedTopicIds), decision);
+        return (null, deletedTopicIds);
     }
 
     /// <summary>Forgets deleted topics. The share coordinators drop their state on their own.</summary>
-    public void DropTopics(string groupId, IEnumerable<Uuid> deleted, Decision decision)
+    public void DropTopics(string groupId, IEnumerable<Uuid> deletedTopicIds, Decision decision)
     {
         if (table.TryGet<ShareGroup>(groupId, out var group))
-            AppendIfChanged(group, group.Partitions.Without(deleted.ToHashSet()), decision);
+            AppendIfChanged(group, group.Partitions.Without(deletedTopicIds.ToHashSet()), decision);
     }
 
     private GroupError? CheckEmpty(string groupId)

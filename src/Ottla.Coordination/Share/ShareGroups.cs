@@ -16,7 +16,7 @@ namespace Ottla.Broker.Coordination.Share;
 /// <see cref="Decision"/>. After they are appended, <see cref="ShareReplay"/> applies them to the group. A partition is
 /// assigned only after its state is initialized (<see cref="ShareGroupPartitions"/>).
 /// </remarks>
-internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partitionStates)
+internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partitionLifecycle)
 {
     public static ShareGroupHeartbeatResponse ErrorResponse(GroupError error) =>
         new() { ErrorCode = error.Code, ErrorMessage = error.Message };
@@ -93,6 +93,7 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
     )
     {
         // Send the assignment after a join or a new subscription, after a missed response, and when it has changed.
+        // A join always has topic names, so `existing` is only read for a known member.
         var sendsAssignment =
             request.SubscribedTopicNames is not null
             || request.MemberEpoch != existing!.Epoch
@@ -150,7 +151,7 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         var timeoutMs = table.Settings.OfShareGroup(group.Id).SessionTimeoutMs;
         foreach (var member in group.Members.Keys)
             table.Deadlines.Set(SessionTimerKey(group.Id, member), decision.ClockMs + timeoutMs);
-        partitionStates.Resume(group.Id, decision);
+        partitionLifecycle.Resume(group.Id, decision);
     }
 
     public void OnSessionTimeout(string groupId, string memberId, Decision decision)
@@ -208,7 +209,7 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         var mayBeOutdated = group.CheckedVersion != table.Topics.Version;
         var (epoch, target) =
             hasNewSubscription || mayBeOutdated
-                ? UpdateGroup(group, member, hasNewSubscription, settings, decision)
+                ? UpdateEpochAndTarget(group, member, hasNewSubscription, settings, decision)
                 : (group.AssignmentEpoch, group.TargetOf(member.Id));
         if (member.Epoch == epoch && !hasNewSubscription)
             return member;
@@ -225,9 +226,12 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         return member;
     }
 
-    /// <summary>Brings the group epoch, the state partitions and the target assignment up to date.</summary>
+    /// <summary>
+    /// Brings the group epoch and the target assignment up to date, and starts initializing the subscribed partitions
+    /// that have no delivery state.
+    /// </summary>
     /// <returns>The newest target of the member, and its epoch.</returns>
-    private (int Epoch, PartitionSet Target) UpdateGroup(
+    private (int Epoch, PartitionSet Target) UpdateEpochAndTarget(
         ShareGroup group,
         ShareMember member,
         bool hasNewSubscription,
@@ -256,12 +260,12 @@ internal sealed class ShareGroups(GroupTable table, ShareGroupPartitions partiti
         }
 
         // This is false if the node's limit keeps some partitions from being initialized.
-        var hasAllPartitions = partitionStates.InitializeMissing(group, topics, decision);
+        var fitsMemoryLimit = partitionLifecycle.InitializeMissing(group, topics, decision);
         var isTargetCurrent = group.AssignmentEpoch >= epoch;
         if (isTargetCurrent || group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
         {
             // With nothing left to do, later heartbeats skip this method until the topics or the group change.
-            if (isTargetCurrent && !decision.HasWrites && hasAllPartitions)
+            if (isTargetCurrent && !decision.HasWrites && fitsMemoryLimit)
                 group.CheckedVersion = version;
             return (group.AssignmentEpoch, group.TargetOf(member.Id));
         }

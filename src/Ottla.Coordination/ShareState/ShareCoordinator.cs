@@ -43,7 +43,7 @@ internal sealed class ShareCoordinator(
     private readonly StepFaultLogger _faultLogger = new(StateTopic, time, logger);
 
     /// <summary>Triggers a garbage collection after large loads. All shards share it.</summary>
-    private LoadingGarbage? _garbage;
+    private LoadingGarbage? _gcTrigger;
     private volatile bool _isStopped;
     private long _writes;
 
@@ -65,13 +65,13 @@ internal sealed class ShareCoordinator(
         // Stop the shard of an earlier leader epoch, if there is one.
         _ = existing?.Resign();
         var currentSettings = getSettings();
-        _garbage ??= ShardOptions.NewGarbage(time);
+        _gcTrigger ??= ShardOptions.NewGarbage(time);
         var options = new ShardOptions(
             StateTopic,
             "share partitions",
             currentSettings.WriteTimeoutMs,
             currentSettings.AppendLingerMs,
-            _garbage
+            _gcTrigger
         );
         var host = new ShardHost<ShareStateShard>(
             partition,
@@ -131,11 +131,11 @@ internal sealed class ShareCoordinator(
 
     public async Task<(int Active, int Loading)> CountShards()
     {
-        // Inspect returns whether the shard is active. All others count as loading.
-        var served = await Task.WhenAll(Shards.Select(static host => host.Inspect(static _ => { })))
+        // Only the result is needed, which says whether the shard is active. All other shards count as loading.
+        var activeFlags = await Task.WhenAll(Shards.Select(static host => host.Inspect(static _ => { })))
             .ConfigureAwait(false);
-        var active = served.Count(static isServed => isServed);
-        return (active, served.Length - active);
+        var active = activeFlags.Count(static isActive => isActive);
+        return (active, activeFlags.Length - active);
     }
 
     /// <summary>

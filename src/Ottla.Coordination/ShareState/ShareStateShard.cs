@@ -9,15 +9,19 @@ namespace Ottla.Broker.Coordination.ShareState;
 /// records to a <see cref="Decision"/>, and <see cref="Replay"/> applies them after they are appended.
 /// </summary>
 /// <remarks>
-/// Owned by its shard's loop. The topic is not compacted: each share partition gets a snapshot after a number of
-/// updates, and the log is deleted up to the oldest snapshot that is still needed. An idle share partition would hold
-/// that offset back forever, so it gets a new ("cold") snapshot from time to time.
+/// Only the partition's event loop uses it. Its keys are share partitions: a group ID, a topic ID and a partition
+/// index. The topic is not compacted: each share partition gets a snapshot after a number of updates, and the log is
+/// deleted up to the oldest snapshot that is still needed. An idle share partition would hold that offset back forever,
+/// so it gets a new ("cold") snapshot from time to time.
 /// </remarks>
 /// <param name="settings">Snapshot and prune intervals.</param>
 /// <param name="topics">Which partitions exist.</param>
-/// <param name="prune">Deletes the log before an offset.</param>
-internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicCatalog topics, Action<Offset> prune)
-    : IShard
+/// <param name="deleteLogBefore">Deletes the log before an offset.</param>
+internal sealed class ShareStateShard(
+    ShareCoordinatorSettings settings,
+    ITopicCatalog topics,
+    Action<Offset> deleteLogBefore
+) : IShard
 {
     /// <summary>
     /// The most state batches (ranges) of one share partition. Each takes 20 bytes, and a snapshot must fit into a
@@ -175,7 +179,7 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
         _prunedBeforeOffset = oldestNeeded;
 
         // The snapshots that replace the deleted records must be on all in-sync replicas first.
-        decision.WhenCommitted(() => prune(oldestNeeded));
+        decision.WhenCommitted(() => deleteLogBefore(oldestNeeded));
     }
 
     public void OnDeadline(DeadlineKey deadline, Decision decision) =>
@@ -201,6 +205,7 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
     private ShareStateResult? Validate(ShareStateOperation operation, StoredShareState? stored)
     {
         var action = operation.Action;
+        // The partition's leader reads and writes the state. The group coordinator initializes and deletes it.
         var isFromLeader = action is ShareStateAction.Read or ShareStateAction.Write;
         var hasStateEpoch = action is ShareStateAction.Initialize or ShareStateAction.Write;
         if (operation.Key.Partition < 0)
@@ -222,8 +227,8 @@ internal sealed class ShareStateShard(ShareCoordinatorSettings settings, ITopicC
 
     private static void Initialize(ShareStateOperation operation, StoredShareState? stored, Decision decision)
     {
-        // A retry of the group coordinator that arrives late must not erase what was acknowledged since the first
-        // attempt.
+        // The same state epoch without a start offset means that the group coordinator has retried. A late retry must
+        // not erase what was acknowledged since the first attempt.
         if (operation.StartOffset < 0 && operation.StateEpoch == stored?.StateEpoch)
             return;
         // A start offset of -1 is left for the partition leader to choose. The count of records whose delivery is

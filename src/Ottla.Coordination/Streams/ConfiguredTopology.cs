@@ -22,7 +22,7 @@ internal sealed class ConfiguredTopology
     /// </summary>
     public const int TasksMax = 50_000;
 
-    private const int NamesListedMax = 3;
+    private const int TopicNamesInMessageMax = 3;
 
     private readonly Dictionary<string, int> _partitionCounts = [];
     private readonly Dictionary<string, int> _taskCounts = [];
@@ -32,17 +32,18 @@ internal sealed class ConfiguredTopology
         Topology = topology;
         CatalogVersion = topics.Version;
         MetadataHash = Consumer.MetadataHash.Of(topology.RequiredTopics(), topics);
-        // Each step returns false after it has set InvalidTopologyError or TopicProblem, which ends the check.
-        if (!FindSources(topics))
+        // To size a topic is to determine its partition count. Each step returns false after it has set
+        // InvalidTopologyError or TopicProblem, which ends the check.
+        if (!TrySizeSourceTopics(topics))
             return;
-        if (!SizeRepartitionTopics())
+        if (!TrySizeRepartitionTopics())
             return;
-        if (!AlignCopartitionedTopics())
+        if (!TryAlignCopartitionedTopics())
             return;
-        if (!CountTasksAndSizeChangelogs())
+        if (!TryCountTasksAndSizeChangelogs())
             return;
 
-        FindInternalTopics(topics);
+        CheckInternalTopics(topics);
     }
 
     public StreamsGroupTopologyValue Topology { get; }
@@ -68,7 +69,7 @@ internal sealed class ConfiguredTopology
     /// <summary>The partition count that a topic has or must have; 0 if it is not known.</summary>
     public int PartitionCountOf(string topic) => _partitionCounts.GetValueOrDefault(topic);
 
-    private bool FindSources(ITopicCatalog topics)
+    private bool TrySizeSourceTopics(ITopicCatalog topics)
     {
         List<string> missing = [];
         foreach (var name in Topology.SourceTopics())
@@ -93,7 +94,7 @@ internal sealed class ConfiguredTopology
     /// largest count among the inputs of the subtopologies that write to the topic. Those inputs can be repartition
     /// topics too, so the counts are resolved in rounds.
     /// </summary>
-    private bool SizeRepartitionTopics()
+    private bool TrySizeRepartitionTopics()
     {
         const string failed = "Failed to compute number of partitions for all repartition topics";
         var repartitionSources = Topology
@@ -141,13 +142,13 @@ internal sealed class ConfiguredTopology
             writersByTopic[topic].SelectMany(static writer => writer.InputTopics()).Select(PartitionCountOf);
     }
 
-    private bool AlignCopartitionedTopics()
+    private bool TryAlignCopartitionedTopics()
     {
         foreach (var subtopology in Topology.Subtopologies)
         {
             foreach (var group in subtopology.CopartitionGroups)
             {
-                if (!AlignCopartitionGroup(subtopology, group))
+                if (!TryAlignCopartitionGroup(subtopology, group))
                     return false;
             }
         }
@@ -158,7 +159,7 @@ internal sealed class ConfiguredTopology
     /// <summary>
     /// Gives the repartition topics of one copartition group the same partition count as its other topics.
     /// </summary>
-    private bool AlignCopartitionGroup(
+    private bool TryAlignCopartitionGroup(
         StreamsGroupTopologyValue.Subtopology subtopology,
         StreamsGroupTopologyValue.CopartitionGroup group
     )
@@ -202,7 +203,7 @@ internal sealed class ConfiguredTopology
         return true;
     }
 
-    private bool CountTasksAndSizeChangelogs()
+    private bool TryCountTasksAndSizeChangelogs()
     {
         var total = 0L;
         foreach (var subtopology in Topology.Subtopologies)
@@ -236,7 +237,7 @@ internal sealed class ConfiguredTopology
     /// Checks the partition counts of the existing internal topics, and lists the missing ones in
     /// <see cref="TopicsToCreate"/>.
     /// </summary>
-    private void FindInternalTopics(ITopicCatalog topics)
+    private void CheckInternalTopics(ITopicCatalog topics)
     {
         List<CreateTopicsRequest.CreatableTopic> missing = [];
         foreach (var topic in Topology.InternalTopics().DistinctBy(static topic => topic.Name))
@@ -286,8 +287,10 @@ internal sealed class ConfiguredTopology
         };
 
     private static string Summarize(List<string> names) =>
-        string.Join(", ", names.Order(StringComparer.Ordinal).Take(NamesListedMax))
-        + (names.Count > NamesListedMax ? $" and {names.Count - NamesListedMax} additional topics" : "");
+        string.Join(", ", names.Order(StringComparer.Ordinal).Take(TopicNamesInMessageMax))
+        + (
+            names.Count > TopicNamesInMessageMax ? $" and {names.Count - TopicNamesInMessageMax} additional topics" : ""
+        );
 
     private bool FailWithProblem(StreamsStatus status, string detail)
     {

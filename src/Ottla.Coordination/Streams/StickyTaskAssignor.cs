@@ -20,42 +20,50 @@ internal sealed class StickyTaskAssignor
 {
     public const string Name = "sticky";
 
-    /// <summary>One slot for each member, in which its new tasks are collected. Sorted by member ID.</summary>
-    private readonly MemberSlot[] _slots;
-    private readonly ILookup<TaskId, MemberSlot> _previousActive;
-    private readonly ILookup<TaskId, MemberSlot> _previousStandby;
+    /// <summary>All members with the tasks that they have received so far, sorted by member ID.</summary>
+    private readonly Assignee[] _assignees;
+    private readonly ILookup<TaskId, Assignee> _previousActiveOwners;
+    private readonly ILookup<TaskId, Assignee> _previousStandbyOwners;
     private readonly ILookup<TaskId, Process> _processesWithState;
 
     /// <summary>The members that have received each task so far, as active or standby.</summary>
-    private readonly Dictionary<TaskId, List<MemberSlot>> _holders = [];
+    private readonly Dictionary<TaskId, List<Assignee>> _assigneesByTask = [];
 
     private StickyTaskAssignor(IEnumerable<AssignorInput> members)
     {
         Dictionary<string, Process> processes = [];
-        Process GetOrAddProcess(string processId) =>
-            CollectionsMarshal.GetValueRefOrAddDefault(processes, processId, out _) ??= new();
+        Process GetOrAddProcess(string processId)
+        {
+            if (!processes.TryGetValue(processId, out var process))
+                processes[processId] = process = new Process();
 
-        _slots =
+            return process;
+        }
+
+        _assignees =
         [
             .. members
                 .OrderBy(static input => input.Member.Id, StringComparer.Ordinal)
-                .Select(input => new MemberSlot(input, GetOrAddProcess(input.Member.ProcessId))),
+                .Select(input => new Assignee(input, GetOrAddProcess(input.Member.ProcessId))),
         ];
-        foreach (var slot in _slots)
-            slot.Process.Slots.Add(slot);
-        var previous = _slots
-            .SelectMany(static slot => slot.Input.Previous.All, static (slot, task) => (Owner: slot, Task: task))
+        foreach (var assignee in _assignees)
+            assignee.Process.Members.Add(assignee);
+        var previous = _assignees
+            .SelectMany(
+                static assignee => assignee.Input.Previous.All,
+                static (assignee, task) => (Owner: assignee, Task: task)
+            )
             .ToList();
-        _previousActive = previous
+        _previousActiveOwners = previous
             .Where(static p => p.Task.Role == TaskRole.Active)
             .ToLookup(static p => p.Task.Id, static p => p.Owner);
-        _previousStandby = previous
+        _previousStandbyOwners = previous
             .Where(static p => p.Task.Role != TaskRole.Active)
             .ToLookup(static p => p.Task.Id, static p => p.Owner);
         var fromPreviousTasks = previous.Select(static p => (p.Task.Id, p.Owner.Process));
-        var fromReportedState = _slots.SelectMany(
-            static slot => slot.Input.LocalState,
-            static (slot, id) => (Id: id, slot.Process)
+        var fromReportedState = _assignees.SelectMany(
+            static assignee => assignee.Input.LocalState,
+            static (assignee, id) => (Id: id, assignee.Process)
         );
         _processesWithState = fromPreviousTasks
             .Concat(fromReportedState)
@@ -71,21 +79,21 @@ internal sealed class StickyTaskAssignor
     )
     {
         var assignor = new StickyTaskAssignor(members);
-        if (topology.IsReady && assignor._slots.Length > 0)
+        if (topology.IsReady && assignor._assignees.Length > 0)
         {
             var stateful = TasksOf(topology, isStateful: true);
             assignor.AssignActive(stateful);
             assignor.AssignActive(TasksOf(topology, isStateful: false));
 
             // A process holds at most one copy of a task, and one process has the active copy.
-            var processCount = assignor._slots.DistinctBy(static slot => slot.Process).Count();
+            var processCount = assignor._assignees.DistinctBy(static assignee => assignee.Process).Count();
             for (var replica = 0; replica < Math.Min(settings.StandbyReplicas, processCount - 1); replica++)
                 assignor.AssignStandbys(stateful, settings.RackAwareTags);
         }
 
-        return assignor._slots.ToDictionary(
-            static slot => slot.Input.Member.Id,
-            static slot => new TaskSet(slot.Tasks)
+        return assignor._assignees.ToDictionary(
+            static assignee => assignee.Input.Member.Id,
+            static assignee => new TaskSet(assignee.Tasks)
         );
     }
 
@@ -105,38 +113,44 @@ internal sealed class StickyTaskAssignor
     {
         // With 7 tasks and 3 members, the quota is 2, and one member may get an extra task. When the stateless tasks
         // are assigned, the stateful ones count too, so some members may already have an extra task.
-        var (quota, extraTasksLeft) = Math.DivRem(_holders.Count + tasks.Count, _slots.Length);
-        extraTasksLeft -= _slots.Count(slot => slot.Tasks.Count > quota);
+        var (quota, extraTasksLeft) = Math.DivRem(_assigneesByTask.Count + tasks.Count, _assignees.Length);
+        extraTasksLeft -= _assignees.Count(assignee => assignee.Tasks.Count > quota);
 
         // Go in partition order, so that a member that gives up tasks keeps some of every subtopology.
         var unassigned = tasks.OrderBy(static task => task.Partition).ToList();
         // Try the candidates in order of preference: the previous owner within the quota, that owner with an extra
         // task, a previous standby, and a process that has the task's state.
-        PlaceWherePossible(task => _previousActive[task].Where(slot => slot.Tasks.Count < quota));
-        PlaceWherePossible(task => _previousActive[task]);
-        PlaceWherePossible(task => _previousStandby[task]);
-        PlaceWherePossible(task => _processesWithState[task].SelectMany(static process => process.Slots));
+        PlaceWherePossible(task => _previousActiveOwners[task].Where(assignee => assignee.Tasks.Count < quota));
+        PlaceWherePossible(task => _previousActiveOwners[task]);
+        PlaceWherePossible(task => _previousStandbyOwners[task]);
+        PlaceWherePossible(task => _processesWithState[task].SelectMany(static process => process.Members));
         // The remaining tasks can go to any member. Intersect restores the original order, by subtopology.
         foreach (var task in tasks.Intersect(unassigned))
         {
-            var isPlaced = TryPlace(task, _slots);
+            var isPlaced = TryPlace(task, _assignees);
             Invariant.That(isPlaced);
         }
 
         // Tries to place each unassigned task, and removes the placed ones from the list.
-        void PlaceWherePossible(Func<TaskId, IEnumerable<MemberSlot>> candidatesOf) =>
+        void PlaceWherePossible(Func<TaskId, IEnumerable<Assignee>> candidatesOf) =>
             unassigned.RemoveAll(task => TryPlace(task, candidatesOf(task)));
 
-        // Gives the task to the least loaded candidate, if that one is below the quota or can take an extra place.
-        bool TryPlace(TaskId task, IEnumerable<MemberSlot> candidates)
+        // Gives the task to the least loaded candidate, if it is below the quota or may take an extra task.
+        bool TryPlace(TaskId task, IEnumerable<Assignee> candidates)
         {
-            if (candidates.MinBy(static slot => slot.Load) is not { } slot)
+            if (candidates.MinBy(static assignee => assignee.Load) is not { } assignee)
                 return false;
-            if (slot.Tasks.Count > quota || (slot.Tasks.Count == quota && extraTasksLeft <= 0))
+            if (assignee.Tasks.Count > quota)
                 return false;
-            if (slot.Tasks.Count == quota)
+
+            if (assignee.Tasks.Count == quota)
+            {
+                if (extraTasksLeft <= 0)
+                    return false;
+
                 extraTasksLeft--;
-            Place(task, TaskRole.Active, slot);
+            }
+            Place(task, TaskRole.Active, assignee);
             return true;
         }
     }
@@ -145,8 +159,8 @@ internal sealed class StickyTaskAssignor
     private void AssignStandbys(List<TaskId> tasks, IReadOnlyList<string> tags)
     {
         // The quota is the mean number of tasks per member, rounded up.
-        var totalTasks = _slots.Sum(static slot => slot.Tasks.Count) + tasks.Count;
-        var quota = (totalTasks + _slots.Length - 1) / _slots.Length;
+        var totalTasks = _assignees.Sum(static assignee => assignee.Tasks.Count) + tasks.Count;
+        var quota = (totalTasks + _assignees.Length - 1) / _assignees.Length;
 
         // First place the standbys for which a process already has state, and then the rest.
         List<TaskId> unassigned = [];
@@ -159,57 +173,59 @@ internal sealed class StickyTaskAssignor
         }
 
         foreach (var task in unassigned)
-            Place(task, TaskRole.Standby, StandbyCandidates(task, tags).MinBy(static slot => slot.Load)!);
+            Place(task, TaskRole.Standby, StandbyCandidates(task, tags).MinBy(static assignee => assignee.Load)!);
     }
 
     /// <summary>
     /// Returns the least loaded candidate that is below the quota and whose process has the task's state, or null. A
     /// member that had this standby before is preferred.
     /// </summary>
-    private MemberSlot? FindStandbyWithState(TaskId task, IReadOnlyList<string> tags, int quota)
+    private Assignee? FindStandbyWithState(TaskId task, IReadOnlyList<string> tags, int quota)
     {
         var withState = StandbyCandidates(task, tags)
-            .FindAll(slot => slot.Tasks.Count < quota && _processesWithState[task].Contains(slot.Process));
-        var formerStandbys = withState.FindAll(slot => _previousStandby[task].Contains(slot));
+            .FindAll(assignee => assignee.Tasks.Count < quota && _processesWithState[task].Contains(assignee.Process));
+        var formerStandbys = withState.FindAll(assignee => _previousStandbyOwners[task].Contains(assignee));
         var preferred = formerStandbys.Count > 0 ? formerStandbys : withState;
-        return preferred.MinBy(static slot => slot.Load);
+        return preferred.MinBy(static assignee => assignee.Load);
     }
 
     /// <summary>
     /// Among the members whose process does not have the task yet, returns those that differ from the task's holders in
     /// the most rack-aware tags.
     /// </summary>
-    private List<MemberSlot> StandbyCandidates(TaskId task, IReadOnlyList<string> tags)
+    private List<Assignee> StandbyCandidates(TaskId task, IReadOnlyList<string> tags)
     {
-        var holders = _holders[task];
-        var withoutTask = Array.FindAll(_slots, slot => !holders.Exists(holder => holder.Process == slot.Process));
+        var holders = _assigneesByTask[task];
+        var withoutTask = Array.FindAll(_assignees, assignee =>
+            !holders.Exists(holder => holder.Process == assignee.Process)
+        );
         var mostNewTagValues = withoutTask.Max(CountNewTagValues);
-        return [.. withoutTask.Where(slot => CountNewTagValues(slot) == mostNewTagValues)];
+        return [.. withoutTask.Where(assignee => CountNewTagValues(assignee) == mostNewTagValues)];
 
-        int CountNewTagValues(MemberSlot slot) =>
+        int CountNewTagValues(Assignee assignee) =>
             tags.Count(tag =>
-                slot.Input.Member.Tag(tag) is { } value
+                assignee.Input.Member.Tag(tag) is { } value
                 && !holders.Exists(holder => holder.Input.Member.Tag(tag) == value)
             );
     }
 
-    private void Place(TaskId task, TaskRole role, MemberSlot slot)
+    private void Place(TaskId task, TaskRole role, Assignee assignee)
     {
-        slot.Tasks.Add(new(task, role));
-        slot.Process.TaskCount++;
-        (CollectionsMarshal.GetValueRefOrAddDefault(_holders, task, out _) ??= []).Add(slot);
+        assignee.Tasks.Add(new(task, role));
+        assignee.Process.TaskCount++;
+        (CollectionsMarshal.GetValueRefOrAddDefault(_assigneesByTask, task, out _) ??= []).Add(assignee);
     }
 
     /// <summary>One instance of the Streams application. Its members share their local state.</summary>
     private sealed class Process
     {
-        public List<MemberSlot> Slots { get; } = [];
+        public List<Assignee> Members { get; } = [];
 
         public int TaskCount { get; set; }
     }
 
     /// <summary>A member and the tasks that it has received so far.</summary>
-    private sealed class MemberSlot(AssignorInput input, Process process)
+    private sealed class Assignee(AssignorInput input, Process process)
     {
         public AssignorInput Input => input;
 
@@ -221,6 +237,6 @@ internal sealed class StickyTaskAssignor
         /// The sort key for choosing a member: its own task count, and then the mean task count of its process's
         /// members.
         /// </summary>
-        public (int Own, double OfProcess) Load => (Tasks.Count, (double)process.TaskCount / process.Slots.Count);
+        public (int Own, double OfProcess) Load => (Tasks.Count, (double)process.TaskCount / process.Members.Count);
     }
 }

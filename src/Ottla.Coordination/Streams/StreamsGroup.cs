@@ -26,8 +26,8 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
 {
     private readonly Dictionary<string, StreamsMember> _members = [];
     private readonly Dictionary<string, string> _memberIdsByInstanceId = [];
-    private readonly Dictionary<TaskId, List<(StreamsMember Member, TaskRole Role)>> _holders = [];
-    private ConfiguredTopology? _configured;
+    private readonly Dictionary<TaskId, List<(StreamsMember Member, TaskRole Role)>> _holdersByTask = [];
+    private ConfiguredTopology? _cachedConfiguredTopology;
 
     public StreamsGroupTopologyValue? Topology { get; set; }
 
@@ -78,10 +78,14 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     /// <summary>Checks a topology against the current topics. The result is reused until either changes.</summary>
     public ConfiguredTopology ConfigureTopology(StreamsGroupTopologyValue topology)
     {
-        if (_configured is null || _configured.Topology != topology || _configured.CatalogVersion != topics.Version)
-            _configured = new ConfiguredTopology(topology, topics);
+        if (
+            _cachedConfiguredTopology is null
+            || _cachedConfiguredTopology.Topology != topology
+            || _cachedConfiguredTopology.CatalogVersion != topics.Version
+        )
+            _cachedConfiguredTopology = new ConfiguredTopology(topology, topics);
 
-        return _configured;
+        return _cachedConfiguredTopology;
     }
 
     public StreamsMember? Member(string memberId) => _members.GetValueOrDefault(memberId);
@@ -93,7 +97,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
 
     /// <summary>The members that have a task or have not revoked it yet.</summary>
     public IReadOnlyList<(StreamsMember Member, TaskRole Role)> HoldersOf(TaskId task) =>
-        _holders.GetValueOrDefault(task) ?? [];
+        _holdersByTask.GetValueOrDefault(task) ?? [];
 
     public void PutMember(StreamsMember member)
     {
@@ -103,7 +107,9 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         if (member.InstanceId is not null)
             _memberIdsByInstanceId[member.InstanceId] = member.Id;
         foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
-            (CollectionsMarshal.GetValueRefOrAddDefault(_holders, task.Id, out _) ??= []).Add((member, task.Role));
+            (CollectionsMarshal.GetValueRefOrAddDefault(_holdersByTask, task.Id, out _) ??= []).Add(
+                (member, task.Role)
+            );
     }
 
     public void RemoveMember(string memberId)
@@ -167,7 +173,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     {
         _members.TrimExcess();
         _memberIdsByInstanceId.TrimExcess();
-        _holders.TrimExcess();
+        _holdersByTask.TrimExcess();
         Target.TrimExcess();
         ReportedOffsets.TrimExcess();
     }
@@ -189,11 +195,11 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
             _memberIdsByInstanceId.Remove(member.InstanceId);
         foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
         {
-            if (!_holders.TryGetValue(task.Id, out var holders))
+            if (!_holdersByTask.TryGetValue(task.Id, out var holders))
                 continue;
             holders.RemoveAll(holder => holder.Member.Id == member.Id);
             if (holders.Count == 0)
-                _holders.Remove(task.Id);
+                _holdersByTask.Remove(task.Id);
         }
     }
 }

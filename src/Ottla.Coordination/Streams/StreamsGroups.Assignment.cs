@@ -37,6 +37,9 @@ internal sealed partial class StreamsGroups
         /// </summary>
         public string FormerId => Existing?.Id ?? Member.Id;
 
+        /// <summary>
+        /// Collects the statuses for the response, such as missing topics, while the heartbeat is applied.
+        /// </summary>
         public List<StreamsGroupHeartbeatResponse.StatusData> Statuses { get; } = [];
 
         /// <summary>All members of the group, with the sender's stored state replaced by the given one.</summary>
@@ -74,16 +77,16 @@ internal sealed partial class StreamsGroups
         }
 
         table.Deadlines.Set(
-            SessionKey(group.Id, reconciled.Id),
+            SessionTimerKey(group.Id, reconciled.Id),
             decision.ClockMs + heartbeat.Settings.SessionTimeoutMs
         );
         // Task offsets and a shutdown request are kept only in memory, and only for members of the group. A new member
         // is in the group only after its records are replayed, so wait for the append if there is one.
         if (decision.HasWrites)
-            decision.WhenAppended((_, _) => ApplyUnstoredState(request));
+            decision.WhenAppended((_, _) => ApplyInMemoryState(request));
         else
-            ApplyUnstoredState(request);
-        ReportStatuses(heartbeat, version);
+            ApplyInMemoryState(request);
+        AddStatuses(heartbeat, version);
         return BuildResponse(heartbeat, reconciled);
     }
 
@@ -106,9 +109,9 @@ internal sealed partial class StreamsGroups
     private void UpdateRevocationTimer(StreamsGroup group, StreamsMember member, Decision decision)
     {
         if (member.State != StreamsMemberState.UnrevokedTasks)
-            table.Deadlines.Cancel(RevocationKey(group.Id, member.Id));
+            table.Deadlines.Cancel(RevocationTimerKey(group.Id, member.Id));
         else
-            table.Deadlines.Set(RevocationKey(group.Id, member.Id), decision.ClockMs + member.RebalanceTimeoutMs);
+            table.Deadlines.Set(RevocationTimerKey(group.Id, member.Id), decision.ClockMs + member.RebalanceTimeoutMs);
     }
 
     /// <summary>Starts a new group epoch if anything has changed on which the assignment depends.</summary>
@@ -154,17 +157,7 @@ internal sealed partial class StreamsGroups
         var current = (group.AssignmentEpoch, group.TargetOf(heartbeat.FormerId));
         if (group.AssignmentEpoch >= epoch)
             return current;
-        // The first member of an empty group starts the initial delay, which lasts for as long as this deadline is set.
-        var initialDelayKey = new DeadlineKey(DeadlineKind.StreamsInitialDelay, group.Id, "");
-        if (group.IsEmpty && settings.InitialRebalanceDelayMs > 0 && !table.Deadlines.IsSet(initialDelayKey))
-            table.Deadlines.Set(initialDelayKey, decision.ClockMs + settings.InitialRebalanceDelayMs);
-        string? delayedBy = null;
-        if (table.Deadlines.IsSet(initialDelayKey))
-            delayedBy = "initial rebalance delay";
-        else if (group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
-            delayedBy = "assignment interval";
-
-        if (delayedBy is not null)
+        if (StartOrCheckAssignmentDelay(group, settings, decision) is { } delayedBy)
         {
             heartbeat.AddStatus(
                 StreamsStatus.AssignmentDelayed,
@@ -183,6 +176,25 @@ internal sealed partial class StreamsGroups
         decision.Append(StreamsRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
         table.History?.RecordTargetAssignment(group.Id, epoch);
         return (epoch, target[heartbeat.Member.Id]);
+    }
+
+    /// <summary>
+    /// Starts the initial rebalance delay if the group is empty. Returns the name of the delay that is running, or null
+    /// if tasks may be assigned now.
+    /// </summary>
+    private string? StartOrCheckAssignmentDelay(StreamsGroup group, StreamsGroupSettings settings, Decision decision)
+    {
+        // The initial delay lasts for as long as this deadline is set.
+        var initialDelayKey = new DeadlineKey(DeadlineKind.StreamsInitialDelay, group.Id, "");
+        if (group.IsEmpty && settings.InitialRebalanceDelayMs > 0 && !table.Deadlines.IsSet(initialDelayKey))
+            table.Deadlines.Set(initialDelayKey, decision.ClockMs + settings.InitialRebalanceDelayMs);
+
+        if (table.Deadlines.IsSet(initialDelayKey))
+            return "initial rebalance delay";
+
+        return group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs)
+            ? "assignment interval"
+            : null;
     }
 
     private static Dictionary<string, TaskSet> ComputeTarget(ValidHeartbeat heartbeat)
@@ -209,9 +221,9 @@ internal sealed partial class StreamsGroups
     }
 
     /// <summary>
-    /// Keeps the parts of a heartbeat that have no record in memory: a shutdown request and the task offsets.
+    /// Applies the parts of a heartbeat that are never written to the log: a shutdown request and the task offsets.
     /// </summary>
-    private void ApplyUnstoredState(StreamsGroupHeartbeatRequest request)
+    private void ApplyInMemoryState(StreamsGroupHeartbeatRequest request)
     {
         if (!table.TryGet<StreamsGroup>(request.GroupId, out var group) || group.Member(request.MemberId) is null)
             return;
@@ -220,13 +232,14 @@ internal sealed partial class StreamsGroups
         if (request.TaskOffsets is null && request.TaskEndOffsets is null)
             return;
         var existing = group.ReportedOffsets.GetValueOrDefault(request.MemberId, TaskOffsets.None);
+        // The client chooses the length of these lists, so they are capped to bound the memory.
         group.ReportedOffsets[request.MemberId] = new(
             [.. (request.TaskOffsets ?? existing.Offsets).Take(ConfiguredTopology.TasksMax)],
             [.. (request.TaskEndOffsets ?? existing.EndOffsets).Take(ConfiguredTopology.TasksMax)]
         );
     }
 
-    private static void ReportStatuses(ValidHeartbeat heartbeat, short version)
+    private static void AddStatuses(ValidHeartbeat heartbeat, short version)
     {
         var member = heartbeat.Member;
         var topology = heartbeat.Topology;

@@ -37,8 +37,8 @@ internal sealed partial class StreamsGroups(GroupTable table)
         var existingGroup = table.All.GetValueOrDefault(request.GroupId);
 
         // An empty classic group becomes a streams group and keeps its offsets.
-        var isNew = isJoining && existingGroup is (null or { Kind: GroupKind.Classic, IsEmpty: true });
-        var group = isNew ? new StreamsGroup(request.GroupId, table.Topics) : existingGroup as StreamsGroup;
+        var isNewGroup = isJoining && existingGroup is (null or { Kind: GroupKind.Classic, IsEmpty: true });
+        var group = isNewGroup ? new StreamsGroup(request.GroupId, table.Topics) : existingGroup as StreamsGroup;
         if (group is null)
             return StreamsHeartbeatResult.Failed(GroupError.NotFound(table, request.GroupId, GroupKind.Streams));
         var settings = table.Settings.OfStreamsGroup(group.Id);
@@ -55,7 +55,7 @@ internal sealed partial class StreamsGroups(GroupTable table)
             return StreamsHeartbeatResult.Failed(topologyError);
         if (existing is null && table.Usage.AdmitMember(group.Id, decision) is { } limitError)
             return StreamsHeartbeatResult.Failed(new(ErrorCode.GroupMaxSizeReached, limitError));
-        if (isNew)
+        if (isNewGroup)
             existingGroup?.AppendTombstones(decision);
         var heartbeat = new ValidHeartbeat(
             group,
@@ -87,9 +87,12 @@ internal sealed partial class StreamsGroups(GroupTable table)
         var timeoutMs = table.Settings.OfStreamsGroup(group.Id).SessionTimeoutMs;
         foreach (var member in group.Members.Values)
         {
-            table.Deadlines.Set(SessionKey(group.Id, member.Id), decision.ClockMs + timeoutMs);
+            table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.ClockMs + timeoutMs);
             if (member.State == StreamsMemberState.UnrevokedTasks)
-                table.Deadlines.Set(RevocationKey(group.Id, member.Id), decision.ClockMs + member.RebalanceTimeoutMs);
+                table.Deadlines.Set(
+                    RevocationTimerKey(group.Id, member.Id),
+                    decision.ClockMs + member.RebalanceTimeoutMs
+                );
         }
     }
 
@@ -99,19 +102,16 @@ internal sealed partial class StreamsGroups(GroupTable table)
         if (!table.TryGet<StreamsGroup>(deadline.Key, out var group) || group.Member(deadline.Member) is not { } member)
             return;
         var isSessionExpired = deadline.Kind == DeadlineKind.StreamsSession;
-        if (isSessionExpired || member.State == StreamsMemberState.UnrevokedTasks)
-            RemoveMember(
-                group,
-                member,
-                isSessionExpired ? MembershipChange.SessionExpired : MembershipChange.MissedRebalance,
-                decision
-            );
+        if (isSessionExpired)
+            RemoveMember(group, member, MembershipChange.SessionExpired, decision);
+        else if (member.State == StreamsMemberState.UnrevokedTasks)
+            RemoveMember(group, member, MembershipChange.MissedRebalance, decision);
     }
 
-    private static DeadlineKey SessionKey(string group, string member) =>
+    private static DeadlineKey SessionTimerKey(string group, string member) =>
         new(DeadlineKind.StreamsSession, group, member);
 
-    private static DeadlineKey RevocationKey(string group, string member) =>
+    private static DeadlineKey RevocationTimerKey(string group, string member) =>
         new(DeadlineKind.StreamsRevocation, group, member);
 
     /// <summary>
@@ -326,8 +326,8 @@ internal sealed partial class StreamsGroups(GroupTable table)
             {
                 if (error != ErrorCode.None)
                     return;
-                table.Deadlines.Cancel(SessionKey(group.Id, memberId));
-                table.Deadlines.Cancel(RevocationKey(group.Id, memberId));
+                table.Deadlines.Cancel(SessionTimerKey(group.Id, memberId));
+                table.Deadlines.Cancel(RevocationTimerKey(group.Id, memberId));
             }
         );
     }

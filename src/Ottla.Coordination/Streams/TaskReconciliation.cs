@@ -9,7 +9,7 @@ internal static class TaskReconciliation
     /// <summary>Returns the member's next state, or the same instance if nothing changes.</summary>
     /// <param name="group">The group, which tracks the holders of each task.</param>
     /// <param name="member">The member with its current assignment.</param>
-    /// <param name="formerId">
+    /// <param name="storedMemberId">
     /// The ID under which the group has stored the member. It differs from the member's ID only if a static member
     /// rejoins.
     /// </param>
@@ -22,7 +22,7 @@ internal static class TaskReconciliation
     public static StreamsMember Next(
         StreamsGroup group,
         StreamsMember member,
-        string formerId,
+        string storedMemberId,
         int targetEpoch,
         TaskSet target,
         TaskSet? owned
@@ -48,6 +48,7 @@ internal static class TaskReconciliation
         }
 
         // The member takes the new tasks that are free, and waits for those that another member still holds.
+        // An active task remembers the epoch in which it was assigned, against which its offset commits are validated.
         var hasUnreleased = false;
         List<AssignedTask> acquired = [];
         foreach (var added in target.All.Where(task => !member.Assigned.Contains(task)))
@@ -75,7 +76,7 @@ internal static class TaskReconciliation
         {
             foreach (var (holder, role) in group.HoldersOf(task.Id))
             {
-                if (holder.Id == formerId)
+                if (holder.Id == storedMemberId)
                     continue;
 
                 var areBothActive = role == TaskRole.Active && task.Role == TaskRole.Active;

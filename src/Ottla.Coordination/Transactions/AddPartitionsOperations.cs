@@ -57,6 +57,7 @@ internal sealed class AddPartitionsOperations(TransactionTable table)
                     request.TransactionalId,
                     transaction with
                     {
+                        // Each record names the producer ID of the record before it. The ID does not change here.
                         PreviousProducer = transaction.Producer,
                         Status = TransactionStatus.Ongoing,
                         Partitions = transaction.Partitions.With(request.Partitions),
@@ -80,15 +81,14 @@ internal sealed class AddPartitionsOperations(TransactionTable table)
     {
         var transaction = table.Find(request.TransactionalId);
         var error = Check(request, transaction);
-        decision.Respond(
-            reply,
-            error != ErrorCode.None
-                ? Response.Of(error)
-                : new Response(
-                    ErrorCode.None,
-                    request.Partitions.Where(partition => !transaction!.Partitions.Contains(partition)).ToHashSet()
-                )
-        );
+        if (error != ErrorCode.None)
+        {
+            decision.Respond(reply, Response.Of(error));
+            return;
+        }
+
+        var missing = request.Partitions.Where(partition => !transaction!.Partitions.Contains(partition)).ToHashSet();
+        decision.Respond(reply, new Response(ErrorCode.None, missing));
     }
 
     private static ErrorCode Check(Request request, Transaction? transaction)

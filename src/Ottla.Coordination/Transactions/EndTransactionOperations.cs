@@ -6,12 +6,19 @@ namespace Ottla.Broker.Coordination.Transactions;
 
 /// <summary>Ends transactions: on EndTxn, on a timeout, or when their producer is fenced.</summary>
 /// <remarks>
+/// <para>
 /// It runs only on the event loop of one <c>__transaction_state</c> partition. The methods change no state: they add
-/// the records to append and the response to a <see cref="Decision"/>. A PrepareCommit or PrepareAbort record fixes the
-/// outcome, which is final once that record is committed. This coordinator or its successor then sends markers to all
-/// partitions (<see cref="IMarkerSink"/>), and a second record completes the transaction when all of them are written.
+/// the records to append and the response to a <see cref="Decision"/>.
+/// </para>
+/// <para>
+/// A PrepareCommit or PrepareAbort record fixes the outcome, which is final once that record is replicated. This
+/// coordinator or its successor then sends markers to all partitions (<see cref="IMarkerSink"/>), and a second record
+/// completes the transaction when all of them are written.
+/// </para>
+/// <para>
 /// A producer epoch is a 16-bit number. The highest value, 32767, is reserved so that the coordinator can always fence
 /// a producer. At 32766 a producer's epochs are exhausted, and its next bump gives it a new producer ID with epoch 0.
+/// </para>
 /// </remarks>
 internal sealed class EndTransactionOperations(
     TransactionTable table,
@@ -165,7 +172,7 @@ internal sealed class EndTransactionOperations(
     public void ResendMarkersIfPrepared(string id, Decision decision)
     {
         if (table.Find(id) is { } transaction && transaction.Status.IsPrepared())
-            SendMarkersAfterCommit(transaction, decision);
+            SendMarkersWhenReplicated(transaction, decision);
     }
 
     /// <summary>Completes the transaction after all its partitions have the marker.</summary>
@@ -230,9 +237,8 @@ internal sealed class EndTransactionOperations(
             default:
                 // No transaction is open. With epoch bumps a client may abort anyway, since it may not know whether one
                 // began.
-                return request is { IsCommit: false, BumpsEpoch: true }
-                    ? null
-                    : ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
+                var abortsEmptyTransaction = !request.IsCommit && request.BumpsEpoch;
+                return abortsEmptyTransaction ? null : ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
         }
     }
 
@@ -286,14 +292,14 @@ internal sealed class EndTransactionOperations(
     private void AppendPrepareAndSendMarkers(Transaction prepared, Decision decision)
     {
         decision.Append(new CoordinatorRecord(prepared.Id, prepared));
-        SendMarkersAfterCommit(prepared, decision);
+        SendMarkersWhenReplicated(prepared, decision);
     }
 
     /// <summary>
-    /// Sends the markers only after the prepare record is committed. Until then, another coordinator could decide
-    /// differently.
+    /// Sends the markers only after the prepare record is replicated (committed in the log). Until then, another
+    /// coordinator could decide differently.
     /// </summary>
-    private void SendMarkersAfterCommit(Transaction prepared, Decision decision)
+    private void SendMarkersWhenReplicated(Transaction prepared, Decision decision)
     {
         var command = new MarkerCommand(
             statePartition,

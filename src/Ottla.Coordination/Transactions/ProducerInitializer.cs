@@ -4,16 +4,23 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Transactions;
 
 /// <summary>
-/// Handles InitProducerId for transactional IDs. The caller gets a new highest epoch, which fences all earlier
+/// Handles InitProducerId for transactional IDs. The client gets a new highest epoch, which fences all earlier
 /// producers.
 /// </summary>
 /// <remarks>
-/// Each shard (the state of one `__transaction_state` partition) has an instance, which runs on the shard's event loop.
-/// It changes no state itself, but adds records and a response to a <see cref="Decision"/>. The caller appends those
-/// records to the log, applies them, and sends the response once they are committed.
+/// <para>
+/// It runs on the event loop of one `__transaction_state` partition (a shard). It changes no state itself, but adds
+/// records and a response to a <see cref="Decision"/>. The coordinator appends those records to the log, applies them,
+/// and sends the response once they are committed.
+/// </para>
+/// <para>
 /// The highest epoch, 32767, is reserved for fencing. At 32766 the epochs are exhausted, and the client gets a new
-/// producer ID instead of a bump. This class cannot wait for the controller to provide an ID, so it responds with
-/// RetryWithNewProducerId, and the coordinator calls it again with one.
+/// producer ID instead of a bump.
+/// </para>
+/// <para>
+/// This class cannot wait for the controller to provide a producer ID. It returns RetryWithNewProducerId, which never
+/// reaches the client: the coordinator gets an ID and calls this class again.
+/// </para>
 /// </remarks>
 internal sealed class ProducerInitializer(TransactionTable table, EndTransactionOperations endTransaction)
 {

@@ -125,12 +125,15 @@ internal sealed record Transaction(string Id)
         };
 
     /// <exception cref="MalformedMessageException">The record has an unknown status.</exception>
-    public static Transaction From(string id, TransactionLogValue value) =>
-        value.TransactionStatus is < 0 or > (sbyte)TransactionStatus.Dead
-            ? throw new MalformedMessageException(
+    public static Transaction From(string id, TransactionLogValue value)
+    {
+        if (value.TransactionStatus is < 0 or > (sbyte)TransactionStatus.Dead)
+            throw new MalformedMessageException(
                 $"transactional id '{id}' has the unknown status {value.TransactionStatus}"
-            )
-            : Decode(id, value);
+            );
+
+        return Decode(id, value);
+    }
 
     private static Transaction Decode(string id, TransactionLogValue value) =>
         new(id)

@@ -21,10 +21,10 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// this node does not lead the ID's partition, and with COORDINATOR_LOAD_IN_PROGRESS while that partition is loading.
 /// The state machine never waits, so a step that needs a new producer ID changes nothing and is run again with one.
 /// </remarks>
-/// <param name="rules">The transaction configs.</param>
+/// <param name="settings">The transaction configs.</param>
 /// <param name="log">The partitions of `__transaction_state`.</param>
 /// <param name="topics">Provides the partition count of that topic.</param>
-/// <param name="newProducerId">
+/// <param name="allocateProducerId">
 /// Returns an unused producer ID, or null if the controller provides none at the moment.
 /// </param>
 /// <param name="markers">Writes the transaction markers.</param>
@@ -33,10 +33,10 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// <param name="fault">Ends the process after a bug.</param>
 /// <param name="loops">Runs the shards' loops.</param>
 internal sealed class TransactionCoordinator(
-    TransactionRules rules,
+    TransactionRules settings,
     ICoordinatorLog log,
     ITopicCatalog topics,
-    Func<ValueTask<ProducerId?>> newProducerId,
+    Func<ValueTask<ProducerId?>> allocateProducerId,
     IMarkerSink markers,
     TimeProvider time,
     ILogger logger,
@@ -49,16 +49,16 @@ internal sealed class TransactionCoordinator(
     /// <summary>
     /// The initial delay before retrying the write of a completion record. The log may lack replicas or disk space.
     /// </summary>
-    private const int CompleteRetryMs = 50;
+    private const int CompletionRetryMs = 50;
 
-    private const int CompleteRetryMsMax = 1_000;
+    private const int CompletionRetryMsMax = 1_000;
 
     private readonly SharedTable<int, ShardHost<TransactionShard>> _shards = [];
-    private readonly StepFaultLogger _faults = new(StateTopic, time, logger);
+    private readonly StepFaultLogger _faultLogger = new(StateTopic, time, logger);
     private readonly ShardOptions _options = new(
         StateTopic,
         "transactional ids",
-        rules.CommitTimeoutMs,
+        settings.CommitTimeoutMs,
         Garbage: ShardOptions.NewGarbage(time)
     );
     private volatile bool _isStopped;
@@ -95,11 +95,11 @@ internal sealed class TransactionCoordinator(
             epoch,
             loop,
             log,
-            () => new TransactionShard(partition, epoch, rules, markers, StateLimits),
+            () => new TransactionShard(partition, epoch, settings, markers, StateLimits),
             _options,
             time,
             logger,
-            _faults
+            _faultLogger
         );
         _shards[partition] = host;
         return host.Load();
@@ -125,13 +125,13 @@ internal sealed class TransactionCoordinator(
     public int PartitionOf(string id) =>
         ShardPartitioner.PartitionFor(
             id,
-            topics.TryGet(StateTopic, out var topic) ? topic.Partitions : rules.StateLogPartitions
+            topics.TryGet(StateTopic, out var topic) ? topic.Partitions : settings.StateLogPartitions
         );
 
     /// <summary>InitProducerId of a transactional id, versions 0 to 5.</summary>
     public Task<ProducerIdResult> InitProducerId(ProducerInitializer.Request request, Caller caller)
     {
-        if (request.TimeoutMs <= 0 || request.TimeoutMs > rules.MaxTimeoutMs)
+        if (request.TimeoutMs <= 0 || request.TimeoutMs > settings.MaxTimeoutMs)
             return Task.FromResult(ProducerIdResult.Failure(ErrorCode.InvalidTransactionTimeout));
         return RunWithProducerId(request.TransactionalId, caller, (shard, allocatedId, reply, decision) =>
             shard.ProducerInitializer.Init(request, allocatedId, reply, decision)
@@ -216,13 +216,14 @@ internal sealed class TransactionCoordinator(
         var error = shardResponses
             .Select(static list => list.ErrorCode)
             .FirstOrDefault(static error => error is not (ErrorCode.None or ErrorCode.NotCoordinator));
-        return error != ErrorCode.None
-            ? new ListTransactionsResponse { ErrorCode = error }
-            : new ListTransactionsResponse
-            {
-                UnknownStateFilters = unknownStates,
-                TransactionStates = [.. shardResponses.SelectMany(static list => list.TransactionStates)],
-            };
+        if (error != ErrorCode.None)
+            return new ListTransactionsResponse { ErrorCode = error };
+
+        return new ListTransactionsResponse
+        {
+            UnknownStateFilters = unknownStates,
+            TransactionStates = [.. shardResponses.SelectMany(static list => list.TransactionStates)],
+        };
     }
 
     /// <summary>
@@ -251,12 +252,13 @@ internal sealed class TransactionCoordinator(
             if (result.Error is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress)
                 return;
             Interlocked.Increment(ref _completionRetries);
-            var pauseMs = ExponentialDelay.After(failures, CompleteRetryMs, CompleteRetryMsMax);
+            var pauseMs = ExponentialDelay.After(failures, CompletionRetryMs, CompletionRetryMsMax);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time).ConfigureAwait(false);
             Interlocked.Decrement(ref _completionRetries);
         }
     }
 
+    /// <summary>Wraps the error code, because the response of a step must be a reference type.</summary>
     private sealed record CompletionResult(ErrorCode Error)
     {
         public static readonly CompletionResult Success = new(ErrorCode.None);
@@ -308,7 +310,7 @@ internal sealed class TransactionCoordinator(
         if (!result.NeedsProducerId)
             return result;
         // Without a producer ID from the controller, return an error that makes the client retry.
-        if (await newProducerId().ConfigureAwait(false) is not { } allocatedId)
+        if (await allocateProducerId().ConfigureAwait(false) is not { } allocatedId)
             return ProducerIdResult.Failure(ErrorCode.CoordinatorLoadInProgress);
         return await RunOnShard<ProducerIdResult>(id, caller, ProducerIdResult.Failure, (shard, reply, decision) =>
                 step(shard, allocatedId, reply, decision)

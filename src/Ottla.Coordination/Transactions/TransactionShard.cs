@@ -14,9 +14,9 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// </remarks>
 internal sealed class TransactionShard : IShard
 {
-    private readonly TransactionRules _rules;
+    private readonly TransactionRules _settings;
     private readonly TransactionTable _table;
-    private readonly ShardUsage _usage;
+    private readonly ShardUsage _memoryUsage;
     private readonly IMarkerSink _markers;
     private readonly int _partition;
     private readonly LeaderEpoch _coordinatorEpoch;
@@ -24,14 +24,14 @@ internal sealed class TransactionShard : IShard
     public TransactionShard(
         int partition,
         LeaderEpoch epoch,
-        TransactionRules rules,
+        TransactionRules settings,
         IMarkerSink markers,
         StateLimits? limits = null
     )
     {
-        (_partition, _coordinatorEpoch, _rules, _markers) = (partition, epoch, rules, markers);
-        _usage = new ShardUsage(limits);
-        _table = new TransactionTable(_usage);
+        (_partition, _coordinatorEpoch, _settings, _markers) = (partition, epoch, settings, markers);
+        _memoryUsage = new ShardUsage(limits);
+        _table = new TransactionTable(_memoryUsage);
         EndTransaction = new EndTransactionOperations(_table, partition, epoch, markers);
         ProducerInitializer = new ProducerInitializer(_table, EndTransaction);
         AddPartitions = new AddPartitionsOperations(_table);
@@ -56,8 +56,9 @@ internal sealed class TransactionShard : IShard
 
     public CoordinatorRecord? Read(RawRecord record) => TransactionRecordCodec.Read(record);
 
+    /// <summary>Serializes a record. Tagged fields need the feature `transaction.version` 1 or later.</summary>
     public RawRecord Write(CoordinatorRecord record) =>
-        TransactionRecordCodec.Write(record, flexible: _rules.Version() >= 1);
+        TransactionRecordCodec.Write(record, flexible: _settings.Version() >= 1);
 
     public void Replay(Offset offset, ProducerId producer, CoordinatorRecord record) => _table.Replay(record);
 
@@ -101,7 +102,8 @@ internal sealed class TransactionShard : IShard
     /// </summary>
     public void ScheduleSweep(DeadlineKind kind, Decision decision)
     {
-        var intervalMs = kind == DeadlineKind.TransactionTimeouts ? _rules.TimeoutsCheckMs : _rules.IdExpirationCheckMs;
+        var intervalMs =
+            kind == DeadlineKind.TransactionTimeouts ? _settings.TimeoutsCheckMs : _settings.IdExpirationCheckMs;
         Deadlines.Set(new DeadlineKey(kind, "", ""), decision.ClockMs + intervalMs);
     }
 
@@ -115,9 +117,10 @@ internal sealed class TransactionShard : IShard
 
     public void UpdateUsage(string? key, Decision decision) => _table.UpdateUsage(decision);
 
+    /// <summary>Releases the accounted memory and drops the unsent markers, which the next coordinator sends.</summary>
     public void Resign()
     {
-        _usage.Close();
+        _memoryUsage.Close();
         _markers.Cancel(_partition, _coordinatorEpoch);
     }
 
@@ -130,5 +133,5 @@ internal sealed class TransactionShard : IShard
     }
 
     private bool IsIdExpired(Transaction transaction, long nowMs) =>
-        transaction.Status.IsIdle() && nowMs - transaction.UpdatedMs >= _rules.IdExpirationMs;
+        transaction.Status.IsIdle() && nowMs - transaction.UpdatedMs >= _settings.IdExpirationMs;
 }

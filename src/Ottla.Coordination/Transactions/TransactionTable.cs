@@ -48,9 +48,12 @@ internal sealed class TransactionTable(ShardUsage usage)
     /// new ID is also refused if producer state has nearly used up its headroom, which is the extra memory allowed
     /// above the limit for producer IDs.
     /// </remarks>
-    public bool TryReserve(string id, Decision decision) =>
-        usage.CheckHeadroom(StateKind.ProducerIds, decision) is null
-        && usage.Reserve(StateKind.TransactionalIds, SizeOf(id), decision) is null;
+    public bool TryReserve(string id, Decision decision)
+    {
+        var limitError = usage.CheckHeadroom(StateKind.ProducerIds, decision)
+            ?? usage.Reserve(StateKind.TransactionalIds, SizeOf(id), decision);
+        return limitError is null;
+    }
 
     public void UpdateUsage(Decision decision)
     {

@@ -69,6 +69,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
                 if (isFull)
                     break;
                 var index = allPartitions.IndexOf(partition);
+                // Skip a partition that is no longer in the subscribed topics, or that another member has kept.
                 if (index < 0 || isKept[index])
                     continue;
                 isKept[index] = true;
@@ -98,6 +99,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
             static t => t.Key,
             t => spec.Members.Where(m => m.IsSubscribedTo(t.Value)).Select(static m => m.Id).ToList()
         );
+        // Each member keeps its partitions of the topics that it still subscribes to.
         foreach (var member in spec.Members)
         {
             foreach (var partition in member.Current)

@@ -75,13 +75,13 @@ internal sealed class PatternParser(string text)
                     Add(new OneOf(ReadClass()));
                     break;
                 case '*':
-                    Repeat(chars: 1, min: 0, max: null, followsRepeat);
+                    Repeat(tokenLength: 1, min: 0, max: null, followsRepeat);
                     break;
                 case '+':
-                    Repeat(chars: 1, min: 1, max: null, followsRepeat);
+                    Repeat(tokenLength: 1, min: 1, max: null, followsRepeat);
                     break;
                 case '?':
-                    Repeat(chars: 1, min: 0, max: 1, followsRepeat);
+                    Repeat(tokenLength: 1, min: 0, max: 1, followsRepeat);
                     break;
                 case '{' when RepeatCount.TryRead(Rest, out var count):
                     Repeat(count.Length, count.Min, count.Max, followsRepeat);
@@ -111,9 +111,9 @@ internal sealed class PatternParser(string text)
         return node;
     }
 
-    private void ConsumeAndAdd(PatternNode node, int chars)
+    private void ConsumeAndAdd(PatternNode node, int tokenLength)
     {
-        _position += chars;
+        _position += tokenLength;
         Add(node);
     }
 
@@ -131,9 +131,9 @@ internal sealed class PatternParser(string text)
     }
 
     /// <summary>Consumes a repetition operator of the given length and applies it to the preceding part.</summary>
-    private void Repeat(int chars, int min, int? max, bool followsRepeat)
+    private void Repeat(int tokenLength, int min, int? max, bool followsRepeat)
     {
-        _position += chars;
+        _position += tokenLength;
 
         // The non-greedy suffix makes no difference when the whole name must match.
         if (!IsAtEnd && text[_position] == '?')
@@ -151,19 +151,19 @@ internal sealed class PatternParser(string text)
     {
         if (Rest is ['(', '?', ..])
         {
-            OpenWithFlags();
+            ParseFlagsOrNamedGroup();
             return;
         }
         _position++;
-        PushGroup();
+        PushGroup(_ignoreCase);
     }
 
-    private void PushGroup()
+    private void PushGroup(bool outerIgnoreCase)
     {
         if (_enclosingGroups.Count >= Limits.PatternDepthMax)
             throw new PatternException("expression nests too deeply");
         _enclosingGroups.Push(_currentGroup);
-        _currentGroup = new Group(_ignoreCase);
+        _currentGroup = new Group(outerIgnoreCase);
     }
 
     private void CloseGroup()
@@ -178,12 +178,12 @@ internal sealed class PatternParser(string text)
     }
 
     /// <summary>Parses what begins with `(?`: `(?flags)`, `(?flags:`, `(?P&lt;name&gt;` or `(?&lt;name&gt;`.</summary>
-    private void OpenWithFlags()
+    private void ParseFlagsOrNamedGroup()
     {
         var outerIgnoreCase = _ignoreCase;
         if (Rest.StartsWith("(?P<") || Rest.StartsWith("(?<"))
         {
-            OpenNamed();
+            OpenNamedGroup();
             return;
         }
         _position += 2;
@@ -209,9 +209,8 @@ internal sealed class PatternParser(string text)
                     // `(?i)` opens no group. Its flags apply to the rest of the current one.
                     return;
                 case ':' when hasFlag || !isNegated:
-                    PushGroup();
                     // The flags apply only inside this group, so closing it must restore the value from before them.
-                    _currentGroup = new Group(outerIgnoreCase);
+                    PushGroup(outerIgnoreCase);
                     return;
                 default:
                     throw new PatternException("invalid or unsupported Perl syntax");
@@ -219,7 +218,7 @@ internal sealed class PatternParser(string text)
         }
     }
 
-    private void OpenNamed()
+    private void OpenNamedGroup()
     {
         var from = text.IndexOf('<', _position) + 1;
         var end = text.IndexOf('>', from);
@@ -229,7 +228,7 @@ internal sealed class PatternParser(string text)
         if (!_captureNames.Add(name))
             throw new PatternException("duplicate capture group name");
         _position = end + 1;
-        PushGroup();
+        PushGroup(_ignoreCase);
     }
 
     private void ParseEscape()
@@ -339,7 +338,7 @@ internal sealed class PatternParser(string text)
             return false;
         if (kind is 'p' or 'P')
         {
-            set = ReadUnicode(kind == 'P');
+            set = ReadUnicodeClass(kind == 'P');
             return true;
         }
         if (CharClasses.Perl(kind, _ignoreCase) is not { } perl)
@@ -349,7 +348,7 @@ internal sealed class PatternParser(string text)
         return true;
     }
 
-    private CharSet ReadUnicode(bool isNegated)
+    private CharSet ReadUnicodeClass(bool isNegated)
     {
         _position += 2;
         string name;

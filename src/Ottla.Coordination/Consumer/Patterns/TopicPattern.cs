@@ -4,11 +4,17 @@ namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
 /// <summary>A subscription regex (KIP-848). It must match the whole topic name.</summary>
 /// <remarks>
-/// The pattern is compiled to a program of steps (an NFA), from which a DFA is built lazily, so this class is not
-/// thread-safe. A DFA state is a set of active steps. States and transitions are cached, and the cache is cleared when
-/// it reaches its limit. So for any pattern, a character usually costs one lookup and at most one pass over the
-/// program.
-/// .NET's Regex is not used, because it has a different syntax, and runs only part of it in linear time.
+/// <para>
+/// The pattern is compiled to a list of NFA instructions, called steps. Matching builds a DFA from them lazily, so this
+/// class is not thread-safe. A DFA state is the set of steps at which the match can continue.
+/// </para>
+/// <para>
+/// States and transitions are cached, and the cache is cleared when it reaches its limit. So for any pattern, a
+/// character usually costs one lookup, and at most one pass over the program.
+/// </para>
+/// <para>
+/// .NET's Regex is not used, because its syntax differs from Kafka's (RE2/J), and only part of it runs in linear time.
+/// </para>
 /// </remarks>
 internal sealed class TopicPattern
 {
@@ -24,6 +30,8 @@ internal sealed class TopicPattern
     private readonly PatternProgram _program;
     private readonly List<State> _states = [];
     private readonly Dictionary<Key, int> _stateIndexes = [];
+
+    // Scratch space of FollowSteps, which is reused between calls.
     private readonly bool[] _visited;
     private readonly Stack<int> _pendingSteps = new();
 
@@ -49,9 +57,10 @@ internal sealed class TopicPattern
 
         public override int GetHashCode()
         {
+            const uint fnvPrime = 16_777_619;
             var hash = (uint)PreviousChar;
             foreach (var step in Steps)
-                hash = (hash ^ (uint)step) * 16_777_619;
+                hash = (hash ^ (uint)step) * fnvPrime;
             return (int)hash;
         }
     }
@@ -114,37 +123,7 @@ internal sealed class TopicPattern
     {
         var state = _states[from];
         List<int> nextSteps = [];
-        var isMatch = false;
-        // Follow all steps that consume no input, and collect the successors of those that consume this character.
-        foreach (var step in state.Key.Steps)
-            _pendingSteps.Push(step);
-        while (_pendingSteps.TryPop(out var stepIndex))
-        {
-            if (_visited[stepIndex])
-                continue;
-            _visited[stepIndex] = true;
-            var step = _program[stepIndex];
-            switch (step.Kind)
-            {
-                case PatternProgram.StepKind.Match:
-                    isMatch = true;
-                    break;
-                case PatternProgram.StepKind.Char when c < EndOfInput && step.Set.Has((char)c):
-                    nextSteps.Add(stepIndex + 1);
-                    break;
-                case PatternProgram.StepKind.Assertion when MatchesAnchor(step.Assertion, state.Key.PreviousChar, c):
-                    _pendingSteps.Push(stepIndex + 1);
-                    break;
-                case PatternProgram.StepKind.Jump:
-                    _pendingSteps.Push(step.Target);
-                    break;
-                case PatternProgram.StepKind.Split:
-                    _pendingSteps.Push(step.Target);
-                    _pendingSteps.Push(stepIndex + 1);
-                    break;
-            }
-        }
-        Array.Clear(_visited);
+        FollowSteps(state.Key, c, nextSteps, out var isMatch);
         if (c == EndOfInput)
         {
             state.Next[EndOfInput] = isMatch ? Accepted : Rejected;
@@ -159,6 +138,47 @@ internal sealed class TopicPattern
         if (!wasCacheCleared)
             state.Next[c] = next;
         return next;
+    }
+
+    /// <summary>
+    /// Follows all steps that consume no input, and collects the successors of the steps that consume the character.
+    /// </summary>
+    /// <param name="isMatch">Whether the end of the pattern is reached without consuming the character.</param>
+    private void FollowSteps(Key from, int c, List<int> nextSteps, out bool isMatch)
+    {
+        isMatch = false;
+        foreach (var step in from.Steps)
+            _pendingSteps.Push(step);
+
+        while (_pendingSteps.TryPop(out var stepIndex))
+        {
+            if (_visited[stepIndex])
+                continue;
+
+            _visited[stepIndex] = true;
+            var step = _program[stepIndex];
+            switch (step.Kind)
+            {
+                case PatternProgram.StepKind.Match:
+                    isMatch = true;
+                    break;
+                case PatternProgram.StepKind.Char when c < EndOfInput && step.Set.Has((char)c):
+                    nextSteps.Add(stepIndex + 1);
+                    break;
+                case PatternProgram.StepKind.Assertion when MatchesAnchor(step.Assertion, from.PreviousChar, c):
+                    _pendingSteps.Push(stepIndex + 1);
+                    break;
+                case PatternProgram.StepKind.Jump:
+                    _pendingSteps.Push(step.Target);
+                    break;
+                case PatternProgram.StepKind.Split:
+                    _pendingSteps.Push(step.Target);
+                    _pendingSteps.Push(stepIndex + 1);
+                    break;
+            }
+        }
+
+        Array.Clear(_visited);
     }
 
     private int GetOrAddState(Key key)

@@ -15,12 +15,19 @@ internal readonly record struct MarkerDestination(bool Exists, BrokerId Leader)
 /// Tracks the pending transaction markers by destination broker. It is the state machine of <c>MarkerSender</c>.
 /// </summary>
 /// <remarks>
-/// Owned by the sender's loop. No method blocks, reads a clock or sends anything. Each broker has one request in
-/// flight, and markers that arrive meanwhile go into the next. A marker without a leader or with a retriable error is
-/// parked until the next metadata image or retry.
-/// The markers of one transaction proceed independently. A transactional ID has one transaction at a time, so a
+/// <para>
+/// A <see cref="MarkerCommand"/> is the coordinator's request to write one transaction's commit or abort marker to all
+/// of its partitions. Those markers proceed independently. A transactional ID has one transaction at a time, so a
 /// partition receives its markers in order.
-/// The size is bounded by one entry per transactional ID, with the partitions in its log record.
+/// </para>
+/// <para>
+/// Each broker has at most one request in flight, and markers that arrive meanwhile go into the next. A marker without
+/// a leader or with a retriable error is parked until the next metadata change or retry.
+/// </para>
+/// <para>
+/// Only the sender's event loop uses this class. No method blocks, reads a clock or sends anything. The size is bounded
+/// by one entry per transactional ID, with the partitions in its log record.
+/// </para>
 /// </remarks>
 internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findDestination)
 {
@@ -82,11 +89,11 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
 
         internal void Add(PendingTransaction transaction, TopicPartition partition)
         {
-            foreach (var known in _markers)
+            foreach (var entry in _markers)
             {
-                if (known.Transaction != transaction)
+                if (entry.Transaction != transaction)
                     continue;
-                known.Partitions.Add(partition);
+                entry.Partitions.Add(partition);
                 return;
             }
 
@@ -132,8 +139,8 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     public void Cancel(int statePartition, LeaderEpoch coordinatorEpoch)
     {
         var canceled = _transactions
-            .Where(known =>
-                known.Key.StatePartition == statePartition && known.Value.Command.CoordinatorEpoch <= coordinatorEpoch
+            .Where(entry =>
+                entry.Key.StatePartition == statePartition && entry.Value.Command.CoordinatorEpoch <= coordinatorEpoch
             )
             .ToList();
         foreach (var (key, transaction) in canceled)
@@ -161,6 +168,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
             );
             if (leadsAllPartitions)
                 continue;
+            // Do not wait for the former leader's response: send the whole batch's markers again.
             batch.IsAbandoned = true;
             brokerQueue.InFlight = null;
             foreach (var (transaction, partitions) in batch.PartitionsByTransaction)
@@ -192,7 +200,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     public List<Batch> TakeReady()
     {
         List<Batch> ready = [];
-        foreach (var (node, brokerQueue) in _brokerQueues.OrderBy(static known => known.Key.Value))
+        foreach (var (node, brokerQueue) in _brokerQueues.OrderBy(static entry => entry.Key.Value))
         {
             if (brokerQueue.InFlight is not null)
                 continue;
@@ -206,7 +214,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
                 count++;
             }
 
-            if (!batch.Markers.Any())
+            if (count == 0)
                 continue;
             brokerQueue.InFlight = batch;
             ready.Add(batch);
