@@ -15,13 +15,20 @@ namespace Ottla.Registry;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Each node keeps the contents of `_schemas` in memory. Handling a request against that state yields a decision: the
-/// response, and the records to append, if any. The leader appends the records only if its log still ends at the offset
-/// up to which the state was loaded. A write can therefore never be based on a state that a former leader, an
-/// uncommitted write or an outside producer has since changed. The response is sent after the records are committed.
-/// Each response declares how fresh the state must be. A schema that was found by its ID can come from any copy. A
+/// <para>
+/// Each node keeps the contents of `_schemas` in memory. Evaluating a request against that copy yields a
+/// <see cref="Decision"/>: the response, and the records to append, if any.
+/// </para>
+/// <para>
+/// The leader appends the records only if its log still ends at the offset up to which the copy was loaded. A write can
+/// therefore never be based on a state that a former leader, an uncommitted write or an outside producer has since
+/// changed. The response is sent after the records are committed.
+/// </para>
+/// <para>
+/// Each response declares how fresh the copy must be. A schema that was found by its ID can come from any copy. A
 /// response such as "not found" needs confirmation that the leader has not been replaced, because a newer leader may
 /// have more records.
+/// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores hold nothing of the system.")]
 public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogger log, CancellationToken stopping)
@@ -29,18 +36,18 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     /// <summary>
     /// Longer than a failover by session timeout, and shorter than the 30 s that Confluent's clients wait.
     /// </summary>
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(25);
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(25);
 
     private readonly SchemaReader _reader = new(topic, time, log, stopping);
     private readonly SemaphoreSlim _writeLock = new(1);
 
     /// <summary>Computes decisions, and limits how many are computed at once.</summary>
-    private readonly DecisionSlots _slots = new();
+    private readonly DecisionSlots _evaluator = new();
 
     internal ServerMetadata Metadata { get; init; } = new("", "");
 
-    /// <summary>The limit on schema versions; null if there is none.</summary>
+    /// <summary>The node's memory limit for schema versions; null if there is none.</summary>
     internal StateLimit? Limit
     {
         get => _reader.Limit;
@@ -93,18 +100,18 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     {
         // The message is either a forwarded write or a read from an offset. A special offset also requests a leadership
         // check.
-        var (from, write) = PeerMessages.ParseRequest(message);
+        var (fromOffset, forwardedWrite) = PeerMessages.ParseRequest(message);
         // Continue on the thread pool, so that the work below does not block the caller's thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            if (write is not null)
+            if (forwardedWrite is not null)
                 return PeerMessages.Reply(
-                    await WriteAsLeader(write, earlier: null, cancellation).ConfigureAwait(false)
+                    await WriteAsLeader(forwardedWrite, earlier: null, cancellation).ConfigureAwait(false)
                 );
-            if (from == PeerMessages.ConfirmedEnd)
+            if (fromOffset == PeerMessages.ConfirmedEnd)
                 await topic.ConfirmLeadership(cancellation).ConfigureAwait(false);
-            return PeerMessages.Reply(topic.Read(from));
+            return PeerMessages.Reply(topic.Read(fromOffset));
         }
         catch (StoreException failure)
         {
@@ -126,6 +133,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     internal async Task<RestResponse> Serve(RestRequest request, SubjectAccess access)
     {
         request = RequestSubjects.ApplyContext(request);
+        // Server metadata and unknown routes need no schemas.
         var stateless = Metadata.Serve(request) ?? RestRoutes.NoRouteResponse(request);
         if (stateless is { } statelessResponse)
             return statelessResponse;
@@ -134,13 +142,20 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         if (RestRoutes.IsById(request) && _reader.Current is { } localCopy)
         {
             _reader.RefreshIfStale();
-            var cached = await _slots.Decide(localCopy.State, request, access, stopping).ConfigureAwait(false);
+            var cached = await _evaluator.Decide(localCopy.State, request, access, stopping).ConfigureAwait(false);
             if (cached.Response.RequiredFreshness == Freshness.Any)
                 return cached.Response;
         }
 
-        // Otherwise catch up with the leader of `_schemas-0`, and retry while it is unavailable.
-        using var timeout = new CancellationTokenSource(_timeout, time);
+        return await ServeWithRetries(request, access).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Serves a request after catching up with the leader of `_schemas-0`, and retries while the leader is unavailable.
+    /// </summary>
+    private async Task<RestResponse> ServeWithRetries(RestRequest request, SubjectAccess access)
+    {
+        using var timeout = new CancellationTokenSource(_requestTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
         var lastFailure = $"no response from the leader of {ISchemaTopic.Name}-0";
         var mayHaveWritten = false;
@@ -200,7 +215,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         {
             // Without a leader, serve from the local copy. Anything that the copy lacks may still exist, so it is not
             // reported as missing.
-            var found = await _slots.Decide(stale.State, request, access, cancellation).ConfigureAwait(false);
+            var found = await _evaluator.Decide(stale.State, request, access, cancellation).ConfigureAwait(false);
             if (found.Response.RequiredFreshness != Freshness.Confirmed)
                 return found.Response;
             throw;
@@ -267,7 +282,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 return RestResponse.Error(RestException.NotPermitted, why);
             if (CheckLimit(loaded, decision, creator: null) is { } limitError)
                 return limitError;
-            var batch = BatchOf(decision);
+            var batch = BuildBatch(decision);
             if (batch.Length > topic.BatchBytesMax)
             {
                 return RestResponse.Error(
@@ -296,12 +311,12 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         CancellationToken cancellation
     )
     {
-        var decision = await _slots.Decide(loaded.State, request, access, cancellation).ConfigureAwait(false);
+        var decision = await _evaluator.Decide(loaded.State, request, access, cancellation).ConfigureAwait(false);
         if (decision.Records.Count > 0 || decision.Response.RequiredFreshness != Freshness.Confirmed)
             return new(loaded, decision);
         var current = await _reader.Confirm(loaded, cancellation).ConfigureAwait(false);
         if (current != loaded)
-            decision = await _slots.Decide(current.State, request, access, cancellation).ConfigureAwait(false);
+            decision = await _evaluator.Decide(current.State, request, access, cancellation).ConfigureAwait(false);
         return new DecisionAtState(current, decision);
     }
 
@@ -327,7 +342,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         return hasRoom ? null : RestResponse.Error(RestException.NotPermitted, Limit.RefusalMessage);
     }
 
-    private byte[] BatchOf(Decision decision)
+    private byte[] BuildBatch(Decision decision)
     {
         using var builder = new BatchBuilder(new BatchOptions());
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();

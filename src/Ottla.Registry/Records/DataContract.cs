@@ -15,7 +15,7 @@ namespace Ottla.Registry.Records;
 /// </remarks>
 internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
 {
-    private const string VersionProperty = "confluent:version";
+    private const string VersionPropertyName = "confluent:version";
 
     public static IReadOnlyList<string> RuleListNames { get; } = ["migrationRules", "domainRules", "encodingRules"];
 
@@ -25,8 +25,9 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     /// The `confluent:version` property of the metadata, or null. Because it is part of the content, two versions with
     /// the same schema but different values of it get different schema IDs.
     /// </summary>
-    public string? Version => Property(VersionProperty);
+    public string? Version => Property(VersionPropertyName);
 
+    /// <summary>The field names that the schema must not use.</summary>
     public string[] ReservedFields =>
         Property("confluent:reserved")
             ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -57,7 +58,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
 
     public DataContract WithVersion(int version)
     {
-        var metadata = new JsonObject { ["properties"] = new JsonObject { [VersionProperty] = $"{version}" } };
+        var metadata = new JsonObject { ["properties"] = new JsonObject { [VersionPropertyName] = $"{version}" } };
         return OverriddenBy(new DataContract(metadata, RuleSet: null));
     }
 
@@ -66,7 +67,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
         var metadata = Metadata?.DeepClone().AsObject() ?? [];
         if (metadata["properties"] is JsonObject properties)
         {
-            var wasRemoved = properties.Remove(VersionProperty);
+            var wasRemoved = properties.Remove(VersionPropertyName);
             if (wasRemoved && properties.Count == 0)
                 metadata.Remove("properties");
         }
@@ -164,7 +165,8 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
         foreach (var member in json.EnumerateObject())
         {
             var value = Normalize(member.Value);
-            if (value is not (null or JsonObject { Count: 0 } or JsonArray { Count: 0 }))
+            var isEmpty = value is null or JsonObject { Count: 0 } or JsonArray { Count: 0 };
+            if (!isEmpty)
                 node[member.Name] = value;
         }
 
@@ -173,6 +175,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
 
     private static JsonElement? Parse(ReadOnlyMemory<byte> json) => json.IsEmpty ? null : JsonElement.Parse(json.Span);
 
+    /// <summary>Serializes with sorted keys, so that equal contracts have equal bytes.</summary>
     private static byte[] BytesOf(JsonObject? part) =>
         part is null
             ? []

@@ -60,7 +60,9 @@ internal readonly record struct RecordKey(string Type, string? Subject = null, i
             json.Append(",\"subject\":").AppendQuoted(Subject);
         if (Version is not null)
             json.Append(",\"version\":").Append(Version);
-        return Encoding.UTF8.GetBytes(json.Append(Type == Schema ? ",\"magic\":1}" : ",\"magic\":0}").ToString());
+        // "magic" is the version of the key's format.
+        json.Append(Type == Schema ? ",\"magic\":1}" : ",\"magic\":0}");
+        return Encoding.UTF8.GetBytes(json.ToString());
     }
 }
 
@@ -90,8 +92,8 @@ internal sealed record RegistryRecord(byte[] Key, byte[]? Value)
     {
         var value = JsonNode.Parse(version.RecordValue.Span)!;
         value["deleted"] = true;
-        // The same key as the tombstone, but with a value.
-        return HardDelete(version) with { Value = RegistryJson.Of(value) };
+        var key = new RecordKey(RecordKey.Schema, version.Subject, version.Version);
+        return new RegistryRecord(key.ToBytes(), RegistryJson.Of(value));
     }
 
     /// <summary>A tombstone for the version.</summary>

@@ -27,13 +27,14 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
         if (!IsGlobal)
             access.Require(Operation.Describe, subject);
         if (request.QueryFlag("defaultToGlobal"))
-            return Describe(_settings.Scopes);
-        return IsGlobal || HasOwnConfig
-            ? Describe([subject])
-            : throw new RestException(
-                RestException.ConfigNotFound,
-                $"Subject '{subject}' does not have subject-level compatibility configured."
-            );
+            return ConfigResponse(_settings.Scopes);
+        if (IsGlobal || HasOwnConfig)
+            return ConfigResponse([subject]);
+
+        throw new RestException(
+            RestException.ConfigNotFound,
+            $"Subject '{subject}' does not have subject-level compatibility configured."
+        );
     }
 
     /// <summary>Updates the config. A null member is removed, and a missing one keeps its value.</summary>
@@ -64,7 +65,13 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
         Authorize();
         if (!HasOwnConfig && !IsGlobal)
             throw RestException.NoSubject(subject!);
-        return new(Describe([subject]), HasOwnConfig ? [RegistryRecord.Of(RecordKey.Config, subject, null)] : []);
+        // The response shows the config as it was before the deletion.
+        var response = ConfigResponse([subject]);
+        if (!HasOwnConfig)
+            return response;
+
+        var tombstone = RegistryRecord.Of(RecordKey.Config, subject, value: null);
+        return new Decision(response, [tombstone]);
     }
 
     private void ApplyChange(JsonObject config, string requestedName, JsonElement value)
@@ -88,6 +95,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
 
     private void Authorize()
     {
+        // A null subject requires the permission on the cluster.
         access.Require(Operation.AlterConfigs, IsGlobal ? null : subject);
         _settings.RequireWritable();
     }
@@ -96,7 +104,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
     /// The response with the merged config of the scopes. A scope is a subject, a context, or null for the default
     /// context.
     /// </summary>
-    private RestResponse Describe(string?[] scopes)
+    private RestResponse ConfigResponse(string?[] scopes)
     {
         var config = MergeStoredConfigs(scopes);
         config[LevelMemberName] = _settings.Level.Name;

@@ -14,7 +14,7 @@ internal static class ContractRules
 
     /// <exception cref="RestException">The contract is invalid.</exception>
     public static DataContract Validate(DataContract contract) =>
-        ProblemOf(contract) is { } problem ? throw problem : contract;
+        FindError(contract) is { } problem ? throw problem : contract;
 
     /// <summary>
     /// Validates a contract that a new version inherits from the latest version or from the config. A stored contract
@@ -22,7 +22,7 @@ internal static class ContractRules
     /// </summary>
     public static void ValidateInherited(DataContract contract)
     {
-        if (ProblemOf(contract) is not { } problem)
+        if (FindError(contract) is not { } problem)
             return;
         throw new RestException(
             RestException.InvalidRuleSet,
@@ -30,7 +30,7 @@ internal static class ContractRules
         );
     }
 
-    private static RestException? ProblemOf(DataContract contract)
+    private static RestException? FindError(DataContract contract)
     {
         foreach (var (name, value) in contract.Metadata ?? [])
         {
@@ -48,12 +48,12 @@ internal static class ContractRules
                 );
         }
 
-        return contract.RuleSet is not null && ProblemOfRules(contract.RuleSet) is { } problem
+        return contract.RuleSet is not null && FindRuleSetError(contract.RuleSet) is { } problem
             ? new(RestException.InvalidRuleSet, $"Invalid rule set: {problem}.")
             : null;
     }
 
-    private static string? ProblemOfRules(JsonObject ruleSet)
+    private static string? FindRuleSetError(JsonObject ruleSet)
     {
         var names = new HashSet<string>();
         foreach (var list in DataContract.RuleListNames.Where(ruleSet.ContainsKey))
@@ -67,15 +67,15 @@ internal static class ContractRules
                     return $"a rule needs a name of up to {NameLengthMax} letters, digits, _ and -, starting with a letter or _";
                 if (!names.Add(name))
                     return $"two rules have the name {name}";
-                if (ProblemOfRule(rule, isMigration: list == "migrationRules") is { } problem)
+                if (FindRuleError(rule, isMigration: list == "migrationRules") is { } problem)
                     return $"in the rule {name}, {problem}";
             }
         }
 
-        return ProblemOfChoice(ruleSet, "enableAt", "ALL", ["ALL", "CLIENT", "GATEWAY", "SERVER", "NONE"]);
+        return FindEnumError(ruleSet, "enableAt", "ALL", ["ALL", "CLIENT", "GATEWAY", "SERVER", "NONE"]);
     }
 
-    private static string? ProblemOfRule(JsonObject rule, bool isMigration)
+    private static string? FindRuleError(JsonObject rule, bool isMigration)
     {
         if (rule["type"] is null)
             return "the type is missing";
@@ -97,8 +97,8 @@ internal static class ContractRules
         var hasTwoActions = $"{rule["onSuccess"]}{rule["onFailure"]}".Contains(',', StringComparison.Ordinal);
         if (hasTwoActions && $"{rule["mode"]}" is not ("" or "WRITEREAD" or "UPDOWN"))
             return "two actions need the mode WRITEREAD or UPDOWN";
-        return ProblemOfChoice(rule, "kind", "TRANSFORM", ["TRANSFORM", "CONDITION"])
-            ?? ProblemOfChoice(
+        return FindEnumError(rule, "kind", "TRANSFORM", ["TRANSFORM", "CONDITION"])
+            ?? FindEnumError(
                 rule,
                 "mode",
                 "WRITEREAD",
@@ -107,7 +107,7 @@ internal static class ContractRules
     }
 
     /// <summary>Returns a message if the member, or its default when it is missing, is not an allowed value.</summary>
-    private static string? ProblemOfChoice(JsonObject owner, string name, string defaultValue, string[] allowed) =>
+    private static string? FindEnumError(JsonObject owner, string name, string defaultValue, string[] allowed) =>
         allowed.Contains(owner[name]?.ToString() ?? defaultValue)
             ? null
             : $"'{name}' must be one of {string.Join(", ", allowed)}";

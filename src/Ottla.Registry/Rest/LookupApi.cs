@@ -10,10 +10,14 @@ namespace Ottla.Registry.Rest;
 
 /// <summary>The GET requests for subjects, versions and IDs. A list shows only what the client may read.</summary>
 /// <remarks>
-/// A use of a schema is a subject version that has that schema. A context is a namespace of subjects with its own
-/// schema IDs. This node's copy of the registry can be stale, so each response states its required freshness: `Any` is
-/// served at once, `BestEffort` after trying to catch up with the leader of `_schemas`, and `Confirmed` only after the
-/// leader has confirmed that nothing is missing.
+/// <para>
+/// A context is a namespace of subjects with its own schema IDs. Several subject versions can have the same ID.
+/// </para>
+/// <para>
+/// This node's copy of the registry can be stale, so each response states its required freshness: `Any` is served at
+/// once, `BestEffort` after trying to catch up with the leader of `_schemas`, and `Confirmed` (the default) only after
+/// the leader has confirmed that nothing is missing.
+/// </para>
 /// </remarks>
 internal sealed class LookupApi(RegistryState state, RestRequest request, SubjectAccess access)
 {
@@ -80,9 +84,11 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
 
     public RestResponse Version(string subject, string version, bool isTextOnly)
     {
+        // If no context has the version, RequireVersion throws the appropriate "not found" error.
         var found = _stored.FindInAnyContext(RequireReadable(subject), access, candidate =>
             _stored.Find(candidate, version, WithDeleted)
         ) ?? _stored.RequireVersion(subject, version, WithDeleted);
+        // "latest" can change with any new record, unlike a numbered version.
         var meansLatest = StoredSchemas.ParseVersionNumber(version) is null;
         var freshness = meansLatest ? Freshness.Confirmed : StoredSchemas.FreshnessOf(found, subject);
         return (isTextOnly ? TextOf(found) : _stored.Describe(found)) with { RequiredFreshness = freshness };
@@ -138,39 +144,40 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     }
 
     public RestResponse SubjectsById(string id) =>
-        StringListResponse(FilterAndSort(UsesOf(id)).Select(version => version.Subject).Distinct());
+        StringListResponse(FilterAndSort(ReadableVersionsWithId(id)).Select(version => version.Subject).Distinct());
 
     public RestResponse VersionsById(string id) =>
         RestResponse.List(
             request.Page(
-                FilterAndSort(UsesOf(id))
+                FilterAndSort(ReadableVersionsWithId(id))
                     .Select(version => new JsonObject { ["subject"] = version.Subject, ["version"] = version.Version })
             )
         );
 
     public RestResponse ByGuid(string guid) =>
-        _stored.Describe(UsesOfGuid(guid).First(), withId: false) with
+        _stored.Describe(ReadableVersionsWithGuid(guid).First(), withId: false) with
         {
             RequiredFreshness = Freshness.Any,
         };
 
     public RestResponse IdsByGuid(string guid) =>
         RestResponse.List(
-            UsesOfGuid(guid)
+            ReadableVersionsWithGuid(guid)
                 .Select(version => (version.Context, version.Id))
                 .Distinct()
-                .Select(use => new JsonObject
+                .Select(match => new JsonObject
                 {
-                    ["context"] = SubjectNames.NameOfContext(use.Context),
-                    ["id"] = use.Id,
+                    ["context"] = SubjectNames.NameOfContext(match.Context),
+                    ["id"] = match.Id,
                 })
         );
 
     private RestResponse TextOf(SchemaVersion version) =>
         new(200, Encoding.UTF8.GetBytes(_stored.InRequestedFormat(version).Text));
 
-    private IEnumerable<SchemaVersion> FilterAndSort(IEnumerable<SchemaVersion> uses) =>
-        uses.Where(version => WithDeleted || !version.IsDeleted)
+    private IEnumerable<SchemaVersion> FilterAndSort(IEnumerable<SchemaVersion> versions) =>
+        versions
+            .Where(version => WithDeleted || !version.IsDeleted)
             .OrderBy(version => version.Subject, StringComparer.Ordinal)
             .ThenBy(version => version.Version);
 
@@ -193,41 +200,45 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         if (inHintedSubject is null && hint.Length > 0)
             inHintedSubject = state
                 .VersionsWithId(requested)
-                .Find(use => SubjectNames.WithoutContext(use.Subject) == hint);
+                .Find(match => SubjectNames.WithoutContext(match.Subject) == hint);
         if (inHintedSubject is not null && access.MayRead(inHintedSubject.Subject))
             return inHintedSubject;
         // Within a context, an ID means the same schema in every subject, so any readable subject will do.
-        var uses = UsesIn(inHintedSubject?.Context ?? SubjectNames.ContextOf(hint), requested, id);
-        return uses.FirstOrDefault(use => !use.IsDeleted) ?? uses.First();
+        var versions = ReadableVersionsInContext(
+            inHintedSubject?.Context ?? SubjectNames.ContextOf(hint),
+            requested,
+            id
+        );
+        return versions.FirstOrDefault(match => !match.IsDeleted) ?? versions.First();
     }
 
     /// <summary>The readable subject versions that have this schema ID.</summary>
-    private IEnumerable<SchemaVersion> UsesOf(string id)
+    private IEnumerable<SchemaVersion> ReadableVersionsWithId(string id)
     {
         var found = FindById(id);
-        return UsesIn(found.Context, new(found.Id, null), id);
+        return ReadableVersionsInContext(found.Context, new(found.Id, null), id);
     }
 
-    private IEnumerable<SchemaVersion> UsesIn(string context, SchemaId requested, string id) =>
-        RequireReadableUses(state.VersionsWithId(requested).FindAll(use => use.Context == context), id);
+    private IEnumerable<SchemaVersion> ReadableVersionsInContext(string context, SchemaId requested, string id) =>
+        RequireReadableVersions(state.VersionsWithId(requested).FindAll(match => match.Context == context), id);
 
-    private IEnumerable<SchemaVersion> UsesOfGuid(string guid) =>
-        RequireReadableUses(
+    private IEnumerable<SchemaVersion> ReadableVersionsWithGuid(string guid) =>
+        RequireReadableVersions(
             Guid.TryParse(guid, out var parsed) ? state.VersionsWithId(new SchemaId(null, parsed)) : [],
             guid
         );
 
     /// <summary>
-    /// Returns the uses that the client may read. Throws "not found" if there are no uses, and "forbidden" if none is
-    /// readable.
+    /// Returns the versions that the client may read. Throws "not found" if the list is empty, and "forbidden" if none
+    /// is readable.
     /// </summary>
-    private IEnumerable<SchemaVersion> RequireReadableUses(List<SchemaVersion> uses, string id)
+    private IEnumerable<SchemaVersion> RequireReadableVersions(List<SchemaVersion> versions, string id)
     {
-        if (uses.Count == 0)
+        if (versions.Count == 0)
             throw new RestException(RestException.SchemaNotFound, $"Schema {id} not found.");
-        if (uses.Exists(version => access.MayRead(version.Subject)))
-            return uses.Where(version => access.MayRead(version.Subject));
-        access.RecordDeniedRead(uses[0].Subject);
+        if (versions.Exists(version => access.MayRead(version.Subject)))
+            return versions.Where(version => access.MayRead(version.Subject));
+        access.RecordDeniedRead(versions[0].Subject);
 
         // The message does not name the subject, which the client may not see.
         throw new RestException(

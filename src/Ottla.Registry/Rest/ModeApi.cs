@@ -30,18 +30,19 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
 
     private bool IsGlobal => subject is null or SubjectNames.GlobalContext;
 
-    private bool IsSet => state.Setting(RecordKey.Mode, subject) is not null;
+    private bool HasOwnMode => state.Setting(RecordKey.Mode, subject) is not null;
 
     public RestResponse Get()
     {
         if (!IsGlobal)
             access.Require(Operation.Describe, subject);
-        return IsGlobal || IsSet || request.QueryFlag("defaultToGlobal")
-            ? Describe(_settings.Mode)
-            : throw new RestException(
-                RestException.ModeNotFound,
-                $"Subject '{subject}' does not have subject-level mode configured."
-            );
+        if (IsGlobal || HasOwnMode || request.QueryFlag("defaultToGlobal"))
+            return ModeResponse(_settings.Mode);
+
+        throw new RestException(
+            RestException.ModeNotFound,
+            $"Subject '{subject}' does not have subject-level mode configured."
+        );
     }
 
     /// <summary>Sets the mode. A request with an empty body removes it.</summary>
@@ -52,7 +53,7 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
             throw RestException.BadSubject();
         var body = request.ParseJsonBody();
         if (body.Count == 0)
-            return new(Describe(null), IsSet ? [Tombstone(subject)] : []);
+            return new(ModeResponse(null), HasOwnMode ? [Tombstone(subject)] : []);
         var mode = body.GetValueOrDefault("mode").ToString().ToUpperInvariant();
         if (!_modes.Contains(mode))
             throw new RestException(
@@ -64,33 +65,37 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
         // Imported schema IDs could collide with existing ones, so switching to IMPORT needs an empty scope unless it
         // is forced.
         var mustBeEmpty = mode == ImportMode && !_settings.IsImporting && !request.QueryFlag("force");
-        bool IsLiveInScope(string name) => Covers(name) && state.Latest(name, withDeleted: false) is not null;
+        bool IsLiveInScope(string name) => IsInScope(name) && state.Latest(name, withDeleted: false) is not null;
         if (mustBeEmpty && state.Subjects().Any(IsLiveInScope))
             throw RestException.Refused(
                 "Cannot import since found existing subjects. Add force=true to import beside them."
             );
-        return new(Describe(mode), [RegistryRecord.Of(RecordKey.Mode, subject, new() { ["mode"] = mode })]);
+        return new(ModeResponse(mode), [RegistryRecord.Of(RecordKey.Mode, subject, new() { ["mode"] = mode })]);
     }
 
+    /// <summary>
+    /// Removes the mode, and returns the previous one. With `recursive=true`, it also removes the modes of all subjects
+    /// in the context.
+    /// </summary>
     public Decision Delete()
     {
         access.Require(Operation.AlterConfigs, null);
         var isRecursive = request.QueryFlag("recursive");
-        if (!IsSet && !IsGlobal && !isRecursive)
+        if (!HasOwnMode && !IsGlobal && !isRecursive)
             throw RestException.NoSubject(subject!);
-        List<string?> scopes = IsSet ? [subject] : [];
+        List<string?> scopes = HasOwnMode ? [subject] : [];
         if (isRecursive)
             scopes.AddRange(
                 state.ScopesWithSetting(RecordKey.Mode).Where(name => SubjectNames.ContextOf(name) == (subject ?? ""))
             );
-        var previousMode = IsSet || IsGlobal ? _settings.Mode : null;
-        return new(Describe(previousMode), [.. scopes.Distinct().Select(Tombstone)]);
+        var previousMode = HasOwnMode || IsGlobal ? _settings.Mode : null;
+        return new(ModeResponse(previousMode), [.. scopes.Distinct().Select(Tombstone)]);
     }
 
-    private bool Covers(string name) => IsGlobal || name == subject || SubjectNames.ContextOf(name) == subject;
+    private bool IsInScope(string name) => IsGlobal || name == subject || SubjectNames.ContextOf(name) == subject;
 
     private static RegistryRecord Tombstone(string? scope) => RegistryRecord.Of(RecordKey.Mode, scope, null);
 
-    private static RestResponse Describe(string? mode) =>
+    private static RestResponse ModeResponse(string? mode) =>
         RestResponse.Ok(mode is null ? new JsonObject() : new() { ["mode"] = mode });
 }

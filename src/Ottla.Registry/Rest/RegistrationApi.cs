@@ -12,10 +12,14 @@ namespace Ottla.Registry.Rest;
 /// a registration keeps the ID and version that the client gives.
 /// </summary>
 /// <remarks>
-/// A contract is the metadata and rules of a version. The uses of an ID are the subject versions that have that ID. A
-/// context is a namespace of subjects with its own IDs. Nothing is written here: a <see cref="Decision"/> holds the
-/// response and the records to append to `_schemas`. A response with `Freshness.Confirmed` is sent only after the
-/// leader has confirmed that this node's state is current.
+/// <para>
+/// As in Confluent's registry, a (data) contract is the metadata and rules of a version, and a context is a namespace
+/// of subjects with its own schema IDs.
+/// </para>
+/// <para>
+/// Nothing is written here: a <see cref="Decision"/> holds the response and the records to append to `_schemas`. A
+/// response with `Freshness.Confirmed` is sent only after the leader has confirmed that this node's state is current.
+/// </para>
 /// </remarks>
 internal sealed class RegistrationApi(RegistryState state, RestRequest request, SubjectAccess access)
 {
@@ -29,7 +33,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     {
         access.Require(Operation.Write, subject);
         var context = SubjectNames.ContextOf(subject);
-        if (!SubjectNames.IsValid(subject) || subject == context || context == SubjectNames.GlobalContext)
+        var namesOnlyContext = subject == context;
+        if (!SubjectNames.IsValid(subject) || namesOnlyContext || context == SubjectNames.GlobalContext)
             throw BadSubject();
         var latest = state.Latest(subject, withDeleted: false);
         var submitted = new SubmittedSchema(state, request, access, subject, latest);
@@ -182,19 +187,25 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     {
         var subject = submitted.Subject;
         var context = SubjectNames.ContextOf(subject);
-        var uses = state.VersionsWithId(new SchemaId(id, null)).FindAll(version => version.Context == context);
-        List<SchemaVersion> replaced = [];
-        var idHasOtherContent = uses is [var first, ..] && !search.MatchesSubmittedParts(first);
+        var versionsWithId = state
+            .VersionsWithId(new SchemaId(id, null))
+            .FindAll(version => version.Context == context);
+        // Soft-deleted versions that occupy the requested ID or version number make way for the import.
+        List<SchemaVersion> toHardDelete = [];
+        var idHasOtherContent = versionsWithId is [var first, ..] && !search.MatchesSubmittedParts(first);
         if (idHasOtherContent)
         {
-            if (!uses.TrueForAll(use => CanReplace(use, submitted)))
+            if (!versionsWithId.TrueForAll(stored => CanReplace(stored, submitted)))
                 throw Refused($"Overwrite new schema with id {id} is not permitted.");
-            replaced = uses;
-            uses = [];
+            toHardDelete = versionsWithId;
+            versionsWithId = [];
         }
 
-        var existing = uses.FindLast(use =>
-            !use.IsDeleted && use.Subject == subject && (submitted.Version is null || submitted.Version == use.Version)
+        // Repeating an import changes nothing.
+        var existing = versionsWithId.FindLast(stored =>
+            !stored.IsDeleted
+            && stored.Subject == subject
+            && (submitted.Version is null || submitted.Version == stored.Version)
         );
         if (existing is not null)
             return _stored.Describe(existing);
@@ -204,25 +215,19 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         {
             if (!CanReplace(withSameNumber, submitted))
                 throw Refused($"Version {versionNumber} of subject {subject} exists with id {withSameNumber.Id}.");
-            replaced.Add(withSameNumber);
+            toHardDelete.Add(withSameNumber);
         }
 
-        foreach (var old in replaced)
+        foreach (var old in toHardDelete)
             access.Require(Operation.Delete, old.Subject);
-        var content = uses.FirstOrDefault()?.Content;
-        if (content is null)
-        {
-            var contract = ContractRules.Validate(submitted.Contract);
-            var storesPrintedText = submitted.Normalizes || submitted.IsDescriptor;
-            content = contract.ApplyTo(storesPrintedText ? submitted.ContentToStore : submitted.ContentAsSent);
-        }
+        var content = versionsWithId.FirstOrDefault()?.Content ?? ContentToImport(submitted);
 
         var added = AddVersion(subject, versionNumber, id, content);
-        if (replaced.Count == 0)
+        if (toHardDelete.Count == 0)
             return added;
         // Record the highest ID before the hard deletes, so that it is not reused after compaction.
         var maxId = RegistryRecord.MaxId(context, state.MaxId(context));
-        return added with { Records = [maxId, .. replaced.Select(RegistryRecord.HardDelete), .. added.Records] };
+        return added with { Records = [maxId, .. toHardDelete.Select(RegistryRecord.HardDelete), .. added.Records] };
     }
 
     /// <summary>
@@ -261,6 +266,16 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
                 .Select(RegistryRecord.HardDelete)
         );
         return new(_stored.Describe(SchemaVersion.Read(subject, version, record.Value!)), records);
+    }
+
+    /// <summary>
+    /// An import keeps the client's text, unless it requests normalization or sends a binary Protobuf descriptor.
+    /// </summary>
+    private static SchemaContent ContentToImport(SubmittedSchema submitted)
+    {
+        var contract = ContractRules.Validate(submitted.Contract);
+        var storesPrintedText = submitted.Normalizes || submitted.IsDescriptor;
+        return contract.ApplyTo(storesPrintedText ? submitted.ContentToStore : submitted.ContentAsSent);
     }
 
     private int NextVersion(string subject)

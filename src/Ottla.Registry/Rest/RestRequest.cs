@@ -82,7 +82,9 @@ internal sealed class RestRequest(string method, string target, ReadOnlyMemory<b
     {
         try
         {
-            var json = JsonElement.Parse(body.Span.StartsWith("\uFEFF"u8) ? body.Span[3..] : body.Span);
+            var byteOrderMark = "\uFEFF"u8;
+            var text = body.Span.StartsWith(byteOrderMark) ? body.Span[byteOrderMark.Length..] : body.Span;
+            var json = JsonElement.Parse(text);
 
             // The result is not needed. This call throws now if a string is not valid Unicode, so that later reads of
             // the members cannot throw.
@@ -148,7 +150,9 @@ internal sealed record RestResponse(int Status, byte[] Body)
 
     public static RestResponse List(IEnumerable<JsonNode?> items) => Ok(new JsonArray([.. items]));
 
-    /// <param name="code">An HTTP status, or one with two more digits.</param>
+    /// <param name="code">
+    /// Confluent's error code: an HTTP status, optionally with two more digits, such as 40401 for status 404.
+    /// </param>
     /// <param name="message">For the user.</param>
     public static RestResponse Error(int code, string message) =>
         new(

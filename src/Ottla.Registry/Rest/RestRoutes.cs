@@ -60,12 +60,17 @@ internal static class RestRoutes
     public static bool IsById(RestRequest request) =>
         request is { Method: "GET", Path: ["schemas", "ids" or "guids", _] or ["schemas", "ids", _, "schema"] };
 
+    /// <summary>
+    /// Resolves the request's context and subject alias, and runs its handler. Returns the response and the records to
+    /// append to `_schemas`. A rejected request gets an error response, not an exception.
+    /// </summary>
     public static Decision Decide(RegistryState state, RestRequest request, SubjectAccess access)
     {
         try
         {
             RequireKnownParameters(request);
             request = RequestSubjects.ApplyAlias(state, RequestSubjects.ApplyContext(request), access);
+            // The audit log needs the subject that the request really addresses.
             access.OnResolved?.Invoke(request);
             var handler = FindHandler(request.Method, request.Path);
             var decision = handler?.Invoke(state, request, access) ?? NoRouteResponse(request)!;
@@ -98,6 +103,10 @@ internal static class RestRoutes
         }
     }
 
+    /// <summary>
+    /// The route table. The default context's prefix is removed first, so `:.:orders` and `orders` are the same
+    /// subject.
+    /// </summary>
     private static Handler? FindHandler(string method, string[] path) =>
         (method, Array.ConvertAll(path, SubjectNames.WithoutDefaultContext)) switch
         {

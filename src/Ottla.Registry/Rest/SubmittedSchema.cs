@@ -31,7 +31,7 @@ internal sealed class SubmittedSchema
         _state = state;
         _body = request.ParseJsonBody();
         Subject = subject;
-        RefuseTags();
+        RejectSchemaTags();
         Settings = new(state, subject);
         Normalizes = request.QueryFlag("normalize") || Settings.Normalizes;
         Contract = DataContract.Of(
@@ -49,23 +49,7 @@ internal sealed class SubmittedSchema
         var format = ReadMember("schemaType", JsonValueKind.String)?.GetString() is { Length: > 0 } type
             ? type
             : Schema.AvroFormat;
-        if (IsContractOnly)
-        {
-            ContentAsSent = previous!.Content;
-        }
-        else
-        {
-            var withoutText = new SchemaContent(
-                format.ToUpperInvariant(),
-                TextJson: default,
-                ReadReferences(access),
-                Metadata: default,
-                RuleSet: default
-            );
-            if (text is null)
-                throw new SchemaException("The request has no schema.");
-            ContentAsSent = withoutText.WithText(text.TrimStart('\uFEFF'));
-        }
+        ContentAsSent = IsContractOnly ? previous!.Content : ReadContent(format, text, access);
 
         Schema = state.Parse(subject, ContentAsSent);
         ContentToStore =
@@ -88,6 +72,7 @@ internal sealed class SubmittedSchema
     /// <summary>The schema in the form in which it is stored.</summary>
     public SchemaContent ContentToStore { get; }
 
+    /// <summary>The metadata and rules exactly as the request has them, without inherited or configured ones.</summary>
     public DataContract Contract { get; }
 
     public bool Normalizes { get; }
@@ -113,12 +98,12 @@ internal sealed class SubmittedSchema
     /// The contract of the version that follows <paramref name="previous"/>. Missing parts are inherited, because a
     /// serializer sends neither metadata nor rules, and must not remove them (encryption rules, for example).
     /// </summary>
-    public DataContract ContractAfter(SchemaVersion? previous) =>
-        Settings
-            .DefaultContract.OverriddenBy(
-                previous is null ? Contract : Contract.Inheriting(DataContract.Of(previous.Content))
-            )
-            .OverriddenBy(Settings.OverrideContract);
+    public DataContract ContractAfter(SchemaVersion? previous)
+    {
+        var defaults = Settings.DefaultContract;
+        var requested = previous is null ? Contract : Contract.Inheriting(DataContract.Of(previous.Content));
+        return defaults.OverriddenBy(requested).OverriddenBy(Settings.OverrideContract);
+    }
 
     /// <summary>
     /// Applies the rules for new schemas. Stored and imported schemas can break them and remain usable.
@@ -143,13 +128,29 @@ internal sealed class SubmittedSchema
     /// Rejects a request that uses schema tags, which this registry does not support. An empty list or false is
     /// accepted, because it has no effect.
     /// </summary>
-    private void RefuseTags()
+    private void RejectSchemaTags()
     {
         foreach (var name in (string[])["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags"])
         {
             if (_body.TryGetValue(name, out var value) && CompactJson.Of(value) is not ("[]" or "false"))
                 throw RestException.NotSupported($"'{name}'");
         }
+    }
+
+    private SchemaContent ReadContent(string format, string? text, SubjectAccess access)
+    {
+        var withoutText = new SchemaContent(
+            format.ToUpperInvariant(),
+            TextJson: default,
+            ReadReferences(access),
+            Metadata: default,
+            RuleSet: default
+        );
+        if (text is null)
+            throw new SchemaException("The request has no schema.");
+
+        const char byteOrderMark = '\uFEFF';
+        return withoutText.WithText(text.TrimStart(byteOrderMark));
     }
 
     private JsonElement? ReadMember(string name, JsonValueKind kind)

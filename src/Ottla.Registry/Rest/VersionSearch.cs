@@ -26,15 +26,15 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
 
     private Fingerprints SubmittedFingerprints => field ??= FingerprintsOf(submitted.Schema, submitted.ContentAsSent);
 
-    /// <summary>The subject's versions that have the given schema, newest first.</summary>
+    /// <summary>The subject's versions that have the submitted schema, newest first.</summary>
     private List<SchemaVersion> EquivalentVersions =>
         field ??= [
             .. Enumerable
                 .Reverse(state.Versions(submitted.Subject, withDeleted))
-                .Where(version => MayHaveSchema(version) && HasSchema(version)),
+                .Where(version => IsWorthParsing(version) && HasSchema(version)),
         ];
 
-    /// <summary>The names and numbers that any spelling of the given schema is expected to contain.</summary>
+    /// <summary>The names and numbers that any spelling of the submitted schema is expected to contain.</summary>
     private List<byte[]> RequiredWords =>
         field ??= [
             .. WordsOf(submitted.Schema.ToLookupText(inlinesReferences: false))
@@ -47,7 +47,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
     /// text is preferred to one with another spelling.
     /// </summary>
     public SchemaVersion? Find(DataContract contract) =>
-        WithSameText(contract, IsInSubject).MaxBy(one => one.Version)
+        VersionsWithSameText(contract, IsInSubject).MaxBy(one => one.Version)
         ?? EquivalentVersions.Find(contract.MatchesStored);
 
     public SchemaVersion? FindBySubmittedParts() => EquivalentVersions.Find(MatchesSubmittedParts);
@@ -75,7 +75,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
 
     /// <summary>A version of any subject in the context whose ID stands for the same content.</summary>
     public SchemaVersion? FindVersionWithSameContent(DataContract contract) =>
-        WithSameText(contract, version => version.Context == SubjectNames.ContextOf(submitted.Subject))
+        VersionsWithSameText(contract, version => version.Context == SubjectNames.ContextOf(submitted.Subject))
             .FirstOrDefault();
 
     public bool HasSchema(SchemaVersion version)
@@ -88,7 +88,10 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
             || (submitted.Normalizes && stored.Normalized == SubmittedFingerprints.Normalized);
     }
 
-    private IEnumerable<SchemaVersion> WithSameText(DataContract contract, Predicate<SchemaVersion> predicate) =>
+    private IEnumerable<SchemaVersion> VersionsWithSameText(
+        DataContract contract,
+        Predicate<SchemaVersion> predicate
+    ) =>
         state
             .VersionsWithSchema(submitted.ContentToStore)
             .Concat(submitted.Normalizes ? [] : state.VersionsWithSchema(submitted.ContentAsSent))
@@ -98,7 +101,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         version.Subject == submitted.Subject && (withDeleted || !version.IsDeleted);
 
     /// <summary>A cheap filter that avoids parsing most versions.</summary>
-    private bool MayHaveSchema(SchemaVersion version)
+    private bool IsWorthParsing(SchemaVersion version)
     {
         // The submitted schema may contain inline what this version only references. Its words are then not in the
         // version's text, so the filter cannot be used.
@@ -153,6 +156,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
             return new(canonical, normalized, Inlined: canonical);
         }
 
+        // Avro's lookup text is already normalized, so only references can make the three hashes differ.
         if (content.References.Length == 0)
             return new(canonical, Normalized: canonical, Inlined: canonical);
 

@@ -11,7 +11,7 @@ internal sealed class RegistryAudit(AuditSource source, Action<AuditEvent> write
     /// <summary>
     /// The response members that the audit line includes. Others, such as the parameters of rules, can hold secrets.
     /// </summary>
-    private static readonly string[] _shown = ["id", "version", "compatibility", "mode", "alias"];
+    private static readonly string[] _auditedMembers = ["id", "version", "compatibility", "mode", "alias"];
 
     /// <param name="request">Any request. Lookups and checks get no line.</param>
     /// <param name="resolved">The request with the target of its alias, if it got that far.</param>
@@ -68,7 +68,7 @@ internal sealed class RegistryAudit(AuditSource source, Action<AuditEvent> write
         // log.
         if (method == "DELETE")
             return "";
-        var members = result.EnumerateObject().Where(member => _shown.Contains(member.Name));
+        var members = result.EnumerateObject().Where(member => _auditedMembers.Contains(member.Name));
         return string.Concat(members.Select(member => $"{member.Name}={member.Value} "));
     }
 }

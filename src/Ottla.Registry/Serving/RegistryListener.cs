@@ -45,7 +45,7 @@ public sealed partial class RegistryListener(
     /// <summary>
     /// Bounds the memory of request bodies. A user whose uploads stall delays only that user's large requests.
     /// </summary>
-    private readonly FairQueue _largeBodies = new(runningMax: 4, perHolderMax: 2);
+    private readonly FairQueue _largeRequestQueue = new(runningMax: 4, perHolderMax: 2);
 
     private int _requestsInProgress;
     private long _lastResponseAt;
@@ -83,7 +83,8 @@ public sealed partial class RegistryListener(
     {
         (connection.Stream, var certificate) = await security.Handshake(connection.Stream).ConfigureAwait(false);
         var client = new Client(connection, certificate);
-        for (var isOpen = true; isOpen; )
+        var isOpen = true;
+        while (isOpen)
             isOpen = await ServeNext(client).ConfigureAwait(false);
     }
 
@@ -100,7 +101,7 @@ public sealed partial class RegistryListener(
             if (request is null)
                 return false;
             Interlocked.Increment(ref _requestsInProgress);
-            var refusal = await Admit(client, request).ConfigureAwait(false);
+            var refusal = await CheckOriginAndLogIn(client, request).ConfigureAwait(false);
             response = refusal ?? await ServeOrQueueIfLarge(client, request).ConfigureAwait(false);
             keepsAlive = refusal is null && request.KeepsAlive && !_isDraining;
         }
@@ -125,7 +126,7 @@ public sealed partial class RegistryListener(
         }
 
         await connection
-            .Respond(HeadOf(response, request, keepsAlive), response.Body, request?.Method == "HEAD")
+            .Respond(BuildResponseHead(response, request, keepsAlive), response.Body, request?.Method == "HEAD")
             .ConfigureAwait(false);
         return keepsAlive;
     }
@@ -134,7 +135,7 @@ public sealed partial class RegistryListener(
     /// Checks the request's origin and authenticates the client. Returns an error response, or null if the request may
     /// proceed.
     /// </summary>
-    private async Task<RestResponse?> Admit(Client client, HttpRequestHead request)
+    private async Task<RestResponse?> CheckOriginAndLogIn(Client client, HttpRequestHead request)
     {
         var origin = request.Headers["Origin"];
         var authorization = request.Headers["Authorization"];
@@ -143,11 +144,17 @@ public sealed partial class RegistryListener(
         // registry.
         var isMutating = request.Method is not ("GET" or "HEAD");
         var checksOrigin = !security.RequiresLogin || origin is not null;
-        if (
-            checksOrigin
-            && _hostOriginPolicy.Refuses(request.Headers["Host"] ?? "localhost", isMutating, origin, null) is { } why
-        )
-            return RestResponse.Error(403, why);
+        if (checksOrigin)
+        {
+            var refusalReason = _hostOriginPolicy.Refuses(
+                request.Headers["Host"] ?? "localhost",
+                isMutating,
+                origin,
+                null
+            );
+            if (refusalReason is not null)
+                return RestResponse.Error(403, refusalReason);
+        }
         // Reuse the connection's last login until the credentials change or it expires.
         var needsLogin =
             client.Login is null
@@ -175,7 +182,11 @@ public sealed partial class RegistryListener(
             return ServeRequest(client, request);
         // Anonymous clients share one user name, so they are queued by their address instead.
         var queueKey = client.Login!.User == Principal.Anonymous.Name ? client.Host : client.Login.User;
-        return _largeBodies.Run(queueKey, () => ServeRequest(client, request), client.Connection.Stream.PeerClosed);
+        return _largeRequestQueue.Run(
+            queueKey,
+            () => ServeRequest(client, request),
+            client.Connection.Stream.PeerClosed
+        );
     }
 
     private async Task<RestResponse> ServeRequest(Client client, HttpRequestHead head)
@@ -189,7 +200,8 @@ public sealed partial class RegistryListener(
             Creator = new(client.Login.User, ClientId: null),
             OnResolved = actual => resolved = actual,
         };
-        // Keep new connections from displacing this one until its response is ready.
+        // At its connection limit, the server closes a connection to accept a new one. Exempt this connection until its
+        // response is ready.
         client.Connection.Protect();
         RestResponse? response = null;
         try
@@ -210,7 +222,7 @@ public sealed partial class RegistryListener(
         request.Headers["Transfer-Encoding"] is not null
         || (long.TryParse(request.Headers["Content-Length"], out var length) && length > SmallBodyBytes);
 
-    private static HttpResponseHead HeadOf(RestResponse response, HttpRequestHead? request, bool keepsAlive)
+    private static HttpResponseHead BuildResponseHead(RestResponse response, HttpRequestHead? request, bool keepsAlive)
     {
         var accepted = (request?.Headers["Accept"] ?? "")
             .Split(',')

@@ -16,7 +16,7 @@ namespace Ottla.Registry.State;
 internal sealed class ParsedSchemas
 {
     /// <summary>While the cache is full, only every nth miss may evict a version of the same subject.</summary>
-    private const int AdmitsOneOf = 8;
+    private const int MissesPerAdmission = 8;
 
     /// <summary>
     /// The cache's budget: a 32nd of the available memory, and at most 256 MiB, which holds 1,000 versions of a record
@@ -25,7 +25,7 @@ internal sealed class ParsedSchemas
     private static readonly long _bytesMax = Math.Min(256L << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
 
     private readonly Dictionary<SchemaContent, Schema> _schemas = new(ReferenceEqualityComparer.Instance);
-    private readonly Queue<(SchemaVersion Version, long Bytes)> _order = [];
+    private readonly Queue<(SchemaVersion Version, long Bytes)> _evictionOrder = [];
     private long _bytes;
     private int _missesWhileFull;
 
@@ -47,26 +47,27 @@ internal sealed class ParsedSchemas
         {
             if (bytes > _bytesMax)
                 return;
-            var evictsSibling = _bytes + bytes > _bytesMax && _order.Peek().Version.Subject == version.Subject;
-            if (evictsSibling)
+            var evictsSameSubject =
+                _bytes + bytes > _bytesMax && _evictionOrder.Peek().Version.Subject == version.Subject;
+            if (evictsSameSubject)
             {
                 _missesWhileFull++;
-                if (_missesWhileFull % AdmitsOneOf != 0)
+                if (_missesWhileFull % MissesPerAdmission != 0)
                     return;
             }
 
             if (!_schemas.TryAdd(version.Content, schema))
                 return;
-            _order.Enqueue((version, bytes));
+            _evictionOrder.Enqueue((version, bytes));
             _bytes += bytes;
             while (_bytes > _bytesMax)
             {
-                var oldest = _order.Dequeue();
+                var oldest = _evictionOrder.Dequeue();
                 _schemas.Remove(oldest.Version.Content);
                 _bytes -= oldest.Bytes;
             }
 
-            Invariant.That(_order.Count == _schemas.Count);
+            Invariant.That(_evictionOrder.Count == _schemas.Count);
         }
     }
 }

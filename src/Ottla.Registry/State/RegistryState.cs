@@ -25,7 +25,7 @@ internal sealed class RegistryState
     private readonly Dictionary<(string Subject, int Version), List<SchemaVersion>> _referrers = [];
     private readonly Dictionary<(string Type, string? Subject), JsonElement> _settings = [];
     private readonly Dictionary<string, int> _maxIdByContext = [];
-    private readonly ParsedSchemas _parsed = new();
+    private readonly ParsedSchemas _parsedCache = new();
 
     /// <summary>Null until the first lookup by GUID.</summary>
     private volatile Dictionary<Guid, List<SchemaVersion>>? _byGuid;
@@ -38,7 +38,7 @@ internal sealed class RegistryState
     /// a record keeps the IDs of deleted schemas from being reused. Their context is unknown, so this value applies to
     /// all contexts.
     /// </summary>
-    private int _maxIdOfAll;
+    private int _maxIdOfUnknownContext;
     private long _bytes;
 
     /// <summary>The estimated memory of all versions and settings.</summary>
@@ -50,7 +50,7 @@ internal sealed class RegistryState
     public int MaxId(string context)
     {
         lock (_gate)
-            return Math.Max(_maxIdOfAll, _maxIdByContext.GetValueOrDefault(context));
+            return Math.Max(_maxIdOfUnknownContext, _maxIdByContext.GetValueOrDefault(context));
     }
 
     /// <summary>
@@ -100,10 +100,10 @@ internal sealed class RegistryState
     /// <exception cref="Schemas.Text.SchemaException">The version or one of its references is invalid.</exception>
     public Schema Parse(SchemaVersion version)
     {
-        if (_parsed.Find(version.Content) is { } known)
+        if (_parsedCache.Find(version.Content) is { } known)
             return known;
         var (schema, characters) = ParseWithReferences(version.Subject, version.Content);
-        _parsed.Add(version, schema, characters);
+        _parsedCache.Add(version, schema, characters);
         return schema;
     }
 
@@ -145,10 +145,10 @@ internal sealed class RegistryState
             IndexGuids();
         lock (_gate)
         {
-            var uses = id.Id is { } number
+            var versionsWithId = id.Id is { } number
                 ? _byId.GetValueOrDefault(number)
                 : _byGuid!.GetValueOrDefault(id.Guid!.Value);
-            return [.. uses ?? []];
+            return [.. versionsWithId ?? []];
         }
     }
 
@@ -161,11 +161,11 @@ internal sealed class RegistryState
             return FindLast(subject, version => version.Guid == id.Guid);
         lock (_gate)
         {
-            if (!_byId.TryGetValue(number, out var uses) || !_subjects.TryGetValue(subject, out var versions))
+            if (!_byId.TryGetValue(number, out var versionsWithId) || !_subjects.TryGetValue(subject, out var versions))
                 return null;
             // Search the shorter of the two lists.
-            return uses.Count <= versions.Count
-                ? uses.Where(use => use.Subject == subject).MaxBy(use => use.Version)
+            return versionsWithId.Count <= versions.Count
+                ? versionsWithId.Where(candidate => candidate.Subject == subject).MaxBy(candidate => candidate.Version)
                 : FindLast(subject, version => version.Id == number);
         }
     }
@@ -212,7 +212,8 @@ internal sealed class RegistryState
 
     private void IndexGuids()
     {
-        // Reading Guid computes and caches the hash. Do that outside the lock, which Produce requests also take.
+        // Reading Guid computes and caches the hash. Do that outside the lock, which Produce requests also take when
+        // they validate schema IDs.
         foreach (var version in Subjects().SelectMany(subject => Versions(subject, withDeleted: true)))
             _ = version.Guid;
         lock (_gate)
@@ -265,7 +266,7 @@ internal sealed class RegistryState
     {
         Invariant.That(_gate.IsHeldByCurrentThread);
         if (context is null)
-            _maxIdOfAll = Math.Max(_maxIdOfAll, id);
+            _maxIdOfUnknownContext = Math.Max(_maxIdOfUnknownContext, id);
         else
             _maxIdByContext[context] = Math.Max(_maxIdByContext.GetValueOrDefault(context), id);
     }
@@ -281,18 +282,7 @@ internal sealed class RegistryState
                     SetVersion(subject, number, version);
                 break;
             case { Type: RecordKey.Config or RecordKey.Mode or RecordKey.Context }:
-                var setting = value is null ? (JsonElement?)null : JsonElement.Parse(json);
-                if (setting is { ValueKind: not JsonValueKind.Object })
-                    throw new JsonException("the value is not an object");
-                lock (_gate)
-                {
-                    _bytes += SizeOf(key.Subject, setting) - SizeOf(key.Subject, Setting(key.Type, key.Subject));
-                    if (setting is null)
-                        _settings.Remove((key.Type, key.Subject));
-                    else
-                        _settings[(key.Type, key.Subject)] = setting.Value;
-                }
-
+                SetSetting(key, value is null ? (JsonElement?)null : JsonElement.Parse(json));
                 break;
             case { Type: RecordKey.DeleteSubject, Subject: { } subject } when value is not null:
                 // Soft-delete the subject's versions up to the given number.
@@ -304,9 +294,10 @@ internal sealed class RegistryState
                 UpdateVersions(key.Subject is null ? Subjects() : [key.Subject], old => old.IsDeleted ? null : old);
                 break;
             // Ottla stores the highest assigned ID in a NOOP record, which other registries ignore.
-            case { Type: RecordKey.Noop }
-                when json is [(byte)'{', ..]
-                    && JsonElement.Parse(json).TryGetProperty(RegistryRecord.MaxIdName, out var id):
+            case { Type: RecordKey.Noop }:
+                var isJsonObject = json is [(byte)'{', ..];
+                if (!isJsonObject || !JsonElement.Parse(json).TryGetProperty(RegistryRecord.MaxIdName, out var id))
+                    break;
                 lock (_gate)
                     RaiseMaxId(key.Subject is null ? null : SubjectNames.ContextOf(key.Subject), id.GetInt32());
                 break;
@@ -343,6 +334,22 @@ internal sealed class RegistryState
         versions.Remove(number);
         if (versions.Count == 0)
             _subjects.Remove(subject);
+    }
+
+    /// <summary>Stores the value of a CONFIG, MODE or CONTEXT record, or removes it if the value is null.</summary>
+    private void SetSetting(RecordKey key, JsonElement? setting)
+    {
+        if (setting is { ValueKind: not JsonValueKind.Object })
+            throw new JsonException("the value is not an object");
+
+        lock (_gate)
+        {
+            _bytes += SizeOf(key.Subject, setting) - SizeOf(key.Subject, Setting(key.Type, key.Subject));
+            if (setting is null)
+                _settings.Remove((key.Type, key.Subject));
+            else
+                _settings[(key.Type, key.Subject)] = setting.Value;
+        }
     }
 
     private void UpdateIndexes(SchemaVersion version, bool isAdded)

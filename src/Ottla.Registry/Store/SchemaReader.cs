@@ -8,7 +8,7 @@ using Ottla.Runtime.Logging;
 
 namespace Ottla.Registry.Store;
 
-/// <summary>A registry state that contains at least all records of `_schemas` below the offset `End`.</summary>
+/// <summary>A registry state that contains at least all records of `_schemas` below its end offset.</summary>
 internal sealed record LoadedState(RegistryState State, Uuid TopicId, long End)
 {
     /// <summary>
@@ -41,7 +41,7 @@ internal sealed partial class SchemaReader(
     /// A single live version keeps its whole chunk in memory, so this also bounds the memory that deleted versions can
     /// retain.
     /// </remarks>
-    private static readonly long _keptBytesMax = Math.Min(
+    private static readonly long _retainedChunkBytesMax = Math.Min(
         128L << 20,
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32
     );
@@ -51,9 +51,9 @@ internal sealed partial class SchemaReader(
     private Task<LoadedState>? _newestRead;
 
     /// <summary>
-    /// False only while a read is queued behind the running one. It starts as true, because none is queued then.
+    /// Whether the newest read is still waiting to start. Reads run one at a time, and at most one waits.
     /// </summary>
-    private bool _hasNewestReadStarted = true;
+    private bool _isNewestReadQueued;
     private volatile LoadedState? _current;
     private long _newestReadRequestedAt;
 
@@ -70,9 +70,9 @@ internal sealed partial class SchemaReader(
         lock (_gate)
         {
             // A read that has not started yet will see everything that is committed now, so the caller can share it.
-            if (!_hasNewestReadStarted)
+            if (_isNewestReadQueued)
                 return _newestRead!;
-            _hasNewestReadStarted = false;
+            _isNewestReadQueued = true;
             Volatile.Write(ref _newestReadRequestedAt, time.GetTimestamp());
             return _newestRead = ReadAfter(_newestRead ?? Task.CompletedTask);
         }
@@ -138,16 +138,16 @@ internal sealed partial class SchemaReader(
     {
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         lock (_gate)
-            _hasNewestReadStarted = true;
+            _isNewestReadQueued = false;
         var loaded = _current ?? new LoadedState(new RegistryState(), Uuid.Zero, End: 0);
-        var isFromStart = loaded.End == 0;
+        var isFullLoad = loaded.End == 0;
         var bytesRead = 0L;
         while (true)
         {
             var chunk = await ReadChunk(loaded.End).ConfigureAwait(false);
-            if (isFromStart)
+            if (isFullLoad)
                 bytesRead += chunk.Batches.Length;
-            var keepsChunk = isFromStart && bytesRead <= _keptBytesMax;
+            var retainsChunk = isFullLoad && bytesRead <= _retainedChunkBytesMax;
             var wasRecreated = loaded.End > 0 && chunk.TopicId != loaded.TopicId;
             var wasTruncated = loaded.End > 0 && chunk.Next < loaded.End;
             if (wasRecreated)
@@ -160,16 +160,16 @@ internal sealed partial class SchemaReader(
             if (!mustReload)
             {
                 // A gap means that compaction removed records that were not read here, and one of them may have been a
-                // tombstone.
-                var replayedCount = Replay(loaded, chunk.Batches, keepsChunk);
+                // tombstone for a version that is in this state. A full load starts empty, so gaps do not affect it.
+                var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
                 var hasGap = replayedCount != chunk.Next - loaded.End;
-                mustReload = hasGap && !isFromStart;
+                mustReload = hasGap && !isFullLoad;
             }
 
             if (mustReload)
             {
                 loaded = loaded with { End = 0 };
-                isFromStart = true;
+                isFullLoad = true;
                 continue;
             }
 
@@ -178,7 +178,7 @@ internal sealed partial class SchemaReader(
             var isCaughtUp = chunk.Next >= chunk.HighWatermark;
             // An incremental read publishes each chunk's progress. A load from the start is published only when
             // complete.
-            if (isCaughtUp || !isFromStart)
+            if (isCaughtUp || !isFullLoad)
                 _current = loaded;
             if (isCaughtUp)
                 return loaded;
@@ -202,7 +202,7 @@ internal sealed partial class SchemaReader(
     /// Applies the chunk's records from the state's end offset on. Returns their number, including control records and
     /// invalid records.
     /// </summary>
-    private long Replay(LoadedState loaded, ReadOnlyMemory<byte> chunk, bool keepsChunk)
+    private long Replay(LoadedState loaded, ReadOnlyMemory<byte> chunk, bool retainsChunk)
     {
         var batches = chunk.Span;
         var count = 0L;
@@ -218,7 +218,7 @@ internal sealed partial class SchemaReader(
                     if (record.Offset.Value < loaded.End)
                         continue;
                     count++;
-                    var value = ValueOf(record.Value, keepsChunk ? chunk : default);
+                    var value = SliceOrCopy(record.Value, retainsChunk ? chunk : default);
                     if (header.IsControl)
                         continue;
                     var skipReason = loaded.State.Replay(record.Key.Span, value, record.Timestamp);
@@ -249,7 +249,7 @@ internal sealed partial class SchemaReader(
     }
 
     /// <summary>A slice of the kept chunk, or a copy if the value is not in it, as in a compressed batch.</summary>
-    private static ReadOnlyMemory<byte>? ValueOf(NullableBytes value, ReadOnlyMemory<byte> kept)
+    private static ReadOnlyMemory<byte>? SliceOrCopy(NullableBytes value, ReadOnlyMemory<byte> kept)
     {
         if (value.IsNull)
             return null;
