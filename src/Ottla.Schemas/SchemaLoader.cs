@@ -72,7 +72,7 @@ public sealed class SchemaLoader
     /// The loaded references. An entry is null while its reference is being loaded, which reveals a cycle.
     /// </summary>
     private readonly Dictionary<(string Subject, int Version), Loaded?> _loaded = [];
-    private int _characters;
+    private int _totalCharacters;
 
     private SchemaLoader(Func<SchemaReference, SchemaSource?> find) => _find = find;
 
@@ -96,8 +96,8 @@ public sealed class SchemaLoader
     private Loaded LoadSource(SchemaSource source, int depth)
     {
         var text = ValidateText(source.Text);
-        _characters += text.Length;
-        if (_characters > SchemaLimits.TotalCharactersMax)
+        _totalCharacters += text.Length;
+        if (_totalCharacters > SchemaLimits.TotalCharactersMax)
             throw new SchemaException(
                 $"A schema and its references can have at most {SchemaLimits.TotalCharactersMax} characters together."
             );
@@ -116,25 +116,25 @@ public sealed class SchemaLoader
         // Add the indirect references. A direct one with the same name takes precedence.
         foreach (var (name, schema) in directReferences.SelectMany(reference => reference.Loaded.References))
             referencesByName.TryAdd(name, schema);
-        return new(
-            source.Format switch
-            {
-                Schema.AvroFormat => new AvroSchema(text, referencesByName.Values.Cast<AvroSchema>()),
-                Schema.ProtobufFormat => ProtobufSchema.Parse(
-                    text,
-                    referencesByName.ToDictionary(entry => entry.Key, entry => (ProtobufSchema)entry.Value)
-                ),
-                Schema.JsonFormat => new JsonSchema(
-                    text,
-                    referencesByName.ToDictionary(entry => entry.Key, entry => (JsonSchema)entry.Value)
-                ),
-                _ => throw new SchemaException(
-                    $"Invalid schema type {SchemaException.Excerpt(source.Format)}. Use AVRO, PROTOBUF or JSON."
-                ),
-            },
-            referencesByName
-        );
+        return new Loaded(Parse(source.Format, text, referencesByName), referencesByName);
     }
+
+    private static Schema Parse(string format, string text, Dictionary<string, Schema> referencesByName) =>
+        format switch
+        {
+            Schema.AvroFormat => new AvroSchema(text, referencesByName.Values.Cast<AvroSchema>()),
+            Schema.ProtobufFormat => ProtobufSchema.Parse(
+                text,
+                referencesByName.ToDictionary(entry => entry.Key, entry => (ProtobufSchema)entry.Value)
+            ),
+            Schema.JsonFormat => new JsonSchema(
+                text,
+                referencesByName.ToDictionary(entry => entry.Key, entry => (JsonSchema)entry.Value)
+            ),
+            _ => throw new SchemaException(
+                $"Invalid schema type {SchemaException.Excerpt(format)}. Use AVRO, PROTOBUF or JSON."
+            ),
+        };
 
     private Loaded LoadReference(SchemaReference reference, string format, int depth)
     {

@@ -117,7 +117,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
             if (_isAmbiguousCache.TryGetValue((union, branch), out var known))
                 return known;
             var looksLikeWrapper = branch.Fields is [var only] && HasBranch(union, only.Name);
-            var isAmbiguous = looksLikeWrapper || others.Any(other => MayAccept(other, branch));
+            var isAmbiguous = looksLikeWrapper || others.Any(other => MayBeMistakenFor(other, branch));
             _isAmbiguousCache[(union, branch)] = isAmbiguous;
             return isAmbiguous;
         }
@@ -135,24 +135,20 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
     /// <summary>
     /// Whether a type could take the JSON object of another type, judged by the names of their fields.
     /// </summary>
-    private static bool MayAccept(AvroType type, AvroType decodedType)
+    private static bool MayBeMistakenFor(AvroType type, AvroType decodedType)
     {
         // A map can have any keys, so it can be confused with every record or map.
         if (!type.IsRecord || !decodedType.IsRecord)
             return type.IsObject;
         var unmatchedNames = decodedType.Fields.Select(field => field.Name).ToHashSet();
-        var hasAllRequiredFields = true;
         foreach (var expected in type.Fields)
         {
             var isPresent = unmatchedNames.Remove(expected.Name);
-            if (isPresent || expected.Default is not null)
-                continue;
-
-            hasAllRequiredFields = false;
-            break;
+            if (!isPresent && expected.Default is null)
+                return false;
         }
 
-        return hasAllRequiredFields && unmatchedNames.Count == 0;
+        return unmatchedNames.Count == 0;
     }
 
     private static JsonNode? ReadScalar(AvroType type, ref BinaryCursor cursor)

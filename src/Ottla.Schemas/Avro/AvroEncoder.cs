@@ -29,14 +29,14 @@ internal sealed class AvroEncoder(long stepsMax)
     /// The error for the first value that fits several branches. It is discarded if an enclosing branch turns out not
     /// to fit.
     /// </summary>
-    private string? _ambiguity;
+    private string? _ambiguityError;
 
     /// <exception cref="InvalidDataException">The value does not match the type.</exception>
     public static byte[] Encode(AvroType type, JsonElement value)
     {
         var output = new BinaryOutput();
         var encoder = new AvroEncoder(StepsFor(value));
-        var problem = encoder.Write(output, type, value, "$", 0) ?? encoder._ambiguity;
+        var problem = encoder.Write(output, type, value, "$", 0) ?? encoder._ambiguityError;
         return problem is null ? output.ToArray() : throw new InvalidDataException(problem);
     }
 
@@ -52,32 +52,45 @@ internal sealed class AvroEncoder(long stepsMax)
             case ("record" or "error", JsonValueKind.Object):
                 return WriteRecord(output, type, value, path, depth + 1);
             case ("array", JsonValueKind.Array):
-                // All items go into one block. A count of 0 ends the array.
-                if (value.GetArrayLength() > 0)
-                    output.ZigZag(value.GetArrayLength());
-                foreach (var (index, item) in value.EnumerateArray().Index())
-                {
-                    if (Write(output, type.Items!, item, $"{path}[{index}]", depth + 1) is { } mismatch)
-                        return mismatch;
-                }
-
-                output.ZigZag(0);
-                return null;
+                return WriteArray(output, type.Items!, value, path, depth + 1);
             case ("map", JsonValueKind.Object):
-                if (value.GetPropertyCount() > 0)
-                    output.ZigZag(value.GetPropertyCount());
-                foreach (var entry in value.EnumerateObject())
-                {
-                    WriteBytes(output, Encoding.UTF8.GetBytes(entry.Name));
-                    if (Write(output, type.Items!, entry.Value, $"{path}.{entry.Name}", depth + 1) is { } mismatch)
-                        return mismatch;
-                }
-
-                output.ZigZag(0);
-                return null;
+                return WriteMap(output, type.Items!, value, path, depth + 1);
             default:
-                return TryWriteScalar(output, type, value) is null ? Expected(path, type.FullName, value) : null;
+                var isWritten = TryWriteScalar(output, type, value) is not null;
+                return isWritten ? null : Expected(path, type.FullName, value);
         }
+    }
+
+    /// <summary>Writes all items as one block, followed by the count 0 that ends the array.</summary>
+    private string? WriteArray(BinaryOutput output, AvroType itemType, JsonElement value, string path, int depth)
+    {
+        if (value.GetArrayLength() > 0)
+            output.ZigZag(value.GetArrayLength());
+
+        foreach (var (index, item) in value.EnumerateArray().Index())
+        {
+            if (Write(output, itemType, item, $"{path}[{index}]", depth) is { } mismatch)
+                return mismatch;
+        }
+
+        output.ZigZag(0);
+        return null;
+    }
+
+    private string? WriteMap(BinaryOutput output, AvroType valueType, JsonElement value, string path, int depth)
+    {
+        if (value.GetPropertyCount() > 0)
+            output.ZigZag(value.GetPropertyCount());
+
+        foreach (var entry in value.EnumerateObject())
+        {
+            WriteBytes(output, Encoding.UTF8.GetBytes(entry.Name));
+            if (Write(output, valueType, entry.Value, $"{path}.{entry.Name}", depth) is { } mismatch)
+                return mismatch;
+        }
+
+        output.ZigZag(0);
+        return null;
     }
 
     /// <summary>
@@ -182,7 +195,7 @@ internal sealed class AvroEncoder(long stepsMax)
         }
 
         if (fittingBranches is [var one, var other])
-            _ambiguity ??=
+            _ambiguityError ??=
                 $"{path}: the value fits both {one} and {other}. Name the branch, as in {{\"{one}\": VALUE}}.";
         if (fittingBranches.Count > 0)
             return null;
@@ -193,14 +206,14 @@ internal sealed class AvroEncoder(long stepsMax)
         {
             // Write to a separate buffer, so that a branch that does not fit leaves nothing in the output.
             var trial = new BinaryOutput().ZigZag(index);
-            var ambiguityBefore = _ambiguity;
+            var ambiguityBefore = _ambiguityError;
             if (Write(trial, type.Branches[index], item, path, depth) is not { } mismatch)
             {
                 output.Raw(trial.Written);
                 return true;
             }
 
-            _ambiguity = ambiguityBefore;
+            _ambiguityError = ambiguityBefore;
             // A mismatch starts with its path and a colon. A longer path points inside the branch, which is the more
             // useful error.
             var isNestedMismatch = mismatch[path.Length] != ':';

@@ -208,6 +208,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
     {
         if (unscaled.Length > DecimalSizeMax || scale is > DecimalSizeMax or < -DecimalSizeMax)
             return null;
+        // A negative scale appends zeros: 15 is 1500 with scale -2, and 0.15 with scale 2.
         var number =
             new BigInteger(unscaled, isUnsigned: false, isBigEndian: true)
             * BigInteger.Pow(10, (int)Math.Max(0, -scale));

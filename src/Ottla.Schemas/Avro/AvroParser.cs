@@ -159,19 +159,22 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
                 $"the name '{SchemaException.Excerpt(name)}' must consist of letters, digits and underscores, and not start with a digit"
             );
 
-    private List<string> ReadStrings(JsonElement? array) =>
-        array is null
-            ? []
-            :
-            [
-                .. array
-                    .Value.EnumerateArray()
-                    .Select(item =>
-                        item.ValueKind == JsonValueKind.String
-                            ? item.GetString()!
-                            : throw source.Error(item, "expected a string")
-                    ),
-            ];
+    private List<string> ReadStrings(JsonElement? array)
+    {
+        List<string> strings = [];
+        if (array is null)
+            return strings;
+
+        foreach (var item in array.Value.EnumerateArray())
+        {
+            if (item.ValueKind != JsonValueKind.String)
+                throw source.Error(item, "expected a string");
+
+            strings.Add(item.GetString()!);
+        }
+
+        return strings;
+    }
 
     private JsonElement RequiredAttribute(JsonElement json, string name, JsonValueKind? kind = null) =>
         OptionalAttribute(json, name, kind) ?? throw source.Error(json, $"the attribute '{name}' is missing");

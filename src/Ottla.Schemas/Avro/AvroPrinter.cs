@@ -52,7 +52,9 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
 
     private void Write(AvroType type, string enclosingNamespace)
     {
-        if (++_depth > 2 * SchemaLimits.JsonDepthMax)
+        // Writing referenced types in full can nest deeper than any single schema does.
+        _depth++;
+        if (_depth > 2 * SchemaLimits.JsonDepthMax)
             throw new SchemaException("The types of the references are nested too deeply.");
         if (type.Kind == "union")
             _output.AppendList('[', type.Branches, ']', branch => Write(branch, enclosingNamespace));
@@ -79,14 +81,18 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
     /// <summary>
     /// Whether the type can be written as just its name, such as `"int"`, because it has no attributes to keep.
     /// </summary>
-    private bool IsBare(AvroType type) =>
-        type.Json.ValueKind == JsonValueKind.String
-        || type.Json.GetPropertyCount() == 1
-        || (
-            IsForLookup
-            && type.Items is null
-            && type.Json.EnumerateObject().All(member => _reservedAttributes.Contains(member.Name))
-        );
+    private bool IsBare(AvroType type)
+    {
+        var hasOnlyTypeName = type.Json.ValueKind == JsonValueKind.String || type.Json.GetPropertyCount() == 1;
+        if (hasOnlyTypeName)
+            return true;
+
+        // For a lookup, the reserved attributes of a primitive type are dropped, which may leave none.
+        var isPrimitive = type.Items is null;
+        return IsForLookup
+            && isPrimitive
+            && type.Json.EnumerateObject().All(member => _reservedAttributes.Contains(member.Name));
+    }
 
     private void WriteUnnamed(AvroType type, string enclosingNamespace)
     {

@@ -4,7 +4,8 @@ using Ottla.Schemas.Text;
 namespace Ottla.Schemas.Avro;
 
 /// <summary>
-/// The rules of "Schema Resolution" in the Avro specification, applied to all data that the writer's schema allows.
+/// Checks whether a reader's schema can read all data that a writer's schema allows, by the rules of "Schema
+/// Resolution" in the Avro specification. The <see cref="Comparison"/> collects the incompatibilities.
 /// </summary>
 internal sealed class AvroResolution(Comparison comparison)
 {

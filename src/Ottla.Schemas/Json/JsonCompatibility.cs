@@ -8,15 +8,21 @@ namespace Ottla.Schemas.Json;
 /// schema is also valid under the reader's, and reports an incompatibility wherever it finds no proof.
 /// </summary>
 /// <remarks>
-/// A shape is a parsed schema or subschema. The writer's values are described by facts, which are shapes that all those
-/// values satisfy. For example, `allOf: [A, B]` gives the facts A and B. A choice is a fact that splits the values into
-/// cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case. A trial is a comparison that only returns
-/// success or failure, and reports nothing.
+/// <para>
+/// A shape is a parsed schema or subschema. The writer's values are described by constraints: shapes that all those
+/// values satisfy. For example, `allOf: [A, B]` gives the constraints A and B. A choice is a constraint that splits the
+/// values into cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case.
+/// </para>
+/// <para>
 /// This class handles the keywords that combine schemas. <see cref="KeywordCompatibility"/> handles the plain keywords,
-/// such as `type` and `minimum`.
+/// such as `type` and `minimum`. Where several proofs are possible, each runs as a trial, which returns success or
+/// failure and reports nothing.
+/// </para>
+/// <para>
 /// Recursive schemas are handled by induction. Every rule either splits a shape or descends into a property or item, so
 /// the same reader and writer can be reached again only for a smaller value. That repeated comparison is assumed to
 /// succeed.
+/// </para>
 /// </remarks>
 internal sealed class JsonCompatibility
 {
@@ -25,63 +31,75 @@ internal sealed class JsonCompatibility
     private readonly Comparison _comparison;
 
     /// <summary>Selects whether the keywords that a schema's draft ignores are applied.</summary>
-    private readonly JsonReading _reading;
+    private readonly JsonReading _interpretation;
     private readonly JsonValidator _validator;
     private readonly ShapeEquality _equality;
 
-    /// <summary>Turns a list of facts into the set of values that satisfy them all.</summary>
-    private readonly WrittenValuesTable _table;
+    /// <summary>Turns a list of constraints into the set of values that satisfy them all.</summary>
+    private readonly WrittenValuesTable _valueSets;
     private readonly KeywordCompatibility _keywords;
 
-    public JsonCompatibility(Comparison comparison, JsonReading reading)
+    public JsonCompatibility(Comparison comparison, JsonReading interpretation)
     {
-        (_comparison, _reading) = (comparison, reading);
-        _validator = new(reading, ValidationStepsMax);
-        _equality = new(reading, comparison);
-        _table = new(reading, comparison);
-        _keywords = new(comparison, _table, Compare);
+        (_comparison, _interpretation) = (comparison, interpretation);
+        _validator = new(interpretation, ValidationStepsMax);
+        _equality = new(interpretation, comparison);
+        _valueSets = new(interpretation, comparison);
+        _keywords = new(comparison, _valueSets, Compare);
     }
 
     public void Compare(JsonShape reader, JsonShape writer)
     {
         if (!_equality.AreSame(reader, writer))
-            Compare(reader, _table.Of(writer), "$");
+            Compare(reader, _valueSets.Of(writer), "$");
     }
 
     private void Compare(JsonShape reader, WrittenValues writer, string path)
     {
-        reader = _reading.Of(reader);
+        reader = _interpretation.Of(reader);
         if (reader == JsonShape.Any || writer.Types == JsonTypes.None)
             return;
-        _comparison.CompareOnce(reader, writer, () =>
+        _comparison.CompareOnce(reader, writer, () => CompareNewPair(reader, writer, path));
+    }
+
+    private void CompareNewPair(JsonShape reader, WrittenValues writer, string path)
+    {
+        // Scanning the constraints counts toward the comparison's work limit.
+        const int constraintsPerStep = 8;
+        _comparison.CountSteps(writer.Facts.Count / constraintsPerStep);
+
+        // A conjunction, such as `allOf`, accepts the values if each of its parts does.
+        if (reader.Parts is { } parts)
         {
-            // Charge the comparison's work limit for scanning the facts.
-            _comparison.CountSteps(writer.Facts.Count / 8);
-            if (reader.Parts is { } parts)
-                parts.ForEach(part => Compare(part, writer, path));
-            else if (writer.Facts.Exists(fact => _equality.AreSame(reader, fact)))
-                return;
-            else if (writer.PlainFacts.Find(fact => fact.AllowedValues is not null) is { } enumFact)
-                CompareEnumValues(reader, writer, enumFact, path);
-            else if (writer.Choices.Count > 0)
-                CompareByAnyChoice(reader, writer, path);
-            else
-                CompareWithoutCases(reader, writer, path);
-        });
+            parts.ForEach(part => Compare(part, writer, path));
+            return;
+        }
+
+        var writerHasSameConstraint = writer.Facts.Exists(constraint => _equality.AreSame(reader, constraint));
+        if (writerHasSameConstraint)
+            return;
+
+        if (writer.PlainFacts.Find(constraint => constraint.AllowedValues is not null) is { } enumConstraint)
+            CompareEnumValues(reader, writer, enumConstraint, path);
+        else if (writer.Choices.Count > 0)
+            CompareByAnyChoice(reader, writer, path);
+        else
+            CompareWithoutCases(reader, writer, path);
     }
 
     private bool Accepts(JsonShape reader, WrittenValues writer) =>
         _comparison.RunTrial(() => Compare(reader, writer, ""));
 
-    /// <summary>Whether the facts provably allow no value at all.</summary>
-    private bool IsEmpty(WrittenValues values) => Accepts(JsonShape.False, values);
+    /// <summary>Whether the constraints provably allow no value at all.</summary>
+    private bool AllowsNoValue(WrittenValues values) => Accepts(JsonShape.False, values);
 
-    private WrittenValues WithFact(WrittenValues values, JsonShape fact) => _table.Of(values.Facts.Append(fact));
+    private WrittenValues WithConstraint(WrittenValues values, JsonShape constraint) =>
+        _valueSets.Of(values.Facts.Append(constraint));
 
-    private void CompareEnumValues(JsonShape reader, WrittenValues writer, JsonShape enumFact, string path)
+    private void CompareEnumValues(JsonShape reader, WrittenValues writer, JsonShape enumConstraint, string path)
     {
         // The writer allows only a fixed list of values, so each value is validated against the reader directly.
-        var notProvenValid = enumFact.AllowedValues!.Values.Where(value =>
+        var notProvenValid = enumConstraint.AllowedValues!.Values.Where(value =>
             _validator.IsValid(reader, value) != true && MayBeWritten(value)
         );
         // One such value decides the result, so only the first is examined.
@@ -102,7 +120,7 @@ internal sealed class JsonCompatibility
         }
 
         bool MayBeWritten(JsonElement value) =>
-            writer.Facts.TrueForAll(fact => _validator.IsValid(fact, value) != false);
+            writer.Facts.TrueForAll(constraint => _validator.IsValid(constraint, value) != false);
     }
 
     /// <summary>
@@ -132,11 +150,11 @@ internal sealed class JsonCompatibility
     /// </summary>
     private void CompareCases(JsonShape reader, WrittenValues writer, JsonShape choice, string path)
     {
-        var common = _table.Of(writer.WithoutChoices);
+        var common = _valueSets.Of(writer.WithoutChoices);
         if (choice.Condition is var (test, then, otherwise))
         {
-            CompareCase(reader, _table.Of([.. common.Facts, test, then]), path);
-            CompareCase(reader, _table.Of([.. common.Facts, _table.Not(test), otherwise]), path);
+            CompareCase(reader, _valueSets.Of([.. common.Facts, test, then]), path);
+            CompareCase(reader, _valueSets.Of([.. common.Facts, _valueSets.Not(test), otherwise]), path);
         }
         else if (reader.Branches is [_, ..])
         {
@@ -145,14 +163,14 @@ internal sealed class JsonCompatibility
         else
         {
             foreach (var branch in choice.Branches!.TakeWhile(_ => !_comparison.HasTrialFailed))
-                CompareCase(reader, WithFact(common, branch), path);
+                CompareCase(reader, WithConstraint(common, branch), path);
         }
     }
 
     private void CompareCase(JsonShape reader, WrittenValues values, string path)
     {
         // The last call repeats the failed trial to report its reasons.
-        if (!Accepts(reader, values) && !IsEmpty(values))
+        if (!Accepts(reader, values) && !AllowsNoValue(values))
             Compare(reader, values, path);
     }
 
@@ -161,7 +179,7 @@ internal sealed class JsonCompatibility
     /// comparing every alternative with every other. If the writer has [A, B, C] and the reader [A, B2, C, D], only B
     /// needs a proof, against B2 or else D.
     /// </summary>
-    /// <param name="common">The writer's facts that hold for all its alternatives.</param>
+    /// <param name="common">The writer's constraints that hold for all its alternatives.</param>
     private void CompareUnions(JsonShape reader, WrittenValues common, JsonShape writerUnion, string path)
     {
         var readerBranches = reader.Branches!;
@@ -173,7 +191,7 @@ internal sealed class JsonCompatibility
         var changesSeen = 0;
         for (var at = 0; at < writerBranches.Count && !_comparison.HasTrialFailed; at++)
         {
-            var values = WithFact(common, writerBranches[at]);
+            var values = WithConstraint(common, writerBranches[at]);
             var currentIndex = at;
             var acceptingIndex = equalIndexes[at];
             if (acceptingIndex < 0)
@@ -207,9 +225,9 @@ internal sealed class JsonCompatibility
     /// </summary>
     private bool Excludes(WrittenValues values, JsonShape shape, IEnumerable<JsonShape> excluded)
     {
-        var both = WithFact(values, shape);
+        var both = WithConstraint(values, shape);
         _comparison.CountSteps();
-        return IsEmpty(both) || excluded.Any(other => Accepts(other, both));
+        return AllowsNoValue(both) || excluded.Any(other => Accepts(other, both));
     }
 
     /// <summary>
@@ -233,16 +251,21 @@ internal sealed class JsonCompatibility
         else if (reader.MetaSchema is { } url)
             _keywords.Fail("META_SCHEMA_ADDED", path, $"the value must match {url}");
         else
-            _keywords.Compare(reader.IsPlain ? reader : UnevaluatedBounds.Stricter(reader, _reading), writer, path);
+            _keywords.Compare(
+                reader.IsPlain ? reader : UnevaluatedBounds.Stricter(reader, _interpretation),
+                writer,
+                path
+            );
     }
 
     /// <summary>
-    /// Whether the plain keywords contradict each other, or a `not` excludes everything that the other facts allow.
+    /// Whether the plain keywords contradict each other, or a `not` excludes everything that the other constraints
+    /// allow.
     /// </summary>
     private bool IsContradictory(WrittenValues values) =>
         _keywords.AreContradictory(values)
-        || values.Facts.Exists(fact =>
-            fact.Not is { } not && Accepts(not, _table.Of(values.Facts.Where(other => other != fact)))
+        || values.Facts.Exists(constraint =>
+            constraint.Not is { } not && Accepts(not, _valueSets.Of(values.Facts.Where(other => other != constraint)))
         );
 
     /// <summary>
@@ -273,7 +296,7 @@ internal sealed class JsonCompatibility
         {
             // Each of the writer's types may match a different alternative.
             foreach (var type in writer.Types.Named())
-                Compare(reader, WithFact(writer, JsonShape.Of(type.Value)), path);
+                Compare(reader, WithConstraint(writer, JsonShape.Of(type.Value)), path);
         }
         else
         {
@@ -288,10 +311,12 @@ internal sealed class JsonCompatibility
     private void CompareCondition(JsonShape reader, WrittenValues writer, string path)
     {
         var (test, then, otherwise) = reader.Condition!.Value;
-        var holds = Holds(then, WithFact(writer, test)) && Holds(otherwise, WithFact(writer, _table.Not(test)));
+        var holds =
+            Holds(then, WithConstraint(writer, test)) && Holds(otherwise, WithConstraint(writer, _valueSets.Not(test)));
         _keywords.Require(holds, "CONDITION_CHANGED", path, "'if', 'then' and 'else' may be stricter");
 
-        bool Holds(JsonShape consequence, WrittenValues values) => Accepts(consequence, values) || IsEmpty(values);
+        bool Holds(JsonShape consequence, WrittenValues values) =>
+            Accepts(consequence, values) || AllowsNoValue(values);
     }
 
     private static string Describe(JsonTypes types) =>

@@ -43,11 +43,11 @@ internal sealed class JsonDraft(string? url)
 }
 
 /// <summary>
-/// Selects how parsed schemas (shapes) are interpreted: with all their keywords, or, if `isByDraft` is set, only with
-/// the keywords that their draft applies. Validator libraries differ in this. For example, draft 7 ignores keywords
-/// next to a `$ref`, but some libraries apply them. Each compatibility check has its own instance.
+/// Selects how parsed schemas (shapes) are interpreted: with all their keywords, or, if `skipsIgnoredKeywords` is set,
+/// only with the keywords that their draft applies. Validator libraries differ in this. For example, draft 7 ignores
+/// keywords next to a `$ref`, but some libraries apply them. Each compatibility check has its own instance.
 /// </summary>
-internal sealed class JsonReading(bool isByDraft)
+internal sealed class JsonReading(bool skipsIgnoredKeywords)
 {
     /// <summary>
     /// Whether any shape passed to <see cref="Of"/> means something different under the other interpretation.
@@ -55,14 +55,15 @@ internal sealed class JsonReading(bool isByDraft)
     public bool IsAmbiguous { get; private set; }
 
     /// <summary>
-    /// The shape as this reading sees it. A conjunction of one part, such as a `$ref`, is replaced by that part.
+    /// The shape as this interpretation sees it. A conjunction of one part, such as a `$ref`, is replaced by that part.
     /// </summary>
     public JsonShape Of(JsonShape shape)
     {
         while (true)
         {
+            // Only a shape with keywords that its draft ignores has a second variant without them.
             IsAmbiguous |= shape.ByDraft is not null;
-            if (isByDraft)
+            if (skipsIgnoredKeywords)
                 shape = shape.ByDraft ?? shape;
             if (shape.Parts is [])
                 return JsonShape.Any;

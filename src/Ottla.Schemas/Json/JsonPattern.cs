@@ -131,6 +131,7 @@ internal sealed class JsonPattern(string text)
             }
             else if (rest is ['\\', var escaped, ..])
             {
+                // An escape is one character, as in `\d`, or a named class, as in `\p{Alpha}`.
                 var closingBrace = escaped == 'p' ? rest.IndexOf('}') : -1;
                 var name = closingBrace > 0 ? rest[1..(closingBrace + 1)].ToString() : $"{escaped}";
                 at += name.Length;

@@ -33,10 +33,13 @@ internal sealed class JsonSchema : Schema
     {
         get
         {
-            // The table flattens the root's `allOf` and `$ref`, so that their properties are included. It uses the
+            // The cache flattens the root's `allOf` and `$ref`, so that their properties are included. It uses the
             // Comparison only to count steps, so the schema names can be empty.
-            var table = new WrittenValuesTable(new JsonReading(isByDraft: false), new Comparison("", ""));
-            return table.Of(_root).PlainFacts.SelectMany(shape => shape.Properties.Keys);
+            var valueSets = new WrittenValuesTable(
+                new JsonReading(skipsIgnoredKeywords: false),
+                new Comparison("", "")
+            );
+            return valueSets.Of(_root).PlainFacts.SelectMany(shape => shape.Properties.Keys);
         }
     }
 
@@ -81,18 +84,17 @@ internal sealed class JsonSchema : Schema
         try
         {
             // Validators differ in whether they apply keywords that a schema's draft ignores. The first comparison
-            // applies them, and sets IsAmbiguous if it meets any. The schemas must then also be compatible without them
-            // (isByDraft).
-            var reading = new JsonReading(isByDraft: false);
-            new JsonCompatibility(comparison, reading).Compare(_root, writerSchema._root);
-            if (!reading.IsAmbiguous || comparison.Reasons.Count > 0)
+            // applies them. If it meets any, the schemas must also be compatible without them.
+            var interpretation = new JsonReading(skipsIgnoredKeywords: false);
+            new JsonCompatibility(comparison, interpretation).Compare(_root, writerSchema._root);
+            if (!interpretation.IsAmbiguous || comparison.Reasons.Count > 0)
                 return;
-            var byDraft = new Comparison(
+            var strictComparison = new Comparison(
                 comparison.Reader,
                 $"{comparison.Writer} (without the keywords that its draft ignores)"
             );
-            new JsonCompatibility(byDraft, new(isByDraft: true)).Compare(_root, writerSchema._root);
-            comparison.Reasons.AddRange(byDraft.Reasons);
+            new JsonCompatibility(strictComparison, new(skipsIgnoredKeywords: true)).Compare(_root, writerSchema._root);
+            comparison.Reasons.AddRange(strictComparison.Reasons);
         }
         catch (InvalidDataException failure)
         {
@@ -102,7 +104,7 @@ internal sealed class JsonSchema : Schema
 
     private protected override byte[] Encode(JsonElement value)
     {
-        var validator = new JsonValidator(new(isByDraft: false), JsonValues.StepsFor(value));
+        var validator = new JsonValidator(new(skipsIgnoredKeywords: false), JsonValues.StepsFor(value));
         var problem = validator.FindProblem(_root, value);
         if (validator.UnknownPattern is { } pattern)
             problem = $"The pattern {SchemaException.Excerpt(pattern.Text)} cannot be evaluated.";

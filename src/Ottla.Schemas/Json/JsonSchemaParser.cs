@@ -18,6 +18,7 @@ namespace Ottla.Schemas.Json;
 /// <param name="references">By the name that a `$ref` uses.</param>
 internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<string, JsonSchemaParser> references)
 {
+    /// <summary>A made-up base URI for resolving relative `$ref`s in a document that has no `$id`.</summary>
     private static readonly Uri _defaultBase = new("schema://local/");
 
     private static readonly string[] _boundKeywords =
@@ -43,10 +44,12 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     private readonly Dictionary<int, Dictionary<string, JsonElement>> _membersByOffset = [];
 
     /// <summary>The `$ref`s to resolve after the document is read.</summary>
-    private readonly Queue<UnresolvedRef> _unresolved = [];
+    private readonly Queue<UnresolvedRef> _unresolvedRefs = [];
+
+    /// <summary>The shapes whose `$ref` is resolved, but not yet checked for cycles.</summary>
     private readonly Dictionary<JsonShape, JsonElement> _refsToCheck = [];
     private readonly Dictionary<string, (JsonPattern Pattern, JsonElement Json)> _patterns = [];
-    private readonly JsonKeywordValues _values = new(source);
+    private readonly JsonKeywordValues _keywordValues = new(source);
     private Uri _rootBase = _defaultBase;
 
     public JsonDraft Draft { get; } = new(StringMember(source.Root, "$schema"));
@@ -80,21 +83,20 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var baseUri = RegisterIdAndAnchors(json, outerBaseUri);
         var shape = _shapesByOffset[source.OffsetOf(json)] = Build(json, json.EnumerateObject(), baseUri);
 
-        AddShapeByDraft(shape, json, baseUri, outerBaseUri);
+        AddVariantWithoutIgnoredKeywords(shape, json, baseUri, outerBaseUri);
 
         return shape;
     }
 
-    private void AddShapeByDraft(JsonShape shape, JsonElement json, Uri baseUri, Uri outerBaseUri)
+    private void AddVariantWithoutIgnoredKeywords(JsonShape shape, JsonElement json, Uri baseUri, Uri outerBaseUri)
     {
         // Some validators apply keywords that the declared draft ignores, and others do not. If the schema has such
-        // keywords (those next to a `$ref`, or those of other drafts), a second shape without them is stored in
-        // ByDraft.
+        // keywords (those next to a `$ref`, or those of other drafts), the shape gets a second variant without them.
         var hasOwnKeywordsOrId = shape.Parts is not [] || baseUri != outerBaseUri;
         if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && hasOwnKeywordsOrId)
         {
             shape.ByDraft = new() { Parts = [] };
-            _unresolved.Enqueue(new(shape.ByDraft, reference, outerBaseUri, baseUri));
+            _unresolvedRefs.Enqueue(new(shape.ByDraft, reference, outerBaseUri, baseUri));
         }
         else if (shape.Parts is not null && !json.EnumerateObject().All(member => Draft.Has(member.Name)))
         {
@@ -120,7 +122,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var hasOnlyType = keywordCount == 1 && plain.Types != JsonTypes.All;
         if (keywordCount > 0)
             shape.Parts.Add(hasOnlyType ? JsonShape.Of(plain.Types) : plain);
-        var refCountBefore = _unresolved.Count;
+        var refCountBefore = _unresolvedRefs.Count;
         foreach (var member in members)
             ReadCombinator(shape, member.Name, member.Value, json, baseUri);
         var properties = ReadUnevaluated("unevaluatedProperties");
@@ -129,7 +131,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             // The `unevaluated` keywords depend on what the other keywords cover, so their part refers to the shape as
             // its scope.
             return new() { Parts = [shape, new() { Unevaluated = (shape, properties, items) }] };
-        var hasNoCombinators = shape.Parts.Count == 1 && _unresolved.Count == refCountBefore;
+        var hasNoCombinators = shape.Parts.Count == 1 && _unresolvedRefs.Count == refCountBefore;
         return hasOnlyType && hasNoCombinators ? shape.Parts[0] : shape;
 
         JsonShape? ReadUnevaluated(string keyword)
@@ -148,28 +150,31 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         switch (name)
         {
             case "type":
-                shape.Types = _values.ReadTypes(name, value);
+                shape.Types = _keywordValues.ReadTypes(name, value);
                 break;
             case "enum" or "const":
-                RestrictValues(shape, name == "const" ? [value] : _values.RequireArray(name, value));
+                RestrictValues(shape, name == "const" ? [value] : _keywordValues.RequireArray(name, value));
                 break;
             case "pattern":
-                shape.Pattern = PatternOf(_values.Require(name, value, JsonValueKind.String).GetString()!, value);
+                shape.Pattern = PatternOf(
+                    _keywordValues.Require(name, value, JsonValueKind.String).GetString()!,
+                    value
+                );
                 break;
             // Draft 3's boolean form is ignored.
             case "required" when !IsBoolean(value):
-                shape.Required.UnionWith(_values.RequireStrings(name, value));
+                shape.Required.UnionWith(_keywordValues.RequireStrings(name, value));
                 break;
             case "properties":
-                foreach (var member in _values.Require(name, value, JsonValueKind.Object).EnumerateObject())
+                foreach (var member in _keywordValues.Require(name, value, JsonValueKind.Object).EnumerateObject())
                     shape.Properties[member.Name] = Read(member.Value, baseUri);
                 break;
             case "patternProperties":
-                foreach (var member in _values.Require(name, value, JsonValueKind.Object).EnumerateObject())
+                foreach (var member in _keywordValues.Require(name, value, JsonValueKind.Object).EnumerateObject())
                     shape.PatternProperties.Add((PatternOf(member.Name, member.Value), Read(member.Value, baseUri)));
                 break;
             case "dependencies" or "dependentRequired" or "dependentSchemas":
-                foreach (var member in _values.Require(name, value, JsonValueKind.Object).EnumerateObject())
+                foreach (var member in _keywordValues.Require(name, value, JsonValueKind.Object).EnumerateObject())
                     AddDependency(shape, member, baseUri);
                 break;
             case "additionalProperties":
@@ -180,7 +185,9 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 break;
             case "prefixItems":
             case "items" when value.ValueKind == JsonValueKind.Array:
-                shape.PrefixItems.AddRange(_values.RequireArray(name, value).Select(item => Read(item, baseUri)));
+                shape.PrefixItems.AddRange(
+                    _keywordValues.RequireArray(name, value).Select(item => Read(item, baseUri))
+                );
                 break;
             case "items":
             case "additionalItems" when HasItemsArray(json):
@@ -196,10 +203,10 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 // In draft 4 it is a flag for the inclusive keyword.
                 var inclusiveName = name == "exclusiveMinimum" ? "minimum" : "maximum";
                 if (value.GetBoolean() && json.TryGetProperty(inclusiveName, out var limit))
-                    shape.Bounds[name] = _values.ReadBound(name, limit);
+                    shape.Bounds[name] = _keywordValues.ReadBound(name, limit);
                 break;
             case var _ when _boundKeywords.Contains(name):
-                shape.Bounds[name] = _values.ReadBound(name, value);
+                shape.Bounds[name] = _keywordValues.ReadBound(name, value);
                 break;
             default:
                 return false;
@@ -227,16 +234,18 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         switch (name)
         {
             case "$ref" or "$dynamicRef" or "$recursiveRef":
-                _unresolved.Enqueue(new(shape, _values.Require(name, value, JsonValueKind.String), baseUri, baseUri));
+                _unresolvedRefs.Enqueue(
+                    new(shape, _keywordValues.Require(name, value, JsonValueKind.String), baseUri, baseUri)
+                );
                 break;
             case "allOf":
-                shape.Parts!.AddRange(_values.RequireArray(name, value).Select(item => Read(item, baseUri)));
+                shape.Parts!.AddRange(_keywordValues.RequireArray(name, value).Select(item => Read(item, baseUri)));
                 break;
             case "anyOf" or "oneOf":
                 shape.Parts!.Add(
                     new()
                     {
-                        Branches = _values.RequireArray(name, value).ConvertAll(item => Read(item, baseUri)),
+                        Branches = _keywordValues.RequireArray(name, value).ConvertAll(item => Read(item, baseUri)),
                         IsOneOf = name == "oneOf",
                     }
                 );
@@ -249,7 +258,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 break;
             case "definitions" or "$defs":
                 // Definitions restrict nothing. They are read to validate them and to register their IDs and anchors.
-                foreach (var member in _values.Require(name, value, JsonValueKind.Object).EnumerateObject())
+                foreach (var member in _keywordValues.Require(name, value, JsonValueKind.Object).EnumerateObject())
                     Read(member.Value, baseUri);
                 break;
         }
@@ -265,7 +274,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     {
         var needed = member.Value.ValueKind == JsonValueKind.Array ? new JsonShape() : Read(member.Value, baseUri);
         if (member.Value.ValueKind == JsonValueKind.Array)
-            needed.Required.UnionWith(_values.RequireStrings(member.Name, member.Value));
+            needed.Required.UnionWith(_keywordValues.RequireStrings(member.Name, member.Value));
         shape.Dependencies[member.Name] = shape.Dependencies.TryGetValue(member.Name, out var other)
             ? new() { Parts = [other, needed] }
             : needed;
@@ -298,18 +307,18 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     /// </summary>
     private void ResolveAll()
     {
-        if (_unresolved.Count == 0)
+        if (_unresolvedRefs.Count == 0)
             return;
-        while (_unresolved.TryDequeue(out var next))
+        while (_unresolvedRefs.TryDequeue(out var next))
         {
             var target = RequireTarget(next);
             next.Shape.Parts!.Add(target);
             _refsToCheck[next.Shape] = next.Ref;
         }
 
-        var heights = new Dictionary<JsonShape, int>();
+        var chainLengths = new Dictionary<JsonShape, int>();
         foreach (var (shape, json) in _refsToCheck)
-            CheckRefChain(shape, json, heights, 0);
+            CheckRefChain(shape, json, chainLengths, 0);
         _refsToCheck.Clear();
     }
 
@@ -328,20 +337,20 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     /// Returns the length of the longest chain of subschemas that apply to the same value. Throws if it is too long or
     /// cyclic, since no value could be checked against it.
     /// </summary>
-    private int CheckRefChain(JsonShape shape, JsonElement json, Dictionary<JsonShape, int> heights, int depth)
+    private int CheckRefChain(JsonShape shape, JsonElement json, Dictionary<JsonShape, int> chainLengths, int depth)
     {
         const int visiting = -1;
-        if (heights.TryGetValue(shape, out var height) && height == visiting)
+        if (chainLengths.TryGetValue(shape, out var chainLength) && chainLength == visiting)
             throw source.Error(json, "the $ref is cyclic");
-        if (depth + height > SchemaLimits.JsonDepthMax)
+        if (depth + chainLength > SchemaLimits.JsonDepthMax)
             throw source.Error(json, $"the chain of $refs is too deep (more than {SchemaLimits.JsonDepthMax} levels)");
-        if (!heights.TryAdd(shape, visiting))
-            return height;
+        if (!chainLengths.TryAdd(shape, visiting))
+            return chainLength;
         foreach (var part in shape.ShapesOfSameValue)
-            height = Math.Max(height, 1 + CheckRefChain(part, json, heights, depth + 1));
+            chainLength = Math.Max(chainLength, 1 + CheckRefChain(part, json, chainLengths, depth + 1));
         if (shape.ByDraft is { } byDraft)
-            height = Math.Max(height, CheckRefChain(byDraft, json, heights, depth));
-        return heights[shape] = height;
+            chainLength = Math.Max(chainLength, CheckRefChain(byDraft, json, chainLengths, depth));
+        return chainLengths[shape] = chainLength;
     }
 
     /// <summary>

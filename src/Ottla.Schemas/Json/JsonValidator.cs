@@ -8,8 +8,8 @@ namespace Ottla.Schemas.Json;
 /// Validates values against shapes (parsed schemas). `format` is treated as an annotation only, which is the
 /// specification's default.
 /// </summary>
-/// <param name="reading">Selects whether the keywords that a schema's draft ignores are applied.</param>
-internal sealed class JsonValidator(JsonReading reading, long stepsMax)
+/// <param name="interpretation">Selects whether the keywords that a schema's draft ignores are applied.</param>
+internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
 {
     /// <summary>Each level of a value takes a few levels of shapes.</summary>
     private const int DepthMax = 600;
@@ -20,6 +20,10 @@ internal sealed class JsonValidator(JsonReading reading, long stepsMax)
     /// <summary>A pattern that could not be evaluated, and was taken to match.</summary>
     public JsonPattern? UnknownPattern { get; private set; }
 
+    /// <summary>
+    /// Whether validation met a `$ref` to a meta-schema. Its content is not available, so it accepted the value
+    /// unchecked.
+    /// </summary>
     private bool HasReachedMetaSchema { get; set; }
 
     /// <summary>
@@ -39,7 +43,7 @@ internal sealed class JsonValidator(JsonReading reading, long stepsMax)
     {
         if (++_steps > stepsMax || ++_depth > DepthMax)
             throw new InvalidDataException("The value is too complex to validate.");
-        shape = reading.Of(shape);
+        shape = interpretation.Of(shape);
         HasReachedMetaSchema |= shape.MetaSchema is not null;
         var problem = shape switch
         {
@@ -66,8 +70,8 @@ internal sealed class JsonValidator(JsonReading reading, long stepsMax)
             return JsonValues.Expected(path, shape.Types.Describe(), value);
         if (shape.AllowedValues?.ContainsKey(JsonShape.EqualityKeyOf(value)) == false)
         {
-            var known = string.Join(", ", shape.AllowedValues.Values.Take(50).Select(one => one.GetRawText()));
-            return JsonValues.Expected(path, $"one of {SchemaException.Excerpt(known)}", value);
+            var allowedList = string.Join(", ", shape.AllowedValues.Values.Take(50).Select(one => one.GetRawText()));
+            return JsonValues.Expected(path, $"one of {SchemaException.Excerpt(allowedList)}", value);
         }
 
         return value.ValueKind switch
@@ -211,7 +215,7 @@ internal sealed class JsonValidator(JsonReading reading, long stepsMax)
     /// </summary>
     private void CollectAppliedShapes(JsonShape shape, JsonElement value, HashSet<JsonShape> applied)
     {
-        shape = reading.Of(shape);
+        shape = interpretation.Of(shape);
         if (!applied.Add(shape))
             return;
         var inner = shape switch

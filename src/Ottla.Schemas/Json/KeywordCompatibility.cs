@@ -9,20 +9,20 @@ namespace Ottla.Schemas.Json;
 /// </summary>
 /// <remarks>
 /// A shape is a parsed JSON Schema or subschema. A plain keyword is any keyword except a combinator such as `anyOf`.
-/// The values that the writer allows are described by facts, which are shapes that all those values satisfy. A trial is
-/// a comparison that only returns success or failure, and reports nothing.
+/// The values that the writer allows are described by constraints, which are shapes that all those values satisfy. A
+/// trial is a comparison that only returns success or failure, and reports nothing.
 /// </remarks>
 /// <param name="comparison">Receives the reasons.</param>
-/// <param name="table">Builds the set of values that satisfy a list of shapes.</param>
+/// <param name="valueSets">Builds the set of values that satisfy a list of shapes.</param>
 /// <param name="compareSubschema">Compares a subschema, which can have combinators.</param>
 internal sealed class KeywordCompatibility(
     Comparison comparison,
-    WrittenValuesTable table,
+    WrittenValuesTable valueSets,
     Action<JsonShape, WrittenValues, string> compareSubschema
 )
 {
-    private static readonly RangeEnd _lower = new("minimum", "exclusiveMinimum", Sign: -1);
-    private static readonly RangeEnd _upper = new("maximum", "exclusiveMaximum", Sign: 1);
+    private static readonly RangeEnd _lowerEnd = new("minimum", "exclusiveMinimum", Sign: -1);
+    private static readonly RangeEnd _upperEnd = new("maximum", "exclusiveMaximum", Sign: 1);
 
     public void Compare(JsonShape reader, WrittenValues writer, string path)
     {
@@ -63,14 +63,16 @@ internal sealed class KeywordCompatibility(
             JsonTypes.Integer or JsonTypes.Number => IsNumberRangeEmpty(values),
             JsonTypes.String => values.Min("Length") > values.Max("Length") || HaveDisjointPatterns(values),
             JsonTypes.Array => values.Min("Items") > values.Max("Items"),
-            JsonTypes.Object => values.Required.Any(name => Accepts(JsonShape.False, table.OfProperty(values, name))),
+            JsonTypes.Object => values.Required.Any(name =>
+                Accepts(JsonShape.False, valueSets.OfProperty(values, name))
+            ),
             _ => false,
         };
 
     /// <summary>Whether an upper bound excludes every number that a lower bound allows.</summary>
     private static bool IsNumberRangeEmpty(WrittenValues values) =>
-        values.Bounds(_lower.Inclusive).Any(min => _upper.IsImpliedBy(values, min, isExclusive: true))
-        || values.Bounds(_lower.Exclusive).Any(min => _upper.IsImpliedBy(values, min, isExclusive: false));
+        values.Bounds(_lowerEnd.Inclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: true))
+        || values.Bounds(_lowerEnd.Exclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: false));
 
     public void Require(bool holds, string code, string path, string restriction)
     {
@@ -90,14 +92,18 @@ internal sealed class KeywordCompatibility(
         {
             JsonTypes.Null => reader.AllowedValues!.ContainsKey("null"),
             JsonTypes.Boolean => reader.AllowedValues!.ContainsKey("true") && reader.AllowedValues.ContainsKey("false"),
-            _ => writer.PlainFacts.Exists(fact =>
-                fact.AllowedValues?.Keys.All(reader.AllowedValues!.ContainsKey) == true
+            _ => writer.PlainFacts.Exists(constraint =>
+                constraint.AllowedValues?.Keys.All(reader.AllowedValues!.ContainsKey) == true
             ),
         };
 
     private static List<JsonPattern> PatternsOf(WrittenValues values) =>
-        [.. values.PlainFacts.Select(fact => fact.Pattern).OfType<JsonPattern>()];
+        [.. values.PlainFacts.Select(constraint => constraint.Pattern).OfType<JsonPattern>()];
 
+    /// <summary>
+    /// Whether no string can match both the last pattern and an earlier one. Missing another conflict is safe: it only
+    /// loses a proof.
+    /// </summary>
     private static bool HaveDisjointPatterns(WrittenValues values) =>
         PatternsOf(values) is [.. var others, var last] && others.Exists(other => other.MatchesThoseOf(last) == false);
 
@@ -117,8 +123,8 @@ internal sealed class KeywordCompatibility(
         {
             var holds = name switch
             {
-                "minimum" or "exclusiveMinimum" => _lower.IsImpliedBy(writer, limit, name == _lower.Exclusive),
-                "maximum" or "exclusiveMaximum" => _upper.IsImpliedBy(writer, limit, name == _upper.Exclusive),
+                "minimum" or "exclusiveMinimum" => _lowerEnd.IsImpliedBy(writer, limit, name == _lowerEnd.Exclusive),
+                "maximum" or "exclusiveMaximum" => _upperEnd.IsImpliedBy(writer, limit, name == _upperEnd.Exclusive),
                 "multipleOf" => writer.Bounds(name).Any(step => step.IsMultipleOf(limit))
                     || (!writer.Types.HasFlag(JsonTypes.Fraction) && JsonNumber.One.IsMultipleOf(limit)),
                 _ => true,
@@ -132,14 +138,14 @@ internal sealed class KeywordCompatibility(
     {
         CompareCounts(reader, writer, "Items", path);
         var writerMaxItems = writer.Max("Items");
-        var areUnique = writerMaxItems <= 1 || writer.PlainFacts.Exists(fact => fact.HasUniqueItems);
+        var areUnique = writerMaxItems <= 1 || writer.PlainFacts.Exists(constraint => constraint.HasUniqueItems);
         Require(!reader.HasUniqueItems || areUnique, "UNIQUE_ITEMS_ADDED", path, "the items must be unique");
         var prefixLength = writer.PlainFacts.Append(reader).Max(shape => shape.PrefixItems.Count);
 
         // Compare each prefix position, and one more that represents all later items.
         foreach (var at in Enumerable.Range(0, (int)Math.Min(prefixLength + 1, writerMaxItems)))
         {
-            var writtenItems = table.Of(writer.PlainFacts.Select(fact => fact.ItemAt(at)));
+            var writtenItems = valueSets.Of(writer.PlainFacts.Select(constraint => constraint.ItemAt(at)));
             compareSubschema(reader.ItemAt(at), writtenItems, at < prefixLength ? $"{path}[{at}]" : $"{path}[]");
         }
 
@@ -153,16 +159,16 @@ internal sealed class KeywordCompatibility(
         // maxContains, every item that matches the reader's must also match the writer's.
         var min = reader.Min("Contains");
         var max = reader.Max("Contains");
-        var factsWithContains = writer.PlainFacts.FindAll(fact => fact.Contains is not null);
+        var constraintsWithContains = writer.PlainFacts.FindAll(constraint => constraint.Contains is not null);
         var hasEnough =
             min == 0
-            || factsWithContains.Exists(fact =>
-                fact.Min("Contains") >= min && Accepts(contains, table.Of(fact.Contains!))
+            || constraintsWithContains.Exists(constraint =>
+                constraint.Min("Contains") >= min && Accepts(contains, valueSets.Of(constraint.Contains!))
             );
         var hasFewEnough =
             writer.Max("Items") <= max
-            || factsWithContains.Exists(fact =>
-                fact.Max("Contains") <= max && Accepts(fact.Contains!, table.Of(contains))
+            || constraintsWithContains.Exists(constraint =>
+                constraint.Max("Contains") <= max && Accepts(constraint.Contains!, valueSets.Of(contains))
             );
         Require(hasEnough && hasFewEnough, "CONTAINS_NARROWED", path, "'contains' may be stricter");
     }
@@ -188,12 +194,13 @@ internal sealed class KeywordCompatibility(
         foreach (var (pattern, shape) in reader.PatternProperties)
             compareSubschema(
                 shape,
-                table.OfProperty(writer, null, other => other.MatchesThoseOf(pattern)),
+                valueSets.OfProperty(writer, null, other => other.MatchesThoseOf(pattern)),
                 $"{path}./{pattern.Text}/"
             );
+        // A closed content model (`additionalProperties: false`) has its own error code.
         if (reader.AdditionalProperties is { } others)
         {
-            var written = table.OfProperty(writer, null, other => MatchesAdditional(reader, other));
+            var written = valueSets.OfProperty(writer, null, other => MatchesAdditional(reader, other));
             if (!others.IsFalse)
                 compareSubschema(others, written, $"{path}.*");
             else
@@ -211,15 +218,17 @@ internal sealed class KeywordCompatibility(
         var anObject = JsonShape.Of(JsonTypes.Object);
         foreach (var (name, needed) in reader.Dependencies)
         {
-            var writerDependency = table.Of(
-                writer.PlainFacts.Select(fact => fact.Dependencies.GetValueOrDefault(name, anObject)).Append(anObject)
+            var writerDependency = valueSets.Of(
+                writer
+                    .PlainFacts.Select(constraint => constraint.Dependencies.GetValueOrDefault(name, anObject))
+                    .Append(anObject)
             );
             // It holds if the writer's own dependency implies it, if all written objects satisfy it, or if the writer
             // forbids the property.
             var holds =
                 Accepts(needed, writerDependency)
                 || Accepts(needed, writer)
-                || Accepts(JsonShape.False, table.OfProperty(writer, name));
+                || Accepts(JsonShape.False, valueSets.OfProperty(writer, name));
             Require(holds, "DEPENDENCY_ADDED", $"{path}.{name}", "the property has this dependency");
         }
     }
@@ -229,9 +238,9 @@ internal sealed class KeywordCompatibility(
         if (reader.PropertyNames is not { } names)
             return;
         var writtenNames = writer
-            .PlainFacts.Select(fact => fact.PropertyNames ?? JsonShape.Any)
+            .PlainFacts.Select(constraint => constraint.PropertyNames ?? JsonShape.Any)
             .Append(JsonShape.Of(JsonTypes.String));
-        compareSubschema(names, table.Of(writtenNames), $"{path}.propertyNames");
+        compareSubschema(names, valueSets.Of(writtenNames), $"{path}.propertyNames");
     }
 
     /// <summary>Compares the properties that the reader or the writer names in `properties`.</summary>
@@ -242,7 +251,7 @@ internal sealed class KeywordCompatibility(
         var onlyWriterShape =
             writer.PlainFacts is [{ PatternProperties: [] } only] && reader.PatternProperties is [] ? only : null;
         var writerOnlyNames = writer
-            .PlainFacts.SelectMany(fact => fact.Properties.Keys)
+            .PlainFacts.SelectMany(constraint => constraint.Properties.Keys)
             .Where(name => !reader.Properties.ContainsKey(name));
         // Charge the comparison's work limit. Most properties take the shortcut, so each counts only a fraction of a
         // step.
@@ -286,9 +295,9 @@ internal sealed class KeywordCompatibility(
         // The assumption decides whether a writer's pattern matches the name if that pattern cannot be evaluated.
         void CompareWith(JsonShape shape, Func<JsonPattern, bool?> assumption)
         {
-            var written = table.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumption(pattern));
+            var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumption(pattern));
             var writerAllowsAnyValue =
-                written.Facts is [] && !writer.PlainFacts.Exists(fact => fact.Properties.ContainsKey(name));
+                written.Facts is [] && !writer.PlainFacts.Exists(constraint => constraint.Properties.ContainsKey(name));
             if (writerAllowsAnyValue && !Accepts(shape, written))
             {
                 comparison.Report(

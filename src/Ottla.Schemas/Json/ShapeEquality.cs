@@ -7,7 +7,7 @@ namespace Ottla.Schemas.Json;
 /// keywords they use.
 /// </summary>
 /// <remarks>It belongs to one comparison. It does not recurse, so the depth of a schema does not limit it.</remarks>
-internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
+internal sealed class ShapeEquality(JsonReading interpretation, Comparison comparison)
 {
     /// <summary>Deep enough to reach the property that tells the alternatives of a union apart.</summary>
     private const int HashedLevels = 4;
@@ -17,12 +17,12 @@ internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
 
     public bool AreSame(JsonShape one, JsonShape other)
     {
-        // `reading.Of` returns the variant of a shape that this comparison uses: with or without the keywords that its
+        // Take the variant of each shape that this comparison uses: with or without the keywords that its
         // draft ignores.
-        (one, other) = (reading.Of(one), reading.Of(other));
+        (one, other) = (interpretation.Of(one), interpretation.Of(other));
         if (one == other)
             return true;
-        // An outline is a shape's canonical form: a text of its own keywords, and a list of its subschemas.
+        // A shape's canonical form consists of a text of its own keywords, and a list of its subschemas.
         if (one.Properties.Count != other.Properties.Count || one.Outline.Keywords != other.Outline.Keywords)
             return false;
         if (one.Outline.Children.Count == 0)
@@ -51,8 +51,8 @@ internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
                 return false;
             }
 
-            var childrenOfOne = pair.One.Outline.Children.Select(reading.Of);
-            var childrenOfOther = pair.Other.Outline.Children.Select(reading.Of);
+            var childrenOfOne = pair.One.Outline.Children.Select(interpretation.Of);
+            var childrenOfOther = pair.Other.Outline.Children.Select(interpretation.Of);
             foreach (var children in childrenOfOne.Zip(childrenOfOther))
             {
                 if (children.First == children.Second || !seen.Add(children))
@@ -90,7 +90,7 @@ internal sealed class ShapeEquality(JsonReading reading, Comparison comparison)
 
     private int HashOf(JsonShape shape, int levels)
     {
-        shape = reading.Of(shape);
+        shape = interpretation.Of(shape);
         if (_hashes.TryGetValue((shape, levels), out var hash))
             return hash;
         hash = shape.Outline.Keywords.GetHashCode(StringComparison.Ordinal);

@@ -16,25 +16,25 @@ internal static class UnevaluatedBounds
     /// Returns a schema that accepts at most what the given one accepts. It exempts only the properties and items that
     /// the scope evaluates for every value.
     /// </summary>
-    public static JsonShape Stricter(JsonShape shape, JsonReading reading) =>
-        Approximate(shape, reading, includesConditional: false);
+    public static JsonShape Stricter(JsonShape shape, JsonReading interpretation) =>
+        Approximate(shape, interpretation, includesConditional: false);
 
     /// <summary>
     /// Returns a schema that accepts at least what the given one accepts. It exempts every property and item that the
     /// scope may evaluate.
     /// </summary>
-    public static JsonShape Looser(JsonShape shape, JsonReading reading) =>
-        Approximate(shape, reading, includesConditional: true);
+    public static JsonShape Looser(JsonShape shape, JsonReading interpretation) =>
+        Approximate(shape, interpretation, includesConditional: true);
 
     /// <summary>
     /// Builds the approximation. For example, `{"allOf": [{"properties": {"a": ...}}], "unevaluatedProperties": false}`
     /// gives `{"properties": {"a": true}, "additionalProperties": false}`.
     /// </summary>
-    /// <param name="reading">Selects whether the keywords that a schema's draft ignores are applied.</param>
+    /// <param name="interpretation">Selects whether the keywords that a schema's draft ignores are applied.</param>
     /// <param name="includesConditional">
     /// Whether to also visit the subschemas that apply only to some values, such as those of `anyOf` and `if`.
     /// </param>
-    private static JsonShape Approximate(JsonShape shape, JsonReading reading, bool includesConditional)
+    private static JsonShape Approximate(JsonShape shape, JsonReading interpretation, bool includesConditional)
     {
         var (scope, properties, items) = shape.Unevaluated!.Value;
         var approximation = new JsonShape { AdditionalProperties = properties, Items = items };
@@ -42,7 +42,7 @@ internal static class UnevaluatedBounds
         var seen = new HashSet<JsonShape>();
         while (pending.TryPop(out var part))
         {
-            part = reading.Of(part);
+            part = interpretation.Of(part);
 
             // A subschema under `not` never marks anything as evaluated.
             if (!seen.Add(part) || part.Not is not null)

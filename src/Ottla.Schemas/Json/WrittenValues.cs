@@ -3,92 +3,97 @@ using Ottla.Schemas.Text;
 namespace Ottla.Schemas.Json;
 
 /// <summary>
-/// The set of values that the writer's schema allows at one JSON path, described by facts: subschemas that they all
-/// satisfy.
+/// The set of values that the writer's schema allows at one JSON path, described by constraints: subschemas that they
+/// all satisfy.
 /// </summary>
 /// <remarks>
 /// The JSON Schema compatibility check must prove that the reader accepts all these values. For example, `allOf:
-/// [{"type": "string"}, {"maxLength": 5}]` gives two facts. Omitting a fact is always safe, because a larger set only
-/// makes the proof harder.
+/// [{"type": "string"}, {"maxLength": 5}]` gives two constraints. Omitting a constraint is always safe, because a
+/// larger set only makes the proof harder.
 /// </remarks>
-/// <param name="facts">
+/// <param name="constraints">
 /// The parsed subschemas (shapes) that the values satisfy, with `allOf` and `$ref` already flattened.
 /// </param>
-internal sealed class WrittenValues(List<JsonShape> facts)
+internal sealed class WrittenValues(List<JsonShape> constraints)
 {
-    public List<JsonShape> Facts => facts;
+    public List<JsonShape> Facts => constraints;
 
     /// <summary>
-    /// The facts that constrain a value directly, without a combinator such as `anyOf`, `not` or `if`.
+    /// The constraints that constrain a value directly, without a combinator such as `anyOf`, `not` or `if`.
     /// </summary>
-    public List<JsonShape> PlainFacts { get; } = facts.FindAll(fact => fact.IsPlain);
+    public List<JsonShape> PlainFacts { get; } = constraints.FindAll(constraint => constraint.IsPlain);
 
     public JsonTypes Types { get; } =
-        facts.Aggregate(JsonTypes.All, (types, fact) => fact.IsFalse ? JsonTypes.None : types & fact.Types);
+        constraints.Aggregate(JsonTypes.All, (types, constraint) =>
+            constraint.IsFalse ? JsonTypes.None : types & constraint.Types
+        );
 
-    /// <summary>The facts that divide the values into cases: `anyOf`, `oneOf` and `if`.</summary>
-    public List<JsonShape> Choices { get; } = facts.FindAll(IsChoice);
+    /// <summary>The constraints that divide the values into cases: `anyOf`, `oneOf` and `if`.</summary>
+    public List<JsonShape> Choices { get; } = constraints.FindAll(IsChoice);
 
-    public IEnumerable<JsonShape> WithoutChoices => facts.Where(fact => !IsChoice(fact));
+    public IEnumerable<JsonShape> WithoutChoices => constraints.Where(constraint => !IsChoice(constraint));
 
-    public IEnumerable<string> Required => PlainFacts.SelectMany(fact => fact.Required).Distinct();
+    public IEnumerable<string> Required => PlainFacts.SelectMany(constraint => constraint.Required).Distinct();
 
     /// <summary>
-    /// The highest of the facts' minimums for `Length`, `Items` or `Properties`. Required properties count as a minimum
-    /// too.
+    /// The highest of the constraints' minimums for `Length`, `Items` or `Properties`. Required properties count as a
+    /// minimum too.
     /// </summary>
     public long Min(string keywordSuffix) =>
         PlainFacts
-            .Select(fact => fact.Min(keywordSuffix))
+            .Select(constraint => constraint.Min(keywordSuffix))
             .Append(keywordSuffix == "Properties" ? Required.Count() : 0)
             .Max();
 
-    /// <summary>The lowest of the facts' maximums, or <see cref="long.MaxValue"/> if there is none.</summary>
+    /// <summary>The lowest of the constraints' maximums, or <see cref="long.MaxValue"/> if there is none.</summary>
     public long Max(string keywordSuffix) =>
-        PlainFacts.Select(fact => fact.Max(keywordSuffix)).Append(long.MaxValue).Min();
+        PlainFacts.Select(constraint => constraint.Max(keywordSuffix)).Append(long.MaxValue).Min();
 
     public IEnumerable<JsonNumber> Bounds(string keyword) =>
-        PlainFacts.Select(fact => fact.Bounds.GetValueOrDefault(keyword)).OfType<JsonNumber>();
+        PlainFacts.Select(constraint => constraint.Bounds.GetValueOrDefault(keyword)).OfType<JsonNumber>();
 
-    private static bool IsChoice(JsonShape fact) => fact.Branches is not null || fact.Condition is not null;
+    private static bool IsChoice(JsonShape constraint) =>
+        constraint.Branches is not null || constraint.Condition is not null;
 }
 
 /// <summary>
-/// Makes one object for each set of facts, so that a comparison notices when a recursive schema repeats.
+/// Makes one object for each set of constraints, so that a comparison notices when a recursive schema repeats.
 /// </summary>
-internal sealed class WrittenValuesTable(JsonReading reading, Comparison comparison)
+internal sealed class WrittenValuesTable(JsonReading interpretation, Comparison comparison)
 {
     private readonly Dictionary<JsonShape, int> _shapeIds = [];
     private readonly Dictionary<string, WrittenValues> _setsByKey = [];
     private readonly Dictionary<string, JsonShape> _unions = [];
     private readonly Dictionary<JsonShape, JsonShape> _negations = [];
-    private readonly Dictionary<JsonShape, JsonShape> _looserBounds = [];
+    private readonly Dictionary<JsonShape, JsonShape> _looserApproximations = [];
 
     /// <summary>The values that satisfy all these shapes. Conjunctions are flattened into their parts.</summary>
     public WrittenValues Of(params IEnumerable<JsonShape> shapes)
     {
         var pending = new Queue<JsonShape>(shapes);
         HashSet<JsonShape> seen = [JsonShape.Any];
-        List<JsonShape> facts = [];
+        List<JsonShape> constraints = [];
         while (pending.TryDequeue(out var shape))
         {
             // Use the variant of the shape that this comparison needs: with or without the keywords that its draft
             // ignores.
-            shape = reading.Of(shape);
+            shape = interpretation.Of(shape);
             if (!seen.Add(shape))
                 continue;
             if (shape.Parts is null)
-                facts.Add(shape);
+                constraints.Add(shape);
             else
                 shape.Parts.ForEach(pending.Enqueue);
-            // An `unevaluated...` keyword also contributes a weaker fact that the comparison can use.
+            // An `unevaluated...` keyword also contributes a weaker constraint that the comparison can use.
             if (shape.Unevaluated is not null)
-                pending.Enqueue(Intern(_looserBounds, shape, one => UnevaluatedBounds.Looser(one, reading)));
+                pending.Enqueue(
+                    Intern(_looserApproximations, shape, one => UnevaluatedBounds.Looser(one, interpretation))
+                );
         }
 
         // Count this work toward the comparison's step limit, at one step per eight shapes.
         comparison.CountSteps(seen.Count / 8);
-        return Intern(_setsByKey, KeyOf(facts), _ => new(facts));
+        return Intern(_setsByKey, KeyOf(constraints), _ => new(constraints));
     }
 
     public JsonShape Not(JsonShape shape) => Intern(_negations, shape, one => new() { Not = one });
@@ -98,17 +103,17 @@ internal sealed class WrittenValuesTable(JsonReading reading, Comparison compari
     /// <param name="name">The property's name, or null for any property that is not listed in `properties`.</param>
     /// <param name="matches">Returns whether a pattern matches the property's name, or null if that is unknown.</param>
     public WrittenValues OfProperty(WrittenValues objects, string? name, Func<JsonPattern, bool?> matches) =>
-        Of(objects.PlainFacts.SelectMany(fact => ShapesOfProperty(fact, name, matches)));
+        Of(objects.PlainFacts.SelectMany(constraint => ShapesOfProperty(constraint, name, matches)));
 
-    /// <summary>The shapes that one fact requires of a property's value.</summary>
-    private List<JsonShape> ShapesOfProperty(JsonShape fact, string? name, Func<JsonPattern, bool?> matches)
+    /// <summary>The shapes that one constraint requires of a property's value.</summary>
+    private List<JsonShape> ShapesOfProperty(JsonShape constraint, string? name, Func<JsonPattern, bool?> matches)
     {
         // `certain` holds the shapes that are known to apply. `possible` is used only if there are none: it holds
         // `additionalProperties` and the shapes of the patterns that may match.
-        List<JsonShape> certain = name is not null && fact.Properties.TryGetValue(name, out var own) ? [own] : [];
-        List<JsonShape> possible = [fact.AdditionalProperties ?? JsonShape.Any];
-        comparison.CountSteps(fact.PatternProperties.Count);
-        foreach (var (pattern, shape) in fact.PatternProperties)
+        List<JsonShape> certain = name is not null && constraint.Properties.TryGetValue(name, out var own) ? [own] : [];
+        List<JsonShape> possible = [constraint.AdditionalProperties ?? JsonShape.Any];
+        comparison.CountSteps(constraint.PatternProperties.Count);
+        foreach (var (pattern, shape) in constraint.PatternProperties)
         {
             var isMatch = matches(pattern);
             if (isMatch is null)

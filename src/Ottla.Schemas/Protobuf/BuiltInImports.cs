@@ -27,7 +27,7 @@ internal static class BuiltInImports
     ];
 
     /// <summary>The reduced files, in dependency order.</summary>
-    private static readonly (string Path, string Text)[] _sources =
+    private static readonly (string Path, string Text)[] _reducedFiles =
     [
         // These define only options for code generators, which need no definition here.
         ("google/protobuf/cpp_features", ""),
@@ -138,11 +138,12 @@ internal static class BuiltInImports
             Add(path, resource.ReadToEnd());
         }
 
-        foreach (var (path, text) in _sources)
-            Add(
-                path + ".proto",
-                $"syntax = \"proto3\"; package {path[..path.LastIndexOf('/')].Replace('/', '.')}; {text}"
-            );
+        foreach (var (path, text) in _reducedFiles)
+        {
+            // The package is the file's folder: google/type/date is in google.type.
+            var package = path[..path.LastIndexOf('/')].Replace('/', '.');
+            Add(path + ".proto", $"syntax = \"proto3\"; package {package}; {text}");
+        }
 
         // Confluent's clients for Go and JavaScript have the file in this folder.
         files.Add("confluent/types/decimal.proto", files["confluent/type/decimal.proto"]);

@@ -1,5 +1,6 @@
 using Ottla.Schemas.Text;
 using Ottla.Schemas.Values;
+using static Ottla.Schemas.Protobuf.DescriptorFields;
 
 namespace Ottla.Schemas.Protobuf;
 
@@ -7,7 +8,7 @@ namespace Ottla.Schemas.Protobuf;
 /// Reads a FileDescriptorProto, which is how all of Confluent's serializers except Java's register a schema.
 /// </summary>
 /// <remarks>
-/// The numbers are those of descriptor.proto. The result is not validated: it is printed and parsed like any other
+/// The result is not validated: it is printed and parsed like any other
 /// text.
 /// </remarks>
 internal sealed class DescriptorReader
@@ -28,15 +29,15 @@ internal sealed class DescriptorReader
 
     private ProtoFile ReadFile(WireMessage wire)
     {
-        // FileDescriptorProto: 2 package, 3 dependency, 4 message_type, 5 enum_type, 6 service, 7 extension, 8 options,
-        // 10 public_dependency, 11 weak_dependency, 12 syntax, 14 edition, 15 option_dependency.
-        _file.FullName = wire.Text(2) ?? "";
-        _file.Syntax = wire.Text(12) is "proto3" ? "proto3" : "proto2";
-        if (wire.Number(14) >= ProtoFile.Editions["2023"])
-            _file.Syntax = ProtoFile.Editions.FirstOrDefault(edition => edition.Value == wire.Number(14)).Key
+        _file.FullName = wire.Text(FileProto.Package) ?? "";
+        _file.Syntax = wire.Text(FileProto.Syntax) is "proto3" ? "proto3" : "proto2";
+        if (wire.Number(FileProto.Edition) >= ProtoFile.Editions["2023"])
+            _file.Syntax = ProtoFile
+                .Editions.FirstOrDefault(edition => edition.Value == wire.Number(FileProto.Edition))
+                .Key
                 ?? "unknown";
-        var publicImportIndexes = wire.Numbers(10).ToHashSet();
-        var weakImportIndexes = wire.Numbers(11).ToHashSet();
+        var publicImportIndexes = wire.Numbers(FileProto.PublicDependency).ToHashSet();
+        var weakImportIndexes = wire.Numbers(FileProto.WeakDependency).ToHashSet();
         string? ModifierOf(int index)
         {
             if (publicImportIndexes.Contains(index))
@@ -44,13 +45,15 @@ internal sealed class DescriptorReader
             return weakImportIndexes.Contains(index) ? "weak" : null;
         }
 
-        _file.Imports.AddRange(wire.Texts(3).Select((path, at) => new ProtoImport(path, ModifierOf(at))));
-        _file.Imports.AddRange(wire.Texts(15).Select(path => new ProtoImport(path, "option")));
-        _file.Options.AddRange(_optionCodec.Decode("File", wire.Merged(8)));
-        _file.Messages.AddRange(wire.Messages(4).Select(message => ReadMessage(message, 1)));
-        _file.Enums.AddRange(wire.Messages(5).Select(ReadEnum));
-        _file.Services.AddRange(wire.Messages(6).Select(ReadService));
-        _file.Extensions.AddRange(wire.Messages(7).Select(field => ReadField(field, [])));
+        _file.Imports.AddRange(
+            wire.Texts(FileProto.Dependency).Select((path, at) => new ProtoImport(path, ModifierOf(at)))
+        );
+        _file.Imports.AddRange(wire.Texts(FileProto.OptionDependency).Select(path => new ProtoImport(path, "option")));
+        _file.Options.AddRange(_optionCodec.Decode("File", wire.Merged(FileProto.Options)));
+        _file.Messages.AddRange(wire.Messages(FileProto.MessageType).Select(message => ReadMessage(message, 1)));
+        _file.Enums.AddRange(wire.Messages(FileProto.EnumType).Select(ReadEnum));
+        _file.Services.AddRange(wire.Messages(FileProto.Service).Select(ReadService));
+        _file.Extensions.AddRange(wire.Messages(FileProto.Extension).Select(field => ReadField(field, [])));
         return _file;
     }
 
@@ -58,49 +61,47 @@ internal sealed class DescriptorReader
     {
         if (depth > SchemaLimits.ProtobufDepthMax)
             throw new InvalidDataException("Messages are nested too deeply.");
-        // DescriptorProto: 2 field, 3 nested_type, 4 enum_type, 5 extension_range, 6 extension, 7 options, 8
-        // oneof_decl, 9 reserved_range, 10 reserved_name, 11 visibility.
-        var visibility = Visibilities.ElementAtOrDefault(wire.Number(11) ?? 0);
+        var visibility = Visibilities.ElementAtOrDefault(wire.Number(MessageProto.Visibility) ?? 0);
         var message = new ProtoMessage
         {
             Name = wire.Name,
-            Options = _optionCodec.Decode("Message", wire.Merged(7)),
+            Options = _optionCodec.Decode("Message", wire.Merged(MessageProto.Options)),
             Visibility = visibility,
         };
         message.Oneofs.AddRange(
-            wire.Messages(8)
+            wire.Messages(MessageProto.OneofDecl)
                 .Select(oneof => new ProtoOneof
                 {
                     Name = oneof.Name,
-                    Options = _optionCodec.Decode("Oneof", oneof.Merged(2)),
+                    Options = _optionCodec.Decode("Oneof", oneof.Merged(OneofProto.Options)),
                 })
         );
-        message.Fields.AddRange(wire.Messages(2).Select(field => ReadField(field, message.Oneofs)));
-        message.Messages.AddRange(wire.Messages(3).Select(inner => ReadMessage(inner, depth + 1)));
-        message.Enums.AddRange(wire.Messages(4).Select(ReadEnum));
-        message.Extensions.AddRange(wire.Messages(6).Select(field => ReadField(field, [])));
-        message.ExtensionRanges.AddRange(ReadRanges(wire, 5, endAdjustment: 1));
-        message.Reserved.Ranges.AddRange(ReadRanges(wire, 9, endAdjustment: 1));
-        message.Reserved.Names.AddRange(wire.Texts(10));
+        message.Fields.AddRange(wire.Messages(MessageProto.Field).Select(field => ReadField(field, message.Oneofs)));
+        message.Messages.AddRange(
+            wire.Messages(MessageProto.NestedType).Select(inner => ReadMessage(inner, depth + 1))
+        );
+        message.Enums.AddRange(wire.Messages(MessageProto.EnumType).Select(ReadEnum));
+        message.Extensions.AddRange(wire.Messages(MessageProto.Extension).Select(field => ReadField(field, [])));
+        message.ExtensionRanges.AddRange(ReadRanges(wire, MessageProto.ExtensionRange, endAdjustment: 1));
+        message.Reserved.Ranges.AddRange(ReadRanges(wire, MessageProto.ReservedRange, endAdjustment: 1));
+        message.Reserved.Names.AddRange(wire.Texts(MessageProto.ReservedName));
         return message;
     }
 
     private ProtoField ReadField(WireMessage wire, List<ProtoOneof> oneofs)
     {
-        // FieldDescriptorProto: 2 extendee, 3 number, 4 label, 5 type, 6 type_name, 7 default_value, 8 options, 9
-        // oneof_index, 10 json_name, 17 proto3_optional.
         const int groupType = 10;
         const int requiredLabel = 2;
         const int repeatedLabel = 3;
-        var scalar = ProtoField.Scalars.ElementAtOrDefault(wire.Number(5) ?? 0);
-        var isProto3Optional = wire.Number(17) == 1;
+        var scalar = ProtoField.Scalars.ElementAtOrDefault(wire.Number(FieldProto.Type) ?? 0);
+        var isProto3Optional = wire.Number(FieldProto.Proto3Optional) == 1;
         // A proto3 optional field has a synthetic oneof, which is left out. An index of -1 finds no oneof.
-        var oneof = isProto3Optional ? null : oneofs.ElementAtOrDefault(wire.Number(9) ?? -1);
-        var options = _optionCodec.Decode("Field", wire.Merged(8));
+        var oneof = isProto3Optional ? null : oneofs.ElementAtOrDefault(wire.Number(FieldProto.OneofIndex) ?? -1);
+        var options = _optionCodec.Decode("Field", wire.Merged(FieldProto.Options));
         // A descriptor has separate fields for `json_name` and `default`, but the text format writes them as options.
-        if (wire.Text(10) is { Length: > 0 } json && json != ProtoField.CamelCase(wire.Name))
+        if (wire.Text(FieldProto.JsonName) is { Length: > 0 } json && json != ProtoField.CamelCase(wire.Name))
             options.Insert(0, new("json_name", ProtoValue.String(json)));
-        if (wire.Text(7) is { } text)
+        if (wire.Text(FieldProto.DefaultValue) is { } text)
         {
             var defaultValue = scalar switch
             {
@@ -115,13 +116,13 @@ internal sealed class DescriptorReader
         return new()
         {
             Name = wire.Name,
-            Number = wire.Number(3) ?? 0,
+            Number = wire.Number(FieldProto.Number) ?? 0,
             Oneof = oneof,
             Options = options,
-            IsGroup = wire.Number(5) == groupType && !_file.IsEdition,
-            Type = new(scalar ?? wire.Text(6) ?? ""),
-            Extendee = wire.Text(2) is { Length: > 0 } extendee ? new(extendee) : null,
-            Label = wire.Number(4) switch
+            IsGroup = wire.Number(FieldProto.Type) == groupType && !_file.IsEdition,
+            Type = new(scalar ?? wire.Text(FieldProto.TypeName) ?? ""),
+            Extendee = wire.Text(FieldProto.Extendee) is { Length: > 0 } extendee ? new(extendee) : null,
+            Label = wire.Number(FieldProto.Label) switch
             {
                 repeatedLabel => "repeated",
                 requiredLabel when !_file.IsEdition => "required",
@@ -132,41 +133,48 @@ internal sealed class DescriptorReader
 
     private ProtoEnum ReadEnum(WireMessage wire)
     {
-        // EnumDescriptorProto: 2 value, 3 options, 4 reserved_range, 5 reserved_name, 6 visibility.
-        var visibility = Visibilities.ElementAtOrDefault(wire.Number(6) ?? 0);
+        var visibility = Visibilities.ElementAtOrDefault(wire.Number(EnumProto.Visibility) ?? 0);
         var type = new ProtoEnum
         {
             Name = wire.Name,
-            Options = _optionCodec.Decode("Enum", wire.Merged(3)),
+            Options = _optionCodec.Decode("Enum", wire.Merged(EnumProto.Options)),
             Visibility = visibility,
         };
         type.Values.AddRange(
-            wire.Messages(2)
+            wire.Messages(EnumProto.Value)
                 .Select(value => new ProtoEnumValue
                 {
                     Name = value.Name,
-                    Number = value.Number(2) ?? 0,
-                    Options = _optionCodec.Decode("EnumValue", value.Merged(3)),
+                    Number = value.Number(EnumValueProto.Number) ?? 0,
+                    Options = _optionCodec.Decode("EnumValue", value.Merged(EnumValueProto.Options)),
                 })
         );
-        type.Reserved.Ranges.AddRange(ReadRanges(wire, 4, endAdjustment: 0));
-        type.Reserved.Names.AddRange(wire.Texts(5));
+        type.Reserved.Ranges.AddRange(ReadRanges(wire, EnumProto.ReservedRange, endAdjustment: 0));
+        type.Reserved.Names.AddRange(wire.Texts(EnumProto.ReservedName));
         return type;
     }
 
     private ProtoService ReadService(WireMessage wire)
     {
-        // ServiceDescriptorProto: 2 method, 3 options.
-        var service = new ProtoService { Name = wire.Name, Options = _optionCodec.Decode("Service", wire.Merged(3)) };
-        // MethodDescriptorProto: 2 input_type, 3 output_type, 4 options, 5 client_streaming, 6 server_streaming.
+        var service = new ProtoService
+        {
+            Name = wire.Name,
+            Options = _optionCodec.Decode("Service", wire.Merged(ServiceProto.Options)),
+        };
         service.Methods.AddRange(
-            wire.Messages(2)
+            wire.Messages(ServiceProto.Method)
                 .Select(method => new ProtoMethod
                 {
                     Name = method.Name,
-                    Input = (new(method.Text(2) ?? ""), method.Number(5) == 1),
-                    Output = (new(method.Text(3) ?? ""), method.Number(6) == 1),
-                    Options = _optionCodec.Decode("Method", method.Merged(4)),
+                    Input = (
+                        new(method.Text(MethodProto.InputType) ?? ""),
+                        method.Number(MethodProto.ClientStreaming) == 1
+                    ),
+                    Output = (
+                        new(method.Text(MethodProto.OutputType) ?? ""),
+                        method.Number(MethodProto.ServerStreaming) == 1
+                    ),
+                    Options = _optionCodec.Decode("Method", method.Merged(MethodProto.Options)),
                 })
         );
         return service;
@@ -176,7 +184,10 @@ internal sealed class DescriptorReader
     /// Reads ranges with inclusive ends. The adjustment is 1 where the descriptor's end is exclusive, as in a message.
     /// </summary>
     private static IEnumerable<(int From, int To)> ReadRanges(WireMessage wire, int number, int endAdjustment) =>
-        wire.Messages(number).Select(range => (range.Number(1) ?? 0, (range.Number(2) ?? 0) - endAdjustment));
+        wire.Messages(number)
+            .Select(range =>
+                (range.Number(RangeProto.Start) ?? 0, (range.Number(RangeProto.End) ?? 0) - endAdjustment)
+            );
 
     /// <summary>The varint and length-delimited fields of one message.</summary>
     private sealed class WireMessage
@@ -190,16 +201,16 @@ internal sealed class DescriptorReader
             while (!cursor.IsAtEnd)
             {
                 var (number, wireType) = ProtobufDecoder.ReadTag(ref cursor);
-                var isVarint = wireType == 0;
-                if (isVarint)
+                if (wireType == ProtoWireType.Varint)
                     _numbers.Add((number, (int)cursor.Varint()));
-                else if (wireType == BinaryOutput.Delimited)
+                else if (wireType == ProtoWireType.LengthPrefixed)
                     _bytes.Add((number, cursor.Take((long)cursor.Varint()).ToArray()));
                 else
                     ProtobufDecoder.Skip(ref cursor, wireType);
             }
         }
 
+        /// <summary>Every descriptor message has its name in field 1.</summary>
         public string Name => Text(1) ?? "";
 
         public IEnumerable<int> Numbers(int field) =>

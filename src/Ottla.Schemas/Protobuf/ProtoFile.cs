@@ -84,8 +84,6 @@ internal sealed class ProtoTypeName(string text, int position = 0)
 internal sealed class ProtoField : ProtoElement
 {
     public const int NumberMax = (1 << 29) - 1;
-    public const int StartGroupWireType = 3;
-    public const int EndGroupWireType = 4;
 
     /// <summary>`optional`, `required`, `repeated` or null. A map is a repeated field of its entry type.</summary>
     public string? Label { get; init; }
@@ -133,15 +131,14 @@ internal sealed class ProtoField : ProtoElement
             _ => "enum",
         };
 
-    /// <summary>The wire type in the field's tag: 0 is VARINT, 1 is I64, 2 is LEN, and 5 is I32.</summary>
     public int WireType =>
         Kind switch
         {
-            "fixed64" or "sfixed64" or "double" => 1,
-            "fixed32" or "sfixed32" or "float" => 5,
-            "message" when IsGroupEncoded => StartGroupWireType,
-            "string" or "bytes" or "message" => 2,
-            _ => 0,
+            "fixed64" or "sfixed64" or "double" => ProtoWireType.Fixed64,
+            "fixed32" or "sfixed32" or "float" => ProtoWireType.Fixed32,
+            "message" when IsGroupEncoded => ProtoWireType.StartGroup,
+            "string" or "bytes" or "message" => ProtoWireType.LengthPrefixed,
+            _ => ProtoWireType.Varint,
         };
 
     /// <summary>

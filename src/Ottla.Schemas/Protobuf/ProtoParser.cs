@@ -34,13 +34,14 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
                         position,
                         isSyntax ? $"{tokens.Current} must be the first statement" : "the file has two packages"
                     );
-                files.Add(_file = new() { Syntax = _file.Syntax });
+                _file = new ProtoFile { Syntax = _file.Syntax };
+                files.Add(_file);
             }
 
             if (isSyntax)
                 ReadSyntax();
             else if (tokens.TryConsume("package"))
-                _file.FullName = WithTerminator(tokens.ReadDottedName());
+                _file.FullName = ThenExpect(tokens.ReadDottedName());
             else if (tokens.TryConsume("import"))
                 _file.Imports.Add(ReadImport(position));
             else if (tokens.TryConsume("service"))
@@ -57,7 +58,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
         var isEdition = tokens.ReadToken() == "edition";
         tokens.Expect("=");
         var position = tokens.Position;
-        _file.Syntax = WithTerminator(tokens.ReadString().DecodeUtf8());
+        _file.Syntax = ThenExpect(tokens.ReadString().DecodeUtf8());
         var isSupported = isEdition ? ProtoFile.Editions.ContainsKey(_file.Syntax) : !_file.IsEdition;
         if (!isSupported)
             throw tokens.Error(
@@ -70,7 +71,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
     {
         var hasModifier = tokens.Current is "public" or "weak" || (tokens.Current == "option" && _file.IsSince2024);
         var modifier = hasModifier ? tokens.ReadToken() : null;
-        return new(WithTerminator(tokens.ReadString().DecodeUtf8()), modifier, position);
+        return new(ThenExpect(tokens.ReadString().DecodeUtf8()), modifier, position);
     }
 
     /// <summary>
@@ -132,7 +133,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
             ReadRanges(message.ExtensionRanges, ProtoField.NumberMax);
 
             // The options of an extension range are parsed but not kept.
-            WithTerminator(ReadOptionList());
+            ThenExpect(ReadOptionList());
         }
         else if (tokens.TryConsume("oneof"))
         {
@@ -156,18 +157,14 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
         var label = tokens.Current is "optional" or "required" or "repeated" ? tokens.ReadToken() : null;
         var type = ReadTypeName();
         var mapEntry = type.Text == "map" && tokens.Current == "<" ? ReadMapEntry(position) : null;
-        if (mapEntry is not null && (label is not null || oneof is not null || extendee is not null))
-            throw tokens.Error(position, "a map cannot have a label, be in a oneof or be an extension");
-        if (oneof is not null && label is not null)
-            throw tokens.Error(position, "a field of a oneof cannot have a label");
-        if (label == "required" && _file.Syntax != "proto2")
-            throw tokens.Error(position, "only proto2 has required fields");
-        var lacksLabel = label is null && oneof is null && mapEntry is null;
-        if (lacksLabel && _file.Syntax == "proto2" && !isPasted && !IsMapEntry(scope))
-            throw tokens.Error(
-                position,
-                "a proto2 field must be optional, required or repeated. For proto3, start the file with syntax = \"proto3\";"
-            );
+        ValidateLabel(
+            scope,
+            position,
+            label,
+            isMap: mapEntry is not null,
+            isInOneof: oneof is not null,
+            isExtension: extendee is not null
+        );
 
         var name = tokens.ReadIdentifier();
         if (mapEntry is not null)
@@ -211,8 +208,38 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
             Options = options,
             IsGroup = isGroup,
         };
+    }
 
-        static bool IsMapEntry(ProtoScope scope) => scope is ProtoMessage { IsMapEntry: true };
+    /// <summary>
+    /// Checks that a field's label (`optional`, `required`, `repeated` or none) is allowed where the field is declared.
+    /// </summary>
+    private void ValidateLabel(
+        ProtoScope scope,
+        int position,
+        string? label,
+        bool isMap,
+        bool isInOneof,
+        bool isExtension
+    )
+    {
+        if (isMap && (label is not null || isInOneof || isExtension))
+            throw tokens.Error(position, "a map cannot have a label, be in a oneof or be an extension");
+
+        if (isInOneof && label is not null)
+            throw tokens.Error(position, "a field of a oneof cannot have a label");
+
+        if (label == "required" && _file.Syntax != "proto2")
+            throw tokens.Error(position, "only proto2 has required fields");
+
+        if (label is not null || isInOneof || isMap)
+            return;
+
+        var needsLabel = _file.Syntax == "proto2" && !isPasted && scope is not ProtoMessage { IsMapEntry: true };
+        if (needsLabel)
+            throw tokens.Error(
+                position,
+                "a proto2 field must be optional, required or repeated. For proto3, start the file with syntax = \"proto3\";"
+            );
     }
 
     /// <summary>
@@ -272,7 +299,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
                     Position = position,
                     Name = name,
                     Number = tokens.ReadInteger(),
-                    Options = WithTerminator(ReadOptionList()),
+                    Options = ThenExpect(ReadOptionList()),
                 }
             );
         });
@@ -313,7 +340,8 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
 
     private void ReadReserved(ProtoReserved reserved, int max)
     {
-        if (tokens.Current is ['-' or (>= '0' and <= '9'), ..])
+        var isAtNumber = tokens.Current is ['-' or (>= '0' and <= '9'), ..];
+        if (isAtNumber)
         {
             ReadRanges(reserved.Ranges, max);
         }
@@ -356,7 +384,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
     {
         if (!tokens.TryConsume("option"))
             return tokens.TryConsume(";");
-        owner.Options.Add(WithTerminator(ReadOption()));
+        owner.Options.Add(ThenExpect(ReadOption()));
         return true;
     }
 
@@ -379,7 +407,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
             if (name.Length > 0)
                 name.Append('.');
             var isExtension = tokens.TryConsume("(");
-            var part = isExtension ? $"({WithTerminator(tokens.ReadDottedName(), ")")})" : tokens.ReadIdentifier();
+            var part = isExtension ? $"({ThenExpect(tokens.ReadDottedName(), ")")})" : tokens.ReadIdentifier();
             name.Append(part);
         } while (tokens.TryConsume("."));
         tokens.Expect("=");
@@ -427,7 +455,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
     private string ReadBracketedName()
     {
         var name = tokens.ReadDottedName();
-        return WithTerminator(tokens.TryConsume("/") ? $"[{name}/{tokens.ReadDottedName()}]" : $"[{name}]", "]");
+        return ThenExpect(tokens.TryConsume("/") ? $"[{name}/{tokens.ReadDottedName()}]" : $"[{name}]", "]");
     }
 
     private ProtoTypeName ReadTypeName()
@@ -437,7 +465,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
     }
 
     /// <summary>Consumes the token that must follow a value that was just parsed, and returns the value.</summary>
-    private T WithTerminator<T>(T value, string end = ";")
+    private T ThenExpect<T>(T value, string end = ";")
     {
         tokens.Expect(end);
         return value;

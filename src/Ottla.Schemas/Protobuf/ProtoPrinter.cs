@@ -29,13 +29,13 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         if (file.Imports.Count > 0)
             WriteLine("");
         // Option imports come last.
-        foreach (
-            var import in SortIfNormalizing(file.Imports, import => import.Path)
-                .OrderBy(import => import.Modifier == "option")
-        )
-            WriteLine(
-                $"import {(import.Modifier is null ? "" : import.Modifier + " ")}{FormatValue(ProtoValue.String(import.Path))};"
-            );
+        var imports = SortIfNormalizing(file.Imports, import => import.Path)
+            .OrderBy(import => import.Modifier == "option");
+        foreach (var import in imports)
+        {
+            var modifier = import.Modifier is null ? "" : import.Modifier + " ";
+            WriteLine($"import {modifier}{FormatValue(ProtoValue.String(import.Path))};");
+        }
         if (OptionsOf(file).Count > 0)
             WriteLine("");
         WriteOptions(file);
@@ -76,9 +76,9 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         WriteRanges("extensions", message.ExtensionRanges, ProtoField.NumberMax);
         var nested = new NestedMessages(message);
         // Keep the fields of each oneof together. Any other field is its own key.
-        foreach (
-            var fields in SortFieldsIfNormalizing(message.Fields).GroupBy(field => field.Oneof ?? (ProtoElement)field)
-        )
+        var fieldsByOneof = SortFieldsIfNormalizing(message.Fields)
+            .GroupBy(field => field.Oneof ?? (ProtoElement)field);
+        foreach (var fields in fieldsByOneof)
         {
             // A map or group field also defines a nested message. To keep its index, the messages before it are written
             // first.
@@ -140,11 +140,10 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         }
 
         // An extension that is a group was already written by WriteMessages, at the position of its message type.
-        foreach (
-            var fields in scope
-                .Extensions.Where(field => !field.IsGroup)
-                .GroupBy(field => FormatTypeName(field.Extendee!))
-        )
+        var fieldsByExtendee = scope
+            .Extensions.Where(field => !field.IsGroup)
+            .GroupBy(field => FormatTypeName(field.Extendee!));
+        foreach (var fields in fieldsByExtendee)
             WriteBlock($"extend {fields.Key}", () =>
                 SortFieldsIfNormalizing(fields).ForEach(field => WriteField(field, null))
             );

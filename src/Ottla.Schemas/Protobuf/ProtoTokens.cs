@@ -137,15 +137,15 @@ internal sealed class ProtoTokens
 
             if (text[at] is >= (byte)'0' and <= (byte)'7')
             {
-                bytes.Add((byte)ReadDigits(8, 3));
+                bytes.Add((byte)ReadDigits(radix: 8, countMax: 3));
                 continue;
             }
 
             var escape = (char)text[at++];
             if (escape is 'x' or 'X')
-                bytes.Add((byte)ReadDigits(16, 2));
+                bytes.Add((byte)ReadDigits(radix: 16, countMax: 2));
             else if (escape is 'u' or 'U')
-                bytes.AddRange(Utf8Of(ReadDigits(16, escape == 'u' ? 4 : 8)));
+                bytes.AddRange(Utf8Of(ReadDigits(radix: 16, countMax: escape == 'u' ? 4 : 8)));
             else
                 bytes.Add((byte)SimpleEscape(escape));
 
@@ -213,11 +213,13 @@ internal sealed class ProtoTokens
 
     private void SkipString(char quote)
     {
-        // A backslash is skipped together with the next character, which may be a quote.
-        for (; PeekChar() != quote; _tokenEnd += PeekChar() == '\\' ? 2 : 1)
+        while (PeekChar() != quote)
         {
             if (_tokenEnd >= _text.Length || PeekChar() == '\n')
                 throw Error(Position, "the string is not closed");
+
+            // A backslash is skipped together with the next character, which may be a quote.
+            _tokenEnd += PeekChar() == '\\' ? 2 : 1;
         }
 
         _tokenEnd++;
@@ -240,7 +242,7 @@ internal sealed class ProtoTokens
                 var close = rest[2..].IndexOf("*/");
                 if (close < 0)
                     throw Error(_tokenEnd, "the comment is not closed");
-                _tokenEnd += close + 4;
+                _tokenEnd += "/*".Length + close + "*/".Length;
             }
             else
             {

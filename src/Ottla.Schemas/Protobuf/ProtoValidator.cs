@@ -187,11 +187,11 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
     private void CheckOptions(ProtoElement element, string kind)
     {
         var names = new HashSet<string>();
-        // A name with parentheses is a custom option.
-        foreach (
-            var (name, value) in element.Options.Where(option => !option.Name.Contains('(', StringComparison.Ordinal))
-        )
+        foreach (var (name, value) in element.Options)
         {
+            var isCustomOption = name.Contains('(', StringComparison.Ordinal);
+            if (isCustomOption)
+                continue;
             // `default` and `json_name` are valid without being fields of FieldOptions. Only older compilers define
             // `php_generic_services`.
             if ((kind, name) is ("Field", "default" or "json_name") or ("File", "php_generic_services"))

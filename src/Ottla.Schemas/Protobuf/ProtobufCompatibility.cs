@@ -3,8 +3,9 @@ using Ottla.Schemas.Text;
 namespace Ottla.Schemas.Protobuf;
 
 /// <summary>
-/// The rules that Confluent publishes for Protobuf, which follow "Updating A Message Type" in Protobuf's language
-/// guide.
+/// Checks whether a reader's .proto file can read the data of a writer's. It applies the rules that Confluent
+/// publishes, which follow "Updating A Message Type" in Protobuf's language guide. The <see cref="Comparison"/>
+/// collects the incompatibilities.
 /// </summary>
 internal sealed class ProtobufCompatibility(Comparison comparison)
 {
@@ -119,6 +120,10 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
         );
     }
 
+    /// <summary>
+    /// Compares two fields with the same number. Only a numeric field may not switch between repeated and singular,
+    /// because its repeated form can be packed.
+    /// </summary>
     private void CompareFields(ProtoField reader, ProtoField writer, string path)
     {
         if (CompatibilityClassOf(reader) != CompatibilityClassOf(writer))

@@ -29,14 +29,15 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     private static readonly long _memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     private long _itemsMax;
-    private int _items;
-    private int _declaredFields;
-    private int _unknownFields;
+    private int _itemCount;
+    private int _declaredFieldCount;
+    private int _unknownFieldCount;
 
     /// <exception cref="InvalidDataException">The value does not match the type.</exception>
     public JsonObject Decode(ProtoMessage message, ReadOnlySpan<byte> value)
     {
-        // An item takes at least one byte on the wire, and about a hundred in memory.
+        // An item takes at least one byte on the wire, and about a hundred in memory. The limit therefore grows with
+        // the value's length, but stays at a few percent of the available memory.
         _itemsMax = Math.Min(100_000L + value.Length, Math.Max(100_000, _memoryBytes / 4_096));
         return DecodeInto(message, value, 0, []);
     }
@@ -58,13 +59,13 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
             {
                 var decoder = new ProtobufDecoder();
                 var decoded = (candidate, decoder.Decode(candidate, value));
-                if (decoder._unknownFields == 0)
+                if (decoder._unknownFieldCount == 0)
                     return decoded;
 
                 // The message itself is one item. With no known field, the result would be nothing but default values.
-                var hasKnownField = decoder._items > 1;
-                if (hasKnownField && decoder._unknownFields < fewestUnknown)
-                    (best, fewestUnknown) = (decoded, decoder._unknownFields);
+                var hasKnownField = decoder._itemCount > 1;
+                if (hasKnownField && decoder._unknownFieldCount < fewestUnknown)
+                    (best, fewestUnknown) = (decoded, decoder._unknownFieldCount);
             }
             catch (InvalidDataException)
             {
@@ -93,19 +94,18 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
 
     public static void Skip(ref BinaryCursor cursor, int wireType)
     {
-        // The wire types are 0 varint, 1 fixed 64 bits, 2 length-prefixed, and 5 fixed 32 bits.
         switch (wireType)
         {
-            case 0:
+            case ProtoWireType.Varint:
                 cursor.Varint();
                 break;
-            case 1:
+            case ProtoWireType.Fixed64:
                 cursor.Take(8);
                 break;
-            case 2:
+            case ProtoWireType.LengthPrefixed:
                 cursor.Take((long)cursor.Varint());
                 break;
-            case 5:
+            case ProtoWireType.Fixed32:
                 cursor.Take(4);
                 break;
             default:
@@ -117,13 +117,14 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     private static ReadOnlySpan<byte> TakeGroup(scoped ref BinaryCursor cursor, int number)
     {
         var start = cursor.Rest;
-        for (var openGroups = 1; ; )
+        var openGroups = 1;
+        while (true)
         {
             var length = start.Length - cursor.Rest.Length;
             var tag = ReadTag(ref cursor);
-            if (tag.WireType == ProtoField.StartGroupWireType)
+            if (tag.WireType == ProtoWireType.StartGroup)
                 openGroups++;
-            else if (tag.WireType == ProtoField.EndGroupWireType)
+            else if (tag.WireType == ProtoWireType.EndGroup)
                 openGroups--;
             else
                 Skip(ref cursor, tag.WireType);
@@ -178,8 +179,8 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
 
     private void SkipUnknownField(ref BinaryCursor cursor, int number, int wireType)
     {
-        _unknownFields++;
-        if (wireType == ProtoField.StartGroupWireType)
+        _unknownFieldCount++;
+        if (wireType == ProtoWireType.StartGroup)
             TakeGroup(ref cursor, number);
         else
             Skip(ref cursor, wireType);
@@ -208,7 +209,7 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     {
         if (result[field.Name] is not JsonArray list)
             result[field.Name] = list = [];
-        var isPacked = wireType == BinaryOutput.Delimited && field.IsNumeric;
+        var isPacked = wireType == ProtoWireType.LengthPrefixed && field.IsNumeric;
         if (!isPacked)
         {
             list.Add(ReadValue(field, wireType, ref cursor, depth));
@@ -223,8 +224,8 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     /// <summary>Adds the default values of missing fields, and puts the fields in declaration order.</summary>
     private JsonObject AddDefaults(ProtoMessage message, JsonObject result)
     {
-        _declaredFields += message.Fields.Count;
-        if (_declaredFields > DeclaredFieldsPerItem * _itemsMax)
+        _declaredFieldCount += message.Fields.Count;
+        if (_declaredFieldCount > DeclaredFieldsPerItem * _itemsMax)
             throw new InvalidDataException("The value has too many fields.");
         var present = result.ToDictionary();
         result.Clear();
@@ -310,7 +311,7 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
 
     private void CountItem()
     {
-        if (++_items > _itemsMax)
+        if (++_itemCount > _itemsMax)
             throw new InvalidDataException("The value has too many items.");
     }
 }

@@ -61,9 +61,11 @@ internal static class ProtobufEncoder
                 output.Tag(field.Number, field.WireType).Raw(scalar.Written);
         }
 
-        return message.Fields.Find(field => field.IsRequired && !setFieldsAndOneofs.Contains(field)) is { } missing
-            ? throw new InvalidDataException($"{path}.{missing.Name}: the field is required.")
-            : output;
+        var missing = message.Fields.Find(field => field.IsRequired && !setFieldsAndOneofs.Contains(field));
+        if (missing is not null)
+            throw new InvalidDataException($"{path}.{missing.Name}: the field is required.");
+
+        return output;
     }
 
     public static void WriteField(BinaryOutput output, ProtoField field, JsonElement value, string path)
@@ -123,7 +125,7 @@ internal static class ProtobufEncoder
         {
             "message" when field.IsGroupEncoded => output
                 .Raw(EncodeEmbedded(field.Message!, value, path).Written)
-                .Tag(field.Number, ProtoField.EndGroupWireType),
+                .Tag(field.Number, ProtoWireType.EndGroup),
             "message" => WriteLengthPrefixed(output, EncodeEmbedded(field.Message!, value, path).Written),
             "string" when text is not null => WriteLengthPrefixed(output, Encoding.UTF8.GetBytes(text)),
             "bytes" when text is not null && Base64.IsValid(text) => WriteLengthPrefixed(

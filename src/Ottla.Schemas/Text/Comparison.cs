@@ -27,7 +27,7 @@ internal sealed class Comparison(string reader, string writer)
     /// <summary>
     /// The pairs that were found compatible, in order, so that those after a failed assumption can be discarded.
     /// </summary>
-    private readonly Stack<(object, object)> _proven = [];
+    private readonly Stack<(object, object)> _compatiblePairs = [];
 
     /// <summary>The failure count when the innermost running trial began.</summary>
     private int _failuresBeforeTrial;
@@ -36,7 +36,7 @@ internal sealed class Comparison(string reader, string writer)
     /// The number of failures so far. A comparison has failed if this number grew while it ran. A trial restores it at
     /// its end.
     /// </summary>
-    private int _failures;
+    private int _failureCount;
     private int _trialDepth;
     private int _depth;
     private int _steps;
@@ -64,12 +64,12 @@ internal sealed class Comparison(string reader, string writer)
     public bool IsInTrial => _trialDepth > 0;
 
     /// <summary>The current alternative has failed, so nothing more needs to be compared for it.</summary>
-    public bool HasTrialFailed => IsInTrial && _failures > _failuresBeforeTrial;
+    public bool HasTrialFailed => IsInTrial && _failureCount > _failuresBeforeTrial;
 
     /// <summary>Records an incompatibility. During a trial it is only counted, and adds no reason.</summary>
     public void Report(string code, string path, string problem)
     {
-        _failures++;
+        _failureCount++;
         if (_trialDepth == 0 && Reasons.Count < ReasonsMax)
             Reasons.Add($"{code} at {path}: {problem}.");
     }
@@ -77,7 +77,7 @@ internal sealed class Comparison(string reader, string writer)
     /// <summary>Whether one of several alternatives is compatible. Its failures are not reported.</summary>
     public bool RunTrial(Action compare)
     {
-        var failuresBefore = _failures;
+        var failuresBefore = _failureCount;
         var enclosingTrialBaseline = _failuresBeforeTrial;
         _failuresBeforeTrial = failuresBefore;
 
@@ -86,8 +86,8 @@ internal sealed class Comparison(string reader, string writer)
         _trialDepth--;
 
         _failuresBeforeTrial = enclosingTrialBaseline;
-        var isCompatible = _failures == failuresBefore;
-        _failures = failuresBefore;
+        var isCompatible = _failureCount == failuresBefore;
+        _failureCount = failuresBefore;
         return isCompatible;
     }
 
@@ -117,28 +117,28 @@ internal sealed class Comparison(string reader, string writer)
                 _outcomes[pair] = Outcome.Assumed;
             // Count a known failure again, so that the enclosing comparison fails too.
             if (known is Outcome.FailedInTrial or Outcome.Reported)
-                _failures++;
+                _failureCount++;
             return;
         }
 
-        var failuresBefore = _failures;
-        var provenBefore = _proven.Count;
+        var failuresBefore = _failureCount;
+        var provenBefore = _compatiblePairs.Count;
         _outcomes[pair] = Outcome.InProgress;
         _depth++;
         compare();
         _depth--;
-        if (_failures == failuresBefore)
+        if (_failureCount == failuresBefore)
         {
             _outcomes[pair] = Outcome.Compatible;
-            _proven.Push(pair);
+            _compatiblePairs.Push(pair);
             return;
         }
 
         // Pairs that were proven during this comparison may have relied on this pair being compatible, so discard their
         // results.
         var wasAssumedCompatible = _outcomes[pair] == Outcome.Assumed;
-        while (wasAssumedCompatible && _proven.Count > provenBefore)
-            _outcomes.Remove(_proven.Pop());
+        while (wasAssumedCompatible && _compatiblePairs.Count > provenBefore)
+            _outcomes.Remove(_compatiblePairs.Pop());
         _outcomes[pair] = IsInTrial ? Outcome.FailedInTrial : Outcome.Reported;
     }
 }

@@ -70,8 +70,14 @@ internal static class JsonValues
         };
 
     /// <summary>Null also for a number that is too large for a float.</summary>
-    public static float? FloatOf(JsonElement value) =>
-        RealOf(value) is { } real && float.IsFinite((float)real) == double.IsFinite(real) ? (float)real : null;
+    public static float? FloatOf(JsonElement value)
+    {
+        if (RealOf(value) is not { } real)
+            return null;
+
+        var overflows = double.IsFinite(real) && !float.IsFinite((float)real);
+        return overflows ? null : (float)real;
+    }
 
     public static string Utf8Text(ReadOnlySpan<byte> bytes) =>
         Utf8.IsValid(bytes)
