@@ -27,13 +27,19 @@ namespace Ottla.Broker;
 /// listeners.
 /// </summary>
 /// <remarks>
+/// <para>
 /// This is the project's composition root. There is no static state, so several nodes can run in one process.
+/// </para>
+/// <para>
 /// Startup order: lock and read the directories, bind the sockets (so that a port in use is reported before anything is
 /// written), join the quorum, register, open the partitions, accept clients. Shutdown runs in reverse order, after the
 /// controller has moved the partition leaders away.
+/// </para>
+/// <para>
 /// A combined node that is the only voter sends no requests at startup: it becomes leader, and registers and unfences
 /// itself with one flush. Every other broker registers, catches up and is unfenced as usual, even if the active
 /// controller is on the same node.
+/// </para>
 /// </remarks>
 public sealed partial class BrokerServer : IAsyncDisposable
 {
@@ -81,6 +87,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _publishedMetadata = new PublishedMetadata(ClusterId, settings.NodeId);
         _dynamicSettings = new DynamicSettings(settings);
         var loggers = new BrokerLoggers(host.Levels);
+
+        // When this node is the active controller, its own requests reach the controller's handlers without a socket.
         var localController = node.IsController
             ? new LocalController(node.ControllerListenerNames[0], _stopping.Token)
             : null;
@@ -125,16 +133,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var limits = ConnectionLimits.Of(settings.Network, _requestMemory, host.Memory);
         LogIfLimitedByHeap(log, settings, host, limits);
 
-        var hostLimits = new HostLimits(host.Transport, host.Time, log, host.Fault);
-        hostLimits.ResolveIfStale(settings.Network.MaxConnectionsPerIpOverrides);
-        var admission = new ConnectionAdmission(
-            () => _dynamicSettings.Current.Network,
-            connectionsMax,
-            GetInterNodeListenerNames(node),
-            hostLimits,
-            _broker?.Quotas,
-            host.Time
-        );
+        var admission = CreateConnectionAdmission(connectionsMax, log);
         _brokerListeners = new(address => BindListener(address, _broker!.Endpoints, _broker), log);
         _controllerListeners = new(address => BindListener(address, controllerEndpoints!, broker: null), log);
         _dynamicSettings.Changed += _brokerListeners.Apply;
@@ -213,6 +212,22 @@ public sealed partial class BrokerServer : IAsyncDisposable
     }
 
     public int PartitionCount => _broker?.Replication.Partitions.Count ?? 0;
+
+    /// <summary>Creates the check of the connection limits, which all listeners share.</summary>
+    private ConnectionAdmission CreateConnectionAdmission(int connectionsMax, ILogger log)
+    {
+        var perHostLimits = new HostLimits(_host.Transport, _host.Time, log, _host.Fault);
+        perHostLimits.ResolveIfStale(_settings.Network.MaxConnectionsPerIpOverrides);
+
+        return new ConnectionAdmission(
+            () => _dynamicSettings.Current.Network,
+            connectionsMax,
+            GetInterNodeListenerNames(_settings.Node),
+            perHostLimits,
+            _broker?.Quotas,
+            _host.Time
+        );
+    }
 
     private static void LogIfLimitedByHeap(
         ILogger log,
@@ -371,8 +386,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         Listeners = [.. advertised.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _brokerListeners.StartAccepting();
         _broker?.Registry.Begin();
-        // The in-sync check over HTTP passes only once the other nodes can connect to this node. Start waiting for
-        // that.
+        // The HTTP status endpoint reports this node as in sync only once the other nodes can connect to it. Find that
+        // out in the background.
         if (_host.Status.IsServedOverHttp && !IsSingleNodeCluster)
             Unawaited.Watch(_clusterMember.ReachabilityWait.Run(GetLiveNodes, _stopping.Token), _host.Fault);
     }

@@ -11,6 +11,9 @@ namespace Ottla.Broker.Access;
 internal delegate ValueTask<HandlerResult> AccessRule(Endpoint endpoint, RequestContext context);
 
 /// <summary>The building blocks of <see cref="AccessRules"/>.</summary>
+/// <remarks>
+/// Rules that look up topics run only on a node with an authorizer, so the context's authorizer is not null in them.
+/// </remarks>
 internal static class Rules
 {
     /// <summary>For an API that needs no permission, or whose handler authorizes each item itself.</summary>
@@ -77,9 +80,11 @@ internal static class Rules
             return (then ?? Unrestricted)(endpoint, context);
         };
 
+    /// <summary>Denies the whole request unless the operation is allowed on the cluster.</summary>
     public static AccessRule OnCluster(Operation operation) =>
         WholeRequest<IMessage>((_, context) => context.Check(operation, ResourceType.Cluster));
 
+    /// <summary>Denies the whole request unless the operation is allowed on the request's group.</summary>
     public static AccessRule OnGroup<TRequest>(
         Operation operation,
         Func<TRequest, string> group,
@@ -116,21 +121,21 @@ internal static class Rules
         {
             var requestEntries = entries((TRequest)context.Request!);
             var entriesByError = requestEntries.ToLookup(entry => check(entry, context));
-            var refusals = new List<TResult>();
+            var deniedResults = new List<TResult>();
             // The endpoint builds its error response from the request, so the request temporarily holds only the
             // entries with that error.
             foreach (var group in entriesByError.Where(group => group.Key != ErrorCode.None))
             {
                 requestEntries.Clear();
                 requestEntries.AddRange(group);
-                refusals.AddRange(
+                deniedResults.AddRange(
                     deniedResult is null
                         ? results((TResponse)endpoint.Refuse(context, group.Key)!)
                         : group.Select(entry => deniedResult(entry, group.Key, context))
                 );
             }
 
-            if (refusals.Count == 0)
+            if (deniedResults.Count == 0)
                 return await endpoint.Run(context).ConfigureAwait(false);
             requestEntries.Clear();
             requestEntries.AddRange(entriesByError[ErrorCode.None]);
@@ -148,7 +153,7 @@ internal static class Rules
             }
 
             if (response is not null)
-                results(response).AddRange(refusals);
+                results(response).AddRange(deniedResults);
             return new(response);
         };
 

@@ -60,7 +60,7 @@ internal static class GroupAccess
                     (ConsumerGroupDescribeResponse response) => response.Groups,
                     (group, context) => context.Check(Operation.Describe, ResourceType.Group, group)
                 )
-                .WithResponseFilter<ConsumerGroupDescribeResponse>(HideAssignments),
+                .WithResponseFilter<ConsumerGroupDescribeResponse>(HideGroupsWithDeniedTopics),
             ApiKey.DeleteGroups => PerEntry(
                 (DeleteGroupsRequest request) => request.GroupsNames,
                 (DeleteGroupsResponse response) => response.Results,
@@ -132,17 +132,17 @@ internal static class GroupAccess
     private static AccessRule OffsetFetch()
     {
         var single = OnGroup<OffsetFetchRequest>(Operation.Describe, request => request.GroupId)
-            .WithResponseFilter<OffsetFetchResponse>(HideOffsets);
+            .WithResponseFilter<OffsetFetchResponse>(HideDeniedTopicsBeforeV8);
         var batched = PerEntry(
                 (OffsetFetchRequest request) => request.Groups,
                 (OffsetFetchResponse response) => response.Groups,
                 (group, context) => context.Check(Operation.Describe, ResourceType.Group, group.GroupId)
             )
-            .WithResponseFilter<OffsetFetchResponse>(HideOffsetsOfGroups);
+            .WithResponseFilter<OffsetFetchResponse>(HideDeniedTopicsFromV8);
         return (endpoint, context) => (context.ApiVersion < 8 ? single : batched)(endpoint, context);
     }
 
-    private static void HideOffsets(OffsetFetchResponse response, RequestContext context)
+    private static void HideDeniedTopicsBeforeV8(OffsetFetchResponse response, RequestContext context)
     {
         var requestsAllTopics = ((OffsetFetchRequest)context.Request!).Topics is null;
         if (requestsAllTopics)
@@ -165,7 +165,7 @@ internal static class GroupAccess
         }
     }
 
-    private static void HideOffsetsOfGroups(OffsetFetchResponse response, RequestContext context)
+    private static void HideDeniedTopicsFromV8(OffsetFetchResponse response, RequestContext context)
     {
         var groupsWithAllTopics = ((OffsetFetchRequest)context.Request!)
             .Groups.Where(group => group.Topics is null)
@@ -197,7 +197,7 @@ internal static class GroupAccess
     }
 
     /// <summary>Replaces a group with an error if it is assigned a topic that the client may not describe.</summary>
-    private static void HideAssignments(ConsumerGroupDescribeResponse response, RequestContext context) =>
+    private static void HideGroupsWithDeniedTopics(ConsumerGroupDescribeResponse response, RequestContext context) =>
         response.Groups = response.Groups.ConvertAll(group =>
         {
             var topics = group.Members.SelectMany(member =>

@@ -30,7 +30,7 @@ internal static class ShareAccess
                     (ShareGroupDescribeResponse response) => response.Groups,
                     (group, context) => context.Check(Operation.Describe, ResourceType.Group, group)
                 )
-                .WithResponseFilter<ShareGroupDescribeResponse>(HideAssignments),
+                .WithResponseFilter<ShareGroupDescribeResponse>(HideGroupsWithDeniedTopics),
 
             // The handlers check Read on each topic, because a session fetches partitions that the request does not
             // name.
@@ -49,7 +49,7 @@ internal static class ShareAccess
                     (DescribeShareGroupOffsetsResponse response) => response.Groups,
                     (group, context) => context.Check(Operation.Describe, ResourceType.Group, group.GroupId)
                 )
-                .WithResponseFilter<DescribeShareGroupOffsetsResponse>(HideOffsets),
+                .WithResponseFilter<DescribeShareGroupOffsetsResponse>(HideDeniedTopics),
             ApiKey.AlterShareGroupOffsets => OnGroup<AlterShareGroupOffsetsRequest>(
                 Operation.Read,
                 request => request.GroupId,
@@ -80,7 +80,7 @@ internal static class ShareAccess
         };
 
     /// <summary>Replaces a group with an error if it is assigned a topic that the client may not describe.</summary>
-    private static void HideAssignments(ShareGroupDescribeResponse response, RequestContext context) =>
+    private static void HideGroupsWithDeniedTopics(ShareGroupDescribeResponse response, RequestContext context) =>
         response.Groups = response.Groups.ConvertAll(group =>
         {
             var topics = group
@@ -100,7 +100,7 @@ internal static class ShareAccess
     /// <summary>
     /// A topic that the client may not describe gets an error if the request names it, and is left out otherwise.
     /// </summary>
-    private static void HideOffsets(DescribeShareGroupOffsetsResponse response, RequestContext context)
+    private static void HideDeniedTopics(DescribeShareGroupOffsetsResponse response, RequestContext context)
     {
         var request = (DescribeShareGroupOffsetsRequest)context.Request!;
         var groupsWithAllTopics = request

@@ -111,6 +111,10 @@ internal static class TopicAccess
         return new(new HandlerResult(ErrorResponses.ForFetch(request, ErrorCode.TopicAuthorizationFailed)));
     }
 
+    /// <summary>
+    /// Removes a created topic's configs, partition count and replication factor unless the client has DescribeConfigs
+    /// on it (KIP-525).
+    /// </summary>
     private static void HideConfigs(CreateTopicsResponse response, RequestContext context)
     {
         foreach (var topic in response.Topics)
@@ -127,6 +131,9 @@ internal static class TopicAccess
         }
     }
 
+    /// <summary>
+    /// Requires Delete on the cluster or on each topic. From version 6, a request can give a topic by ID.
+    /// </summary>
     private static AccessRule DeleteTopics()
     {
         var byName = PerEntry(

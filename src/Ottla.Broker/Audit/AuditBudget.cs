@@ -33,11 +33,13 @@ internal sealed class AuditBudget(TimeProvider time)
     /// </summary>
     private const int RepeatedFailuresMax = 500;
 
+    /// <summary>The most sources per category and window, which bounds memory. Further sources get no lines.</summary>
     private const int SourcesMax = 1_000;
 
-    private readonly Dictionary<AuditCategory, Usage> _usage = [];
+    private readonly Dictionary<AuditCategory, CategoryUsage> _usage = [];
     private long _windowStart = time.GetTimestamp();
 
+    /// <summary>Counts the event and returns true if its line may be written.</summary>
     public bool TryAdmit(AuditEvent audited)
     {
         if (time.GetElapsedTime(_windowStart) >= Window)
@@ -54,26 +56,26 @@ internal sealed class AuditBudget(TimeProvider time)
         var isIdentified =
             audited.Kind != AuditKind.Login && audited.Source.Principal != Principal.Anonymous.ToString();
         var source = isIdentified && audited.Source.Principal is { } principal ? principal : audited.Source.Address;
-        var lines = usage.BySource.GetValueOrDefault(source);
+        var lines = usage.LinesBySource.GetValueOrDefault(source);
         if (!IsWithinLimit(category, usage, lines))
             return false;
-        usage.BySource[source] = lines + 1;
+        usage.LinesBySource[source] = lines + 1;
         usage.Lines++;
         return true;
     }
 
-    private static bool IsWithinLimit(AuditCategory category, Usage usage, int linesOfSource)
+    private static bool IsWithinLimit(AuditCategory category, CategoryUsage usage, int linesOfSource)
     {
         if (linesOfSource == 0)
-            return usage.BySource.Count < SourcesMax;
+            return usage.LinesBySource.Count < SourcesMax;
         if (category.IsSuccess)
             return linesOfSource < SuccessesPerSourceMax;
         return linesOfSource < FailuresPerSourceMax && usage.Lines < RepeatedFailuresMax;
     }
 
-    private sealed class Usage
+    private sealed class CategoryUsage
     {
-        public Dictionary<string, int> BySource { get; } = [];
+        public Dictionary<string, int> LinesBySource { get; } = [];
 
         public int Lines { get; set; }
     }

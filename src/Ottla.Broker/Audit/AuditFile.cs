@@ -34,20 +34,24 @@ internal sealed partial class AuditFile
     private readonly string _path;
 
     /// <summary>Set if the path names a standard stream instead of a file.</summary>
-    private readonly StandardOutput? _stream;
+    private readonly StandardOutput? _standardStream;
     private readonly EventLoop _loop;
     private readonly ILogger _log;
     private readonly SparseLog _failureLogLimiter;
     private readonly Action<string> _writeToNodeLog;
 
     /// <summary>The unwritten lines, each with its reservation in <see cref="_queueBudget"/>.</summary>
-    private List<(string Line, IDisposable Memory)> _queued = [];
+    private List<(string Line, IDisposable Reservation)> _queued = [];
 
+    /// <summary>
+    /// Creates the file if needed. <paramref name="fallback"/> writes a line to the node's log when the file cannot be
+    /// written.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be opened.</exception>
     public AuditFile(string path, BrokerHost host, Action<string> fallback)
     {
         (_files, _path, _writeToNodeLog) = (host.Files, Path.GetFullPath(path), fallback);
-        _stream = StandardOutput.Of(path);
+        _standardStream = StandardOutput.Of(path);
         _loop = new("audit", host.Fault, host.Loops);
         _log = host.Logs.CreateLogger(nameof(AuditFile));
         _failureLogLimiter = new(host.Time, TimeSpan.FromMinutes(1));
@@ -60,11 +64,11 @@ internal sealed partial class AuditFile
     /// </summary>
     public bool TryAdd(string line, string action)
     {
-        if (_queueBudget.TryTake(action, line.Length) is not { } memory)
+        if (_queueBudget.TryTake(action, line.Length) is not { } reservation)
             return false;
         lock (_queueLock)
         {
-            _queued.Add((line, memory));
+            _queued.Add((line, reservation));
             // The first line schedules a write, which also takes the lines that follow it.
             if (_queued.Count == 1)
                 _loop.Post(WriteQueuedLines);
@@ -78,7 +82,7 @@ internal sealed partial class AuditFile
     {
         lock (_fileLock)
         {
-            List<(string Line, IDisposable Memory)> batch;
+            List<(string Line, IDisposable Reservation)> batch;
             lock (_queueLock)
             {
                 batch = _queued;
@@ -97,16 +101,16 @@ internal sealed partial class AuditFile
                     _writeToNodeLog(line);
             }
 
-            foreach (var (_, memory) in batch)
-                memory.Dispose();
+            foreach (var (_, reservation) in batch)
+                reservation.Dispose();
         }
     }
 
     private void Append(string lines)
     {
-        if (_stream is not null)
+        if (_standardStream is not null)
         {
-            _stream.Write(Encoding.UTF8.GetBytes(lines));
+            _standardStream.Write(Encoding.UTF8.GetBytes(lines));
             return;
         }
 

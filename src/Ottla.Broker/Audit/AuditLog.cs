@@ -93,6 +93,10 @@ internal sealed partial class AuditLog : IDisposable
         }
     }
 
+    /// <summary>
+    /// Sends a line to the audit file, or to the node's log if there is no such file. Each action has its own share of
+    /// the file's queue, as do the reports of dropped events. Returns false if that share is full.
+    /// </summary>
     private bool TryEmit(string line, string action)
     {
         if (_file is not null)

@@ -53,12 +53,12 @@ internal static class RemovalWaits
     {
         // Sort by partition number first, so that a topic with many partitions does not push the other topics out of
         // the list.
-        var named = broker
+        var listedPartitions = broker
             .OrderBy(name => name.Partition)
             .ThenBy(name => name.Topic, StringComparer.Ordinal)
             .Take(PartitionsPerLineMax);
         var more = broker.Count() - PartitionsPerLineMax;
-        return $"broker {broker.Key} in {string.Join(", ", named)}{(more > 0 ? $" and {more} more" : "")}";
+        return $"broker {broker.Key} in {string.Join(", ", listedPartitions)}{(more > 0 ? $" and {more} more" : "")}";
     }
 
     private static IEnumerable<RemovalWait> OutOfSyncReplicas(TopicImage topic)

@@ -11,13 +11,16 @@ using Ottla.Security.Authorization;
 namespace Ottla.Broker.Handlers;
 
 /// <summary>
-/// Produce with schema validation. Batches that fail it are rejected, and the others are passed to
-/// <see cref="Produce"/>.
+/// Produce with schema validation: checks the schema ID in each record against the built-in schema registry. Invalid
+/// batches are rejected, and the others are passed to <see cref="Produce"/>.
 /// </summary>
 /// <remarks>
-/// Until a topic turns validation on, this costs one read of a flag. The check runs on the connection's thread against
-/// this node's copy of the registry. An ID that is not in the copy makes the request wait for one read of `_schemas`,
-/// so a schema works as soon as it is registered.
+/// <para>Until a topic turns validation on, this costs one read of a flag.</para>
+/// <para>
+/// The first check runs on the connection's thread against this node's copy of the registry. If it finds an unknown ID,
+/// the request waits for one read of the `_schemas` topic and is checked again. So a schema works as soon as it is
+/// registered.
+/// </para>
 /// </remarks>
 internal sealed class ProduceValidated(
     Produce produce,
@@ -29,17 +32,23 @@ internal sealed class ProduceValidated(
 {
     public ValueTask<HandlerResult> Handle(ProduceRequest request, RequestContext context)
     {
-        var failures = policies.HasValidatedSchemas ? FindFailures(request, context) : null;
-        return failures is null ? produce.Handle(request, context) : ProduceWithRejections(failures, request, context);
+        var invalidBatches = policies.HasValidatedSchemas ? FindInvalidBatches(request, context) : null;
+        return invalidBatches is null
+            ? produce.Handle(request, context)
+            : ProduceWithRejections(invalidBatches, request, context);
     }
 
     /// <summary>Returns the batches that fail schema validation, or null if there are none.</summary>
-    /// <param name="mayParse">
+    /// <param name="mayParseSchemas">
     /// Whether schemas may be parsed to find their record names. False on the connection's thread.
     /// </param>
-    private List<Failure>? FindFailures(ProduceRequest request, RequestContext context, bool mayParse = false)
+    private List<InvalidBatch>? FindInvalidBatches(
+        ProduceRequest request,
+        RequestContext context,
+        bool mayParseSchemas = false
+    )
     {
-        List<Failure>? failures = null;
+        List<InvalidBatch>? invalidBatches = null;
         foreach (var topic in request.TopicData)
         {
             var hosted = finder.FindTopic(topic.Name, topic.TopicId, byId: context.ApiVersion >= 13);
@@ -53,14 +62,14 @@ internal sealed class ProduceValidated(
             {
                 var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
                 if (
-                    SchemaValidation.Check(data.Records.Memory.Span, hosted, registry(), nowMs, mayParse) is
+                    SchemaValidation.Check(data.Records.Memory.Span, hosted, registry(), nowMs, mayParseSchemas) is
                     { } violation
                 )
-                    (failures ??= []).Add(new(hosted, topic, data, violation));
+                    (invalidBatches ??= []).Add(new(hosted, topic, data, violation));
             }
         }
 
-        return failures;
+        return invalidBatches;
     }
 
     /// <summary>
@@ -68,13 +77,13 @@ internal sealed class ProduceValidated(
     /// the response for each remaining failure.
     /// </summary>
     private async ValueTask<HandlerResult> ProduceWithRejections(
-        List<Failure> failures,
+        List<InvalidBatch> invalidBatches,
         ProduceRequest request,
         RequestContext context
     )
     {
         string? registryError = null;
-        if (failures.Exists(failure => failure.Violation.IsUnknownId))
+        if (invalidBatches.Exists(failure => failure.Violation.IsUnknownId))
         {
             try
             {
@@ -87,7 +96,7 @@ internal sealed class ProduceValidated(
 
                 // A producer does not retry INVALID_RECORD, and the catch-up may have read from a replaced leader of
                 // `_schemas`. So before a batch is rejected, confirm that this node's copy of the registry is current.
-                if (FindFailures(request, context, mayParse: true) is not null)
+                if (FindInvalidBatches(request, context, mayParseSchemas: true) is not null)
                     await registry().Confirm(context.Ending).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             }
             catch (StoreException unavailable)
@@ -95,17 +104,18 @@ internal sealed class ProduceValidated(
                 registryError = $"The schema ID cannot be validated now: {unavailable.Message}";
             }
 
-            failures = FindFailures(request, context, mayParse: true) ?? [];
+            invalidBatches = FindInvalidBatches(request, context, mayParseSchemas: true) ?? [];
         }
 
-        var refusals = failures.ConvertAll(failure =>
+        var rejections = invalidBatches.ConvertAll(failure =>
             (failure.Topic, Response: CreateRejection(failure, registryError))
         );
-        foreach (var failure in failures)
+        foreach (var failure in invalidBatches)
         {
             failure.Topic.PartitionData.Remove(failure.Data);
 
-            // These fields refer to the frame, which must be free while the other batches wait for their commit.
+            // These fields point into the request's receive buffer, which must be free while the other batches wait for
+            // their commit.
             failure.Data.Records = Records.Null;
             failure.Data.UnknownTags = null;
         }
@@ -114,46 +124,44 @@ internal sealed class ProduceValidated(
         var response = (ProduceResponse?)result.Response;
         // With acks=0 there is no response. The exception closes the connection, which is the only way to notify the
         // client.
-        if (refusals.Count > 0 && request.Acks == 0)
+        if (rejections.Count > 0 && request.Acks == 0)
             throw new MalformedMessageException(
-                $"records with acks=0 that fail schema validation ({failures[0].Violation.Message})"
+                $"records with acks=0 that fail schema validation ({invalidBatches[0].Violation.Message})"
             );
-        foreach (var (topic, refusal) in refusals)
+        foreach (var (topic, rejection) in rejections)
         {
             // The response lists the topics in request order.
             var topicResponse = response?.Responses[request.TopicData.IndexOf(topic)];
-            topicResponse?.PartitionResponses.Add(refusal);
+            topicResponse?.PartitionResponses.Add(rejection);
         }
 
         return result;
     }
 
-    private static ProduceResponse.PartitionProduceResponse CreateRejection(Failure failure, string? registryError)
+    private static ProduceResponse.PartitionProduceResponse CreateRejection(InvalidBatch failure, string? registryError)
     {
         var (index, message, isUnknownId) = failure.Violation;
 
         // If the registry was unavailable, the ID may still be valid. NOT_ENOUGH_REPLICAS is used because it is
         // retriable and means that nothing was written.
-        var refusal =
-            registryError is not null && isUnknownId
-                ? new ProduceResponse.PartitionProduceResponse
-                {
-                    ErrorCode = ErrorCode.NotEnoughReplicas,
-                    ErrorMessage = registryError,
-                }
-                : new()
-                {
-                    ErrorCode = ErrorCode.InvalidRecord,
-                    ErrorMessage = "Schema validation failed",
-                    RecordErrors = [new() { BatchIndex = index, BatchIndexErrorMessage = message }],
-                };
-        (refusal.Index, refusal.BaseOffset) = (failure.Data.Index, -1);
+        var rejection = new ProduceResponse.PartitionProduceResponse { Index = failure.Data.Index, BaseOffset = -1 };
+        if (registryError is not null && isUnknownId)
+        {
+            rejection.ErrorCode = ErrorCode.NotEnoughReplicas;
+            rejection.ErrorMessage = registryError;
+        }
+        else
+        {
+            rejection.ErrorCode = ErrorCode.InvalidRecord;
+            rejection.ErrorMessage = "Schema validation failed";
+            rejection.RecordErrors = [new() { BatchIndex = index, BatchIndexErrorMessage = message }];
+        }
         failure.Hosted.Traffic.RecordProduceRequest();
-        failure.Hosted.Traffic.RecordProduceFailure(refusal.ErrorCode, failure.Data.Records.Length);
-        return refusal;
+        failure.Hosted.Traffic.RecordProduceFailure(rejection.ErrorCode, failure.Data.Records.Length);
+        return rejection;
     }
 
-    private sealed record Failure(
+    private sealed record InvalidBatch(
         HostedTopic Hosted,
         ProduceRequest.TopicProduceData Topic,
         ProduceRequest.PartitionProduceData Data,

@@ -8,13 +8,19 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>ListOffsets, key 2, versions 1 to 11: finds the offset for a timestamp in each partition.</summary>
 /// <remarks>
+/// <para>
 /// A timestamp of 0 or more finds the first record that is not older. Special values: -1 latest, -2 earliest, -3 the
 /// record with the largest timestamp (v7, KIP-734), -4 earliest local (v8, KIP-405), -5 latest tiered (v9, KIP-1005),
 /// -6 earliest pending upload (v11, KIP-1023).
+/// </para>
+/// <para>
 /// Only the leader serves it. A new leader returns OFFSET_NOT_AVAILABLE until its high watermark has caught up (v5,
 /// KIP-207). With replica ID -2, a follower also responds, with its own offsets.
+/// </para>
+/// <para>
 /// v2: isolation level; with read_committed, the latest offset is the last stable offset. v4: leader epochs (KIP-320).
 /// v6: flexible. v10: a timeout for lookups in remote storage, which run concurrently for the partitions of a request.
+/// </para>
 /// </remarks>
 internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsetsRequest, ListOffsetsResponse>
 {
@@ -103,19 +109,9 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
     {
         if (finder.Find(topic, requested.PartitionIndex) is not { } partition)
             return (finder.GetNotHostedError(topic, requested.PartitionIndex), null);
-        var epoch = new LeaderEpoch(requested.CurrentLeaderEpoch);
-        var refusal =
-            request.ReplicaId == DebuggingReplicaId ? partition.CheckReplica(epoch) : partition.CheckLeader(epoch);
-        if (refusal != ErrorCode.None)
-            return (refusal, null);
-
-        // Consumers must not get offsets from a replica that no longer receives new records, or from a topic that is
-        // still being restored from a backup. Both errors make a consumer refresh its metadata and retry.
-        var isConsumer = request.ReplicaId == ConsumerReplicaId;
-        if (isConsumer && partition.IsCutOffFromNewRecords)
-            return (ErrorCode.NotLeaderOrFollower, null);
-        if (isConsumer && partition.Topic.Policy.Import.IsRestoring)
-            return (ErrorCode.LeaderNotAvailable, null);
+        var replicaError = CheckMayServe(partition, request.ReplicaId, new LeaderEpoch(requested.CurrentLeaderEpoch));
+        if (replicaError != ErrorCode.None)
+            return (replicaError, null);
         if (partition.Log is not { } log)
             return (partition.ClosedErrorOr(ErrorCode.KafkaStorageError), null);
         if (!IsSupportedTimestamp(requested.Timestamp, context.ApiVersion))
@@ -123,6 +119,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
 
         var readableEnd = ReadableEndOf(partition, log, request);
 
+        var isConsumer = request.ReplicaId == ConsumerReplicaId;
         var staleHighWatermarkError = isConsumer ? CheckHighWatermarkIsKnown(partition, context) : ErrorCode.None;
 
         if (requested.Timestamp == Latest)
@@ -138,7 +135,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         if (requestsBoundary)
             return FindBoundaryOffset(partition, log, requested.Timestamp);
 
-        // Without a timestamp, the lookup finds the record with the largest one.
+        // A null timestamp makes the lookup find the record with the largest timestamp.
         long? timestamp = requested.Timestamp == MaxTimestamp ? null : requested.Timestamp;
         // Only a lookup in remote storage can take long enough to need cancellation.
         var cancellation = log.Settings.IsTiered ? context.Ending : CancellationToken.None;
@@ -151,6 +148,22 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         // No readable record matches. That is a valid empty result, unless the lookup failed or the high watermark may
         // be stale.
         return (error == ErrorCode.None ? staleHighWatermarkError : error, null);
+    }
+
+    /// <summary>Returns an error if this replica must not give offsets to the sender of the request.</summary>
+    private static ErrorCode CheckMayServe(Partition partition, int senderReplicaId, LeaderEpoch epoch)
+    {
+        var error =
+            senderReplicaId == DebuggingReplicaId ? partition.CheckReplica(epoch) : partition.CheckLeader(epoch);
+        if (error != ErrorCode.None || senderReplicaId != ConsumerReplicaId)
+            return error;
+
+        // Consumers must not get offsets from a replica that no longer receives new records, or from a topic that is
+        // still being restored from a backup. Both errors make a consumer refresh its metadata and retry.
+        if (partition.IsCutOffFromNewRecords)
+            return ErrorCode.NotLeaderOrFollower;
+
+        return partition.Topic.Policy.Import.IsRestoring ? ErrorCode.LeaderNotAvailable : ErrorCode.None;
     }
 
     private static Offset ReadableEndOf(Partition partition, PartitionLog log, ListOffsetsRequest request)
@@ -187,6 +200,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
             {
                 Earliest => log.LogStartOffset,
                 EarliestLocal => log.LocalLogStartOffset,
+                // The remaining values refer to remote storage, which only a tiered topic has.
                 _ when !log.Settings.IsTiered => Offset.None,
                 EarliestPendingUpload => partition.Remote!.CopiedEnd(log),
                 _ => LatestTieredOffset(partition, log),

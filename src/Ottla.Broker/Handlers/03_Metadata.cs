@@ -10,13 +10,19 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>Metadata, key 3, versions 0 to 13: returns brokers, topics and partition leaders.</summary>
 /// <remarks>
-/// v0: an empty list means all topics. From v1, null means all and an empty list means none. v4: the client controls
-/// automatic topic creation. v8: authorized operations (KIP-430). v10: topic IDs. v12: lookup by topic ID (KIP-516).
-/// v13: a top-level error, for rebootstrapping (KIP-1102).
+/// <para>
 /// As in Kafka, a topic that this request auto-creates gets UNKNOWN_TOPIC_OR_PARTITION, and the client retries. A
 /// replica in an offline log directory is listed as offline (KIP-858). A partition without a leader gets
 /// LEADER_NOT_AVAILABLE.
+/// </para>
+/// <para>
 /// The controller ID is this node's, because every broker of a KRaft cluster forwards controller requests.
+/// </para>
+/// <para>
+/// v0: an empty list means all topics. From v1, null means all and an empty list means none. v4: the client controls
+/// automatic topic creation. v8: authorized operations (KIP-430). v10: topic IDs. v12: lookup by topic ID (KIP-516).
+/// v13: a top-level error, for rebootstrapping (KIP-1102).
+/// </para>
 /// </remarks>
 internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creation)
     : IHandler<MetadataRequest, MetadataResponse>

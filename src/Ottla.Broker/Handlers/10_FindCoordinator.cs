@@ -12,10 +12,14 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>FindCoordinator, key 10, versions 0 to 6: which broker coordinates a group or a transactional id.</summary>
 /// <remarks>
-/// v1: the key type: 0 group, 1 transaction, 2 share group (KIP-932). v4: several keys (KIP-699). v5: a new error code
-/// (KIP-890). v6: share groups.
+/// <para>
 /// The first request of each key type creates its internal topic: `__consumer_offsets`, `__transaction_state` or
 /// `__share_group_state`. The response waits for the topic, which is faster than a retry by the client.
+/// </para>
+/// <para>
+/// v1: the key type: 0 group, 1 transaction, 2 share group (KIP-932). v4: several keys (KIP-699). v5: a new error code
+/// (KIP-890). v6: share groups.
+/// </para>
 /// </remarks>
 internal sealed class FindCoordinator(
     PublishedMetadata cluster,

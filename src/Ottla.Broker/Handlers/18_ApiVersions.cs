@@ -12,17 +12,29 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>ApiVersions, key 18, versions 0 to 5: what this listener serves, and the features of the cluster.</summary>
 /// <remarks>
-/// v3: the client's software name and version, which must be valid (KIP-511), and the supported and finalized features
-/// (KIP-584).
-/// v5: the client may send the cluster ID and node ID that it expects. A mismatch gets REBOOTSTRAP_REQUIRED, and one
-/// without the other is invalid.
+/// <para>
 /// Forwarded APIs are advertised only in versions that the active controller also supports: a request that it cannot
 /// parse would close the client's connection.
+/// </para>
+/// <para>
 /// Telemetry (KIP-714) is advertised only while a client-metrics subscription exists, because librdkafka logs a line
 /// whenever it is offered.
+/// </para>
+/// <para>
 /// A request with a version that is too high never gets here: <see cref="Connection"/> responds to it in the v0 format.
+/// </para>
+/// <para>
 /// A restarted Ottla node can add a <see cref="ReachabilityTag"/> with its node ID, to learn whether this node can
 /// connect to it. This node then makes a connection attempt (a probe), and returns the result in the response.
+/// </para>
+/// <para>
+/// v3: the client's software name and version, which must be valid (KIP-511), and the supported and finalized features
+/// (KIP-584).
+/// </para>
+/// <para>
+/// v5: the client may send the cluster ID and node ID that it expects. A mismatch gets REBOOTSTRAP_REQUIRED, and one
+/// without the other is invalid.
+/// </para>
 /// </remarks>
 internal sealed class ApiVersions(
     PublishedMetadata cluster,

@@ -20,6 +20,10 @@ internal sealed class CreateTopics : IControllerApi<CreateTopicsRequest, CreateT
         context.Allows(Operation.Create, ResourceType.Cluster)
         || context.Authorize(Operation.Create, ResourceType.Topic, topic);
 
+    /// <summary>
+    /// Runs on the active controller. Returns the metadata records to write, and the response to send once they are
+    /// committed.
+    /// </summary>
     public static MetadataDecision<CreateTopicsResponse> Decide(
         Controller controller,
         CreateTopicsRequest request,
@@ -54,7 +58,7 @@ internal sealed class CreateTopics : IControllerApi<CreateTopicsRequest, CreateT
 internal sealed class CreateTopicsAtBroker(ControllerLink link, NewLeaderWaiter leaders)
     : IHandler<CreateTopicsRequest, CreateTopicsResponse>
 {
-    private readonly ForwardToController<CreateTopicsRequest, CreateTopicsResponse, CreateTopics> _controller = new(
+    private readonly ForwardToController<CreateTopicsRequest, CreateTopicsResponse, CreateTopics> _forwarder = new(
         link
     );
 
@@ -65,7 +69,7 @@ internal sealed class CreateTopicsAtBroker(ControllerLink link, NewLeaderWaiter 
 
     public async ValueTask<CreateTopicsResponse?> Handle(CreateTopicsRequest request, RequestContext context)
     {
-        var response = await _controller.Handle(request, context).ConfigureAwait(false);
+        var response = await _forwarder.Handle(request, context).ConfigureAwait(false);
         var created = response!.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name);
         if (!request.ValidateOnly)
             await leaders.WaitUntilServed([.. created], request.TimeoutMs).ConfigureAwait(false);

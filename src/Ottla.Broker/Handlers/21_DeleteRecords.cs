@@ -9,8 +9,9 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>DeleteRecords, key 21, versions 0 to 2: advances the log start offset of partitions (KIP-107).</summary>
 /// <remarks>
-/// Offset -1 means the high watermark. Compact-only topics (POLICY_VIOLATION) and internal topics reject it. The
-/// response waits until every live replica has advanced its log start offset, or fails with REQUEST_TIMED_OUT. v2:
+/// Offset -1 means the high watermark. Internal topics reject the request, and so do compact-only topics and topics
+/// with deletion protection (POLICY_VIOLATION). The response waits until every live replica has advanced its log start
+/// offset, or fails with REQUEST_TIMED_OUT. v2:
 /// flexible.
 /// </remarks>
 internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs, TimeProvider time)
@@ -26,14 +27,18 @@ internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs,
         {
             var topicResult = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Name };
             foreach (var requested in topic.Partitions)
-                topicResult.Partitions.Add(Delete(topic.Name, requested, pending));
+                topicResult.Partitions.Add(DeleteOnLeader(topic.Name, requested, pending));
             response.Topics.Add(topicResult);
         }
 
-        return WaitForReplicas(response, pending, CommitDeadline.Of(request.TimeoutMs, time, context.Ending));
+        return CheckpointAndWaitForFollowers(
+            response,
+            pending,
+            CommitDeadline.Of(request.TimeoutMs, time, context.Ending)
+        );
     }
 
-    private async ValueTask<DeleteRecordsResponse?> WaitForReplicas(
+    private async ValueTask<DeleteRecordsResponse?> CheckpointAndWaitForFollowers(
         DeleteRecordsResponse response,
         List<PendingDeletion> pending,
         CommitDeadline deadline
@@ -60,7 +65,7 @@ internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs,
         return response;
     }
 
-    private DeleteRecordsResponse.DeleteRecordsPartitionResult Delete(
+    private DeleteRecordsResponse.DeleteRecordsPartitionResult DeleteOnLeader(
         string topic,
         DeleteRecordsRequest.DeleteRecordsPartition requested,
         List<PendingDeletion> pending

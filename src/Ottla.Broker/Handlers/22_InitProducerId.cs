@@ -8,11 +8,17 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>InitProducerId, key 22, versions 0 to 5: gives a producer its id and epoch (KIP-98).</summary>
 /// <remarks>
-/// v2: flexible. v3: the client sends its current ID and epoch (KIP-360); without a transactional ID, every call still
-/// returns a new ID, as in Kafka. v4: PRODUCER_FENCED (KIP-588). v5: TRANSACTION_ABORTABLE (KIP-890).
-/// v6 (two-phase commit) is not supported; a default Kafka broker does not offer it either.
+/// <para>
 /// IDs come in blocks from the controller, so most requests need no disk access. Requests with a transactional ID go to
 /// the transaction coordinator.
+/// </para>
+/// <para>
+/// v2: flexible. v3: the client sends its current ID and epoch (KIP-360); without a transactional ID, every call still
+/// returns a new ID, as in Kafka. v4: PRODUCER_FENCED (KIP-588). v5: TRANSACTION_ABORTABLE (KIP-890).
+/// </para>
+/// <para>
+/// v6 (two-phase commit) is not supported; a default Kafka broker does not offer it either.
+/// </para>
 /// </remarks>
 internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId, TransactionCoordinator transactions)
     : IHandler<InitProducerIdRequest, InitProducerIdResponse>
@@ -23,8 +29,8 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
 
     public async ValueTask<InitProducerIdResponse?> Handle(InitProducerIdRequest request, RequestContext context)
     {
-        // Record a new producer for client diagnostics. A producer that sends its current ID only bumps its epoch, and
-        // does not count.
+        // Count new producers, so that diagnostics can find an application that keeps creating them. A producer that
+        // sends its current ID only bumps its epoch, and does not count.
         if (request.ProducerId < 0)
             context.RecordIncident(new IncidentCause(IncidentKind.NewProducer, Action: ""));
 
@@ -44,6 +50,8 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
         var allocated = await context
             .AwaitOrFallback(nextProducerId().AsTask(), static () => null)
             .ConfigureAwait(false);
+
+        // No ID is available at the moment. This error makes the client retry.
         if (allocated is not { } producerId)
             return ErrorResponse(ErrorCode.CoordinatorLoadInProgress);
         return new InitProducerIdResponse { ProducerId = producerId.Value, ProducerEpoch = 0 };

@@ -11,10 +11,14 @@ namespace Ottla.Broker.Handlers;
 /// AddPartitionsToTxn, key 24, versions 0 to 5: partitions become part of a producer's transaction (KIP-98).
 /// </summary>
 /// <remarks>
-/// v2: PRODUCER_FENCED (KIP-588). v3: flexible. v4: sent by brokers, for several transactions, to add or only to verify
-/// (KIP-890). v5: TRANSACTION_ABORTABLE.
+/// <para>
 /// Either all partitions of a transaction are added or none: if one is rejected, the others get
 /// OPERATION_NOT_ATTEMPTED.
+/// </para>
+/// <para>
+/// v2: PRODUCER_FENCED (KIP-588). v3: flexible. v4: sent by brokers, for several transactions, to add or only to verify
+/// (KIP-890). v5: TRANSACTION_ABORTABLE.
+/// </para>
 /// </remarks>
 internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, PublishedMetadata cluster)
     : IHandler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>
@@ -52,7 +56,12 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
             request.V3AndBelowProducerEpoch,
             ToPartitionSet(request.V3AndBelowTopics)
         );
-        var topicResults = await HandleTransaction(clientRequest, request.V3AndBelowTopics, verifyOnly: false, caller)
+        var topicResults = await AddOrVerifyPartitions(
+                clientRequest,
+                request.V3AndBelowTopics,
+                verifyOnly: false,
+                caller
+            )
             .ConfigureAwait(false);
         return new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = topicResults };
     }
@@ -62,7 +71,8 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
         Caller caller
     )
     {
-        // A broker adds partitions only on behalf of producers that use transaction version 2 (EpochBumpVersion).
+        // A broker adds partitions only on behalf of producers that use transaction version 2, which bumps the producer
+        // epoch with each transaction.
         var brokerRequest = new AddPartitionsOperations.Request(
             transaction.TransactionalId,
             new(transaction.ProducerId),
@@ -70,7 +80,7 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
             ToPartitionSet(transaction.Topics),
             Transaction.EpochBumpVersion
         );
-        return HandleTransaction(brokerRequest, transaction.Topics, transaction.VerifyOnly, caller);
+        return AddOrVerifyPartitions(brokerRequest, transaction.Topics, transaction.VerifyOnly, caller);
     }
 
     private static HashSet<TopicPartition> ToPartitionSet(
@@ -82,7 +92,7 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
             ),
         ];
 
-    private async Task<List<AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult>> HandleTransaction(
+    private async Task<List<AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult>> AddOrVerifyPartitions(
         AddPartitionsOperations.Request request,
         List<AddPartitionsToTxnRequest.AddPartitionsToTxnTopic> topics,
         bool verifyOnly,

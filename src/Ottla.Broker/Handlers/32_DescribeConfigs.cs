@@ -10,6 +10,7 @@ using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
 using ConfigResource = Ottla.Metadata.Image.ConfigResource;
+using MetadataImage = Ottla.Metadata.Image.MetadataImage;
 
 namespace Ottla.Broker.Handlers;
 
@@ -51,10 +52,10 @@ internal sealed class DescribeConfigs(
                 (ConfigResourceType)resource.ResourceType,
                 resource.ResourceName,
                 configNames,
-                out var refusal
+                out var error
             );
-            result.ErrorCode = refusal.Code;
-            result.ErrorMessage = refusal.Message ?? "";
+            result.ErrorCode = error.Code;
+            result.ErrorMessage = error.Message ?? "";
             foreach (var entry in entries)
                 result.Configs.Add(ToResult(entry, request));
             response.Results.Add(result);
@@ -67,13 +68,13 @@ internal sealed class DescribeConfigs(
         ConfigResourceType type,
         string resourceName,
         IReadOnlyCollection<string>? configNames,
-        out Verdict refusal
+        out Verdict error
     )
     {
-        refusal = Verdict.Ok;
-        if (ResourceNames.RefuseDescribe(type, resourceName, cluster.Self) is { } refused)
+        error = Verdict.Ok;
+        if (ResourceNames.RefuseDescribe(type, resourceName, cluster.Self) is { } invalidResource)
         {
-            refusal = new(refused.Error, refused.Message);
+            error = new(invalidResource.Error, invalidResource.Message);
             return [];
         }
 
@@ -83,9 +84,9 @@ internal sealed class DescribeConfigs(
         {
             case ConfigResourceType.Topic:
                 if (TopicName.WhyInvalid(resourceName) is { } invalid)
-                    refusal = new(ErrorCode.InvalidTopicException, invalid);
+                    error = new(ErrorCode.InvalidTopicException, invalid);
                 else if (image.Topics.Find(resourceName) is null)
-                    refusal = new(ErrorCode.UnknownTopicOrPartition);
+                    error = new(ErrorCode.UnknownTopicOrPartition);
                 else
                     return effectiveConfig.DescribeTopic(
                         image.Configs.Of(ConfigResource.Topic(resourceName)),
@@ -95,18 +96,7 @@ internal sealed class DescribeConfigs(
             case ConfigResourceType.Broker:
                 if (resourceName.Length == 0)
                     return effectiveConfig.DescribeClusterDefaults(configNames);
-                // Ottla also reports the broker's status as config entries, for tools that request them by name.
-                var compactionWaits = RemovalWaits.Describe(image, effectiveConfig, configNames);
-                var alerts = StatusEntry.Describe(HealthSettings.AlertsName, health.Alerts, configNames);
-                var damage = Scrub?.Describe(configNames) ?? [];
-                return
-                [
-                    .. effectiveConfig.DescribeBroker(configNames),
-                    .. LimitWarnings.Describe(limits, configNames),
-                    .. compactionWaits,
-                    .. alerts,
-                    .. damage,
-                ];
+                return DescribeThisBroker(image, effectiveConfig, configNames);
             case ConfigResourceType.ClientMetrics:
                 return EffectiveConfig.DescribeClientMetrics(image.Configs.Of(new(type, resourceName)), configNames);
             case ConfigResourceType.Group:
@@ -115,6 +105,30 @@ internal sealed class DescribeConfigs(
                 // BROKER_LOGGER. Unknown resource types were rejected above.
                 return loggers.Describe(configNames);
         }
+    }
+
+    /// <summary>
+    /// Returns the broker's configs and its status. Ottla reports the status as read-only config entries, for tools
+    /// that request them by name.
+    /// </summary>
+    private IReadOnlyList<ConfigEntry> DescribeThisBroker(
+        MetadataImage image,
+        EffectiveConfig effectiveConfig,
+        IReadOnlyCollection<string>? configNames
+    )
+    {
+        var blockedTombstoneRemovals = RemovalWaits.Describe(image, effectiveConfig, configNames);
+        var healthAlerts = StatusEntry.Describe(HealthSettings.AlertsName, health.Alerts, configNames);
+        var damagedSegments = Scrub?.Describe(configNames) ?? [];
+
+        return
+        [
+            .. effectiveConfig.DescribeBroker(configNames),
+            .. LimitWarnings.Describe(limits, configNames),
+            .. blockedTombstoneRemovals,
+            .. healthAlerts,
+            .. damagedSegments,
+        ];
     }
 
     private static DescribeConfigsResponse.DescribeConfigsResourceResult ToResult(

@@ -113,6 +113,9 @@ internal sealed class IncrementalAlterConfigsAtNode(
             {
                 User = context.Principal.Name,
             };
+
+            // If this request arrived in an Envelope, a ControllerError of NOT_CONTROLLER makes the forwarding broker
+            // retry.
             (response, context.ControllerError) = await controller
                 .Send<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigs>(
                     request,

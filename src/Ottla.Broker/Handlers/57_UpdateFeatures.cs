@@ -31,14 +31,19 @@ internal sealed class UpdateFeatures : IControllerApi<UpdateFeaturesRequest, Upd
 }
 
 /// <summary>
-/// Splits UpdateFeatures between the quorum, which upgrades kraft.version, and the controller, which updates all other
-/// features.
+/// Splits UpdateFeatures between the Raft quorum, which upgrades kraft.version, and the controller, which updates all
+/// other features.
 /// </summary>
 /// <remarks>
-/// To be as atomic as possible, both validate before anything changes. kraft.version is upgraded first, because it
-/// cannot be downgraded and a voter may not support it.
-/// A broker forwards a request with kraft.version to the active controller's listener, even in its own process.
-/// <paramref name="forwarder"/> is null on that listener, and on a node that is the only voter.
+/// <para>
+/// To be as atomic as possible, the quorum and the controller both validate their part before anything changes.
+/// kraft.version is upgraded first, because it cannot be downgraded and a voter may not support it.
+/// </para>
+/// <para>
+/// Only the quorum leader can upgrade kraft.version. So a broker forwards the whole of such a request to the active
+/// controller's listener, even in its own process, where another instance of this class splits it.
+/// <paramref name="forwarder"/> is null in that instance, and on a node that is the only voter.
+/// </para>
 /// </remarks>
 internal sealed class UpdateFeaturesAtNode(
     ControllerLink controller,
@@ -51,8 +56,10 @@ internal sealed class UpdateFeaturesAtNode(
     public async ValueTask<UpdateFeaturesResponse?> Handle(UpdateFeaturesRequest request, RequestContext context)
     {
         // If a feature is listed twice, the last update wins.
-        var kraft = request.FeatureUpdates.FindLast(update => update.Feature == FeatureCatalog.KRaftVersionName);
-        if (kraft is null)
+        var kraftVersionUpdate = request.FeatureUpdates.FindLast(update =>
+            update.Feature == FeatureCatalog.KRaftVersionName
+        );
+        if (kraftVersionUpdate is null)
             return await SendToController(request, context).ConfigureAwait(false);
         if (forwarder is not null)
         {
@@ -75,7 +82,9 @@ internal sealed class UpdateFeaturesAtNode(
         var validation = await SendToController(request, context).ConfigureAwait(false);
         if (validation.ErrorCode != ErrorCode.None)
             return validation;
-        var (error, message) = await quorum.RaiseKRaftVersion(kraft.MaxVersionLevel, isDryRun).ConfigureAwait(false);
+        var (error, message) = await quorum
+            .RaiseKRaftVersion(kraftVersionUpdate.MaxVersionLevel, isDryRun)
+            .ConfigureAwait(false);
         if (error != ErrorCode.None)
             return ErrorResponse(error, message, context);
         if (isDryRun)

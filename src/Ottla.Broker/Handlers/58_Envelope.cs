@@ -52,11 +52,11 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
             Authorizer = authorizer,
             IsForwarded = true,
         };
-        ValueTask<HandlerResult> running;
+        ValueTask<HandlerResult> innerResult;
         RequestHeader header;
         try
         {
-            var error = StartInnerRequest(request.RequestData, principal, innerContext, out header, out running);
+            var error = StartInnerRequest(request.RequestData, principal, innerContext, out header, out innerResult);
             if (error != ErrorCode.None)
                 return ErrorResponse(error);
         }
@@ -65,7 +65,7 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
             return ErrorResponse(ErrorCode.InvalidRequest);
         }
 
-        var (response, _) = await running.ConfigureAwait(false);
+        var (response, _) = await innerResult.ConfigureAwait(false);
         if (response is null || innerContext.ControllerError == ErrorCode.NotController)
             return ErrorResponse(ErrorCode.NotController);
         using var writer = new MessageWriter();
@@ -84,10 +84,10 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
         ReadOnlyMemory<byte> principal,
         RequestContext innerContext,
         out RequestHeader header,
-        out ValueTask<HandlerResult> running
+        out ValueTask<HandlerResult> innerResult
     )
     {
-        running = default;
+        innerResult = default;
         header = default;
         try
         {
@@ -109,7 +109,7 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
             header.ApiVersion,
             header.ClientId
         );
-        running = endpoint.Run(ref reader, innerContext);
+        innerResult = endpoint.Run(ref reader, innerContext);
         return ErrorCode.None;
     }
 

@@ -14,7 +14,7 @@ namespace Ottla.Broker.Handlers;
 internal sealed class DescribeCluster(
     PublishedMetadata cluster,
     bool isControllerListener,
-    Func<BrokerId>? leader = null
+    Func<BrokerId>? quorumLeader = null
 ) : IHandler<DescribeClusterRequest, DescribeClusterResponse>
 {
     private const sbyte Brokers = 1;
@@ -42,7 +42,7 @@ internal sealed class DescribeCluster(
 
         // A controller listener reports the quorum leader. A broker reports itself, because every broker forwards
         // controller requests.
-        response.ControllerId = (leader?.Invoke() ?? cluster.Self).Value;
+        response.ControllerId = (quorumLeader?.Invoke() ?? cluster.Self).Value;
         if (isControllerListener)
             AddControllers(response, context.ListenerName);
         else

@@ -13,10 +13,14 @@ namespace Ottla.Broker.Handlers;
 /// (KIP-966).
 /// </summary>
 /// <remarks>
+/// <para>
 /// Topics are sorted by name, and the cursor names the first partition of the next page. A page has at most
 /// `max.request.partition.size.limit` partitions.
+/// </para>
+/// <para>
 /// Unlike in Metadata, a partition without a leader is not an error: its leader is -1, and its replicas are listed as
 /// offline.
+/// </para>
 /// </remarks>
 internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int partitionsMax)
     : IHandler<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>

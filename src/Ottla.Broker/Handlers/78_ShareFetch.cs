@@ -14,11 +14,15 @@ namespace Ottla.Broker.Handlers;
 
 /// <summary>ShareFetch, key 78, versions 1 to 2: acknowledges records of a share group and acquires more.</summary>
 /// <remarks>
+/// <para>
 /// KIP-932. v2: the strict record limit (KIP-1206) and lock renewal (KIP-1222). Epoch 0 opens a session and epoch -1
 /// closes it.
+/// </para>
+/// <para>
 /// Runs on the connection's thread, and completes there if the acknowledgements commit immediately and records are
 /// available. Whole batches are sent from their files; AcquiredRecords lists which of their records the member has
 /// acquired.
+/// </para>
 /// </remarks>
 internal sealed class ShareFetch(
     ShareSessions sessions,
@@ -59,7 +63,13 @@ internal sealed class ShareFetch(
         }
         else
         {
-            var fetch = new FetchOperation(session, request, BytesMax(request, context), settings, authorizeRead);
+            var fetch = new FetchOperation(
+                session,
+                request,
+                ResponseBytesMax(request, context),
+                settings,
+                authorizeRead
+            );
             var isComplete = fetch.TryComplete(hasWaitExpired: request.MaxWaitMs <= 0);
             // The acknowledgements may have made records available. Other fetches are woken only after this one has
             // acquired its records, so that none is woken for records that are already taken.
@@ -74,12 +84,7 @@ internal sealed class ShareFetch(
             fetch.AddTo(builder);
             RecordTopicUsage(request, response, context);
 
-            // The records are locked already, so a client over its quota gets them and is throttled afterwards.
-            if (context.Quotas?.HasQuota(QuotaKind.Fetch) == true)
-                context.Throttle(
-                    QuotaKind.Fetch,
-                    context.Quotas.RecordShareFetch(context.Principal.Name, context.ClientId, fetch.AcquiredBytes)
-                );
+            ChargeFetchQuota(fetch.AcquiredBytes, context);
         }
 
         foreach (var result in acknowledge.Partitions)
@@ -214,7 +219,19 @@ internal sealed class ShareFetch(
         }
     }
 
-    private int BytesMax(ShareFetchRequest request, RequestContext context)
+    /// <summary>
+    /// The records are already locked for the member, so a client over its quota gets them and is throttled afterwards.
+    /// </summary>
+    private static void ChargeFetchQuota(int acquiredBytes, RequestContext context)
+    {
+        if (context.Quotas?.HasQuota(QuotaKind.Fetch) != true)
+            return;
+
+        var throttleMs = context.Quotas.RecordShareFetch(context.Principal.Name, context.ClientId, acquiredBytes);
+        context.Throttle(QuotaKind.Fetch, throttleMs);
+    }
+
+    private int ResponseBytesMax(ShareFetchRequest request, RequestContext context)
     {
         var bytesMax = Math.Min(request.MaxBytes, fetchBytesMax());
         return context.Quotas?.HasQuota(QuotaKind.Fetch) == true
@@ -229,37 +246,39 @@ internal sealed class ShareFetch(
         {
             foreach (var partition in topic.Partitions)
             {
-                if (
-                    partition.ErrorCode != ErrorCode.NotLeaderOrFollower
-                    && partition.AcknowledgeErrorCode != ErrorCode.NotLeaderOrFollower
-                )
-                    continue;
-                var leader = finder.LeaderOf(
-                    "",
-                    topic.TopicId,
-                    byId: true,
-                    partition.PartitionIndex,
-                    context.ListenerName
-                );
-                partition.CurrentLeader = new()
-                {
-                    LeaderId = leader?.Leader ?? -1,
-                    LeaderEpoch = leader?.Epoch.Value ?? -1,
-                };
-                if (
-                    leader is { Endpoint: { } endpoint, Leader: var id, Rack: var rack }
-                    && !response.NodeEndpoints.Exists(node => node.NodeId == id)
-                )
-                    response.NodeEndpoints.Add(
-                        new()
-                        {
-                            NodeId = id,
-                            Host = endpoint.Host,
-                            Port = endpoint.Port,
-                            Rack = rack,
-                        }
-                    );
+                var hasLeaderMoved =
+                    partition.ErrorCode == ErrorCode.NotLeaderOrFollower
+                    || partition.AcknowledgeErrorCode == ErrorCode.NotLeaderOrFollower;
+                if (hasLeaderMoved)
+                    AddLeaderHint(response, topic.TopicId, partition, context.ListenerName);
             }
         }
+    }
+
+    private void AddLeaderHint(
+        ShareFetchResponse response,
+        Uuid topicId,
+        ShareFetchResponse.PartitionData partition,
+        string listener
+    )
+    {
+        // The lookup is by topic ID, so the name is empty.
+        var found = finder.LeaderOf("", topicId, byId: true, partition.PartitionIndex, listener);
+        partition.CurrentLeader = new() { LeaderId = found?.Leader ?? -1, LeaderEpoch = found?.Epoch.Value ?? -1 };
+        if (found is not { Endpoint: { } endpoint } leader)
+            return;
+
+        if (response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader))
+            return;
+
+        response.NodeEndpoints.Add(
+            new()
+            {
+                NodeId = leader.Leader,
+                Host = endpoint.Host,
+                Port = endpoint.Port,
+                Rack = leader.Rack,
+            }
+        );
     }
 }

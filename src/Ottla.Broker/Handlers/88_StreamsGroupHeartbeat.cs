@@ -15,7 +15,8 @@ namespace Ottla.Broker.Handlers;
 /// </summary>
 /// <remarks>
 /// KIP-1071. v1: a wider recovery lag, and the status for missing client tags. Runs on the event loop of the group's
-/// `__consumer_offsets` partition. Missing internal topics are created in the background, on behalf of the client.
+/// `__consumer_offsets` partition. Missing repartition and changelog topics are created in the background, on behalf of
+/// the client.
 /// </remarks>
 internal sealed class StreamsGroupHeartbeat(
     GroupCoordinator groups,
@@ -32,26 +33,15 @@ internal sealed class StreamsGroupHeartbeat(
     {
         if (protocols.StreamsGroupsDisabledReason is { } disabled)
             return Failed(ErrorCode.UnsupportedVersion, disabled);
-        var topics = TopicsOf(request.Topology);
-        var internalTopics = topics.Where(TopicNames.IsInternal).ToList();
-        if (internalTopics.Count > 0)
-            return Failed(
-                ErrorCode.StreamsInvalidTopology,
-                $"Use of Kafka internal topics {string.Join(',', internalTopics)} in a Kafka Streams topology is prohibited."
-            );
-        var invalid = topics.Where(static name => TopicName.WhyInvalid(name) is not null).ToList();
-        if (invalid.Count > 0)
-            return Failed(
-                ErrorCode.StreamsInvalidTopology,
-                $"Topic names {Quote.Of(string.Join(',', invalid))} are not valid topic names."
-            );
+        if (ValidateTopicNames(TopicsOf(request.Topology)) is { } problem)
+            return Failed(ErrorCode.StreamsInvalidTopology, problem);
 
-        var (response, missing) = await groups
+        var (response, missingTopics) = await groups
             .StreamsHeartbeat(request, context.ToCoordinatorCaller())
             .ConfigureAwait(false);
-        if (missing.Count == 0)
+        if (missingTopics.Count == 0)
             return response;
-        var byIsAuthorized = missing.ToLookup(topic => CreateTopics.IsAuthorized(topic.Name, context));
+        var byIsAuthorized = missingTopics.ToLookup(topic => CreateTopics.IsAuthorized(topic.Name, context));
         var authorized = byIsAuthorized[true];
         var unauthorized = byIsAuthorized[false];
         // The coordinator adds this status whenever it reports missing topics. The reasons why they are still missing
@@ -77,12 +67,28 @@ internal sealed class StreamsGroupHeartbeat(
             return [];
         var names = topology.Subtopologies.SelectMany(static subtopology =>
         {
-            var internalTopics = subtopology
+            var topicsToCreate = subtopology
                 .RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)
                 .Select(static topic => topic.Name);
-            return subtopology.SourceTopics.Concat(subtopology.RepartitionSinkTopics).Concat(internalTopics);
+            return subtopology.SourceTopics.Concat(subtopology.RepartitionSinkTopics).Concat(topicsToCreate);
         });
         return [.. names.Distinct()];
+    }
+
+    /// <summary>
+    /// Returns an error message if a name is invalid or belongs to a broker's own topic, such as `__consumer_offsets`.
+    /// </summary>
+    private static string? ValidateTopicNames(List<string> topics)
+    {
+        var reserved = topics.Where(TopicNames.IsInternal).ToList();
+        if (reserved.Count > 0)
+            return $"Use of Kafka internal topics {string.Join(',', reserved)} in a Kafka Streams topology is prohibited.";
+
+        var invalid = topics.Where(static name => TopicName.WhyInvalid(name) is not null).ToList();
+        if (invalid.Count > 0)
+            return $"Topic names {Quote.Of(string.Join(',', invalid))} are not valid topic names.";
+
+        return null;
     }
 
     private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message) =>

@@ -34,7 +34,7 @@ internal sealed class AlterShareGroupOffsets(
         if (request.GroupId.Length == 0)
             return Failed(GroupError.Of(ErrorCode.InvalidGroupId));
         var response = new AlterShareGroupOffsetsResponse();
-        Dictionary<TopicIdPartition, long> offsets = [];
+        Dictionary<TopicIdPartition, long> newStartOffsets = [];
         foreach (var requested in request.Topics)
         {
             var topic = cluster.Image.Topics.Find(requested.TopicName);
@@ -45,7 +45,7 @@ internal sealed class AlterShareGroupOffsets(
                     ? ErrorCode.UnknownTopicOrPartition
                     : ErrorCode.None;
                 if (error == ErrorCode.None)
-                    offsets[new(topic!.Id, partition.PartitionIndex)] = partition.StartOffset;
+                    newStartOffsets[new(topic!.Id, partition.PartitionIndex)] = partition.StartOffset;
                 response
                     .Responses[^1]
                     .Partitions.Add(
@@ -59,8 +59,8 @@ internal sealed class AlterShareGroupOffsets(
             }
         }
 
-        var (groupError, failed) = await groups
-            .ShareOffsets.Alter(request.GroupId, offsets, context.ToCoordinatorCaller())
+        var (groupError, failuresByPartition) = await groups
+            .ShareOffsets.Alter(request.GroupId, newStartOffsets, context.ToCoordinatorCaller())
             .ConfigureAwait(false);
         if (groupError is not null)
             return Failed(groupError);
@@ -68,7 +68,7 @@ internal sealed class AlterShareGroupOffsets(
         {
             foreach (var partition in topic.Partitions)
             {
-                if (failed!.TryGetValue(new(topic.TopicId, partition.PartitionIndex), out var failure))
+                if (failuresByPartition!.TryGetValue(new(topic.TopicId, partition.PartitionIndex), out var failure))
                     (partition.ErrorCode, partition.ErrorMessage) = (failure.Error, failure.Message);
             }
         }

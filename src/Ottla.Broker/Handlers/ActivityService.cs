@@ -36,7 +36,7 @@ internal sealed class ActivityService(
     /// <summary>The most committed offsets in one report. They take about 10 MB of JSON.</summary>
     private const int OffsetsMax = 100_000;
 
-    private const int AwaitedMembersMax = 10;
+    private const int BlockingMembersMax = 10;
     private const int UncleanableLogsMax = 1_000;
 
     public async Task<byte[]> Serve(ReadOnlyMemory<byte> message, RequestContext context)
@@ -93,10 +93,11 @@ internal sealed class ActivityService(
     private async Task<List<GroupActivity>> DescribeGroups(HashSet<string> laggingGroups, RequestContext context)
     {
         List<GroupActivity> activities = [];
-        var offsetsLeft = OffsetsMax;
+        var remainingOffsetBudget = OffsetsMax;
         await groups.VisitShards(AddGroupsOf).ConfigureAwait(false);
         return activities;
 
+        // A shard holds the groups of one `__consumer_offsets` partition.
         void AddGroupsOf(GroupShard shard)
         {
             var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -109,13 +110,13 @@ internal sealed class ActivityService(
                     continue;
 
                 OffsetProgress[] offsets = isLagging
-                    ? [.. ProgressOf(shard, group.Id, context, nowMs).Take(offsetsLeft)]
+                    ? [.. ProgressOf(shard, group.Id, context, nowMs).Take(remainingOffsetBudget)]
                     : [];
-                offsetsLeft -= offsets.Length;
-                var awaited = AwaitedMembers(group).Take(AwaitedMembersMax).ToArray();
-                // Only a classic group has awaited members, so the cast is safe.
-                var rebalancingMs = awaited.Length > 0 ? nowMs - ((ClassicGroup)group).StateSinceMs : null;
-                activities.Add(new GroupActivity(group.Id, events, offsets, rebalancingMs, awaited));
+                remainingOffsetBudget -= offsets.Length;
+                var blockingMembers = MembersBlockingRebalance(group).Take(BlockingMembersMax).ToArray();
+                // Only a classic group has blocking members, so the cast is safe.
+                var rebalancingMs = blockingMembers.Length > 0 ? nowMs - ((ClassicGroup)group).StateSinceMs : null;
+                activities.Add(new GroupActivity(group.Id, events, offsets, rebalancingMs, blockingMembers));
             }
         }
     }
@@ -145,7 +146,7 @@ internal sealed class ActivityService(
     /// Returns the members that a classic group's rebalance is waiting for: first those that have not rejoined, and
     /// then the leader, which must send the assignment.
     /// </summary>
-    private static IEnumerable<string> AwaitedMembers(Group group) =>
+    private static IEnumerable<string> MembersBlockingRebalance(Group group) =>
         group switch
         {
             ClassicGroup { State: ClassicState.PreparingRebalance } classic => classic

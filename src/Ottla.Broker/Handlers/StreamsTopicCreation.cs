@@ -24,45 +24,45 @@ internal sealed class StreamsTopicCreation(
     /// <summary>
     /// The most running or failed creations that are tracked. At the limit, further topics wait for a later heartbeat.
     /// </summary>
-    private const int AttemptsMax = 1_000;
+    private const int TrackedTopicsMax = 1_000;
 
     private const int FailuresListedMax = 3;
 
     private static readonly TimeSpan _retryBackoff = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Attempt> _attempts = [];
+    private readonly Dictionary<string, Attempt> _lastAttemptByTopic = [];
 
     /// <summary>Starts the creation of topics.</summary>
     /// <returns>Why earlier attempts failed, as an addition to the heartbeat's status; null if none did.</returns>
     public string? Request(IReadOnlyList<CreateTopicsRequest.CreatableTopic> topics, RequestContext client)
     {
         List<string> failures = [];
-        List<(CreateTopicsRequest.CreatableTopic Topic, Attempt Attempt)> started = [];
+        List<(CreateTopicsRequest.CreatableTopic Topic, Attempt Attempt)> toStart = [];
         lock (_gate)
         {
-            if (_attempts.Count >= AttemptsMax)
+            if (_lastAttemptByTopic.Count >= TrackedTopicsMax)
             {
-                foreach (var (name, _) in _attempts.Where(pair => CanRetry(pair.Value)).ToList())
-                    _attempts.Remove(name);
+                foreach (var (name, _) in _lastAttemptByTopic.Where(pair => HasBackoffElapsed(pair.Value)).ToList())
+                    _lastAttemptByTopic.Remove(name);
             }
 
             foreach (var topic in topics)
             {
-                var last = _attempts.GetValueOrDefault(topic.Name);
+                var last = _lastAttemptByTopic.GetValueOrDefault(topic.Name);
                 if (last?.Failure is { } failure)
                     failures.Add($"{topic.Name} ({failure})");
-                var canStart = last is null ? _attempts.Count < AttemptsMax : CanRetry(last);
+                var canStart = last is null ? _lastAttemptByTopic.Count < TrackedTopicsMax : HasBackoffElapsed(last);
                 if (!canStart)
                     continue;
                 // Keep reporting the last failure while the retry runs.
                 var next = new Attempt { Failure = last?.Failure };
-                _attempts[topic.Name] = next;
-                started.Add((topic, next));
+                _lastAttemptByTopic[topic.Name] = next;
+                toStart.Add((topic, next));
             }
         }
 
-        foreach (var (topic, attempt) in started)
+        foreach (var (topic, attempt) in toStart)
             // The heartbeat does not wait for the creation. An unexpected exception is passed to the fault handler.
             Unawaited.Watch(Create(topic, attempt, client), fault);
         return failures.Count == 0
@@ -70,7 +70,7 @@ internal sealed class StreamsTopicCreation(
             : $"; Creation failed: {string.Join(", ", failures.Take(FailuresListedMax))}.";
     }
 
-    private bool CanRetry(Attempt attempt) =>
+    private bool HasBackoffElapsed(Attempt attempt) =>
         attempt.EndedAt is { } ended && time.GetElapsedTime(ended) >= _retryBackoff;
 
     private async Task Create(CreateTopicsRequest.CreatableTopic topic, Attempt attempt, RequestContext client)
@@ -80,7 +80,7 @@ internal sealed class StreamsTopicCreation(
         {
             attempt.EndedAt = time.GetTimestamp();
             if (result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists)
-                _attempts.Remove(topic.Name);
+                _lastAttemptByTopic.Remove(topic.Name);
             else
                 attempt.Failure = result.ErrorMessage ?? result.ErrorCode.ProtocolName();
         }
@@ -88,6 +88,7 @@ internal sealed class StreamsTopicCreation(
 
     private sealed class Attempt
     {
+        /// <summary>The timestamp at which the creation ended, or null while it runs.</summary>
         public long? EndedAt { get; set; }
 
         public string? Failure { get; set; }

@@ -46,7 +46,7 @@ internal sealed class IncidentTable(TimeProvider time)
     /// A longer gap between two occurrences restarts the incident's uninterrupted duration. Clients retry at least this
     /// often.
     /// </summary>
-    private const int PauseMs = 12_000;
+    private const int InterruptionGapMs = 12_000;
 
     /// <summary>
     /// The size of the hash table that remembers incidents which were not admitted (sightings). With 10,000 new clients
@@ -67,7 +67,8 @@ internal sealed class IncidentTable(TimeProvider time)
         var key = new Key(source.WithoutInstanceNumber(), cause);
         using var locked = _lock.EnterScope();
         var nowMs = time.MonotonicMs();
-        if (!_entries.TryGetValue(key, out var entry) && _entries.Count == Capacity)
+        var entry = _entries.GetValueOrDefault(key);
+        if (entry is null && _entries.Count == Capacity)
         {
             if (!RecordSightingAndCheckRepeat(key, nowMs))
                 return;
@@ -84,11 +85,15 @@ internal sealed class IncidentTable(TimeProvider time)
     {
         using var locked = _lock.EnterScope();
         var nowMs = time.MonotonicMs();
-        var current = _entries.Where(entry => nowMs - entry.Value.LastMs <= ExpiryMs);
+        var current = _entries.Where(entry => !entry.Value.HasEnded(nowMs));
         return [.. current.Select(entry => entry.Value.ToIncident(entry.Key, nowMs))];
     }
 
-    /// <summary>Notes the incident, and returns whether it was already noted at least a second ago.</summary>
+    /// <summary>
+    /// Remembers an incident that found the table full, and returns whether it was first seen at least a second ago. So
+    /// a short burst of retries does not count as a repetition. On a slot collision, the newer incident replaces the
+    /// older one.
+    /// </summary>
     private bool RecordSightingAndCheckRepeat(Key key, long nowMs)
     {
         _sightings ??= new Sighting[SightingSlots];
@@ -146,7 +151,7 @@ internal sealed class IncidentTable(TimeProvider time)
                 _recentGapMs = (_recentGapMs + nowMs - LastMs) / 2;
             }
 
-            if (nowMs - LastMs > PauseMs)
+            if (nowMs - LastMs > InterruptionGapMs)
                 _uninterruptedSinceMs = nowMs;
             if (_clientIds.Count < ClientIdsMax && !_clientIds.Contains(clientId))
                 _clientIds.Add(clientId);

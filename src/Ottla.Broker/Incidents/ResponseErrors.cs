@@ -60,7 +60,7 @@ internal sealed class ResponseErrors(Func<Uuid, string?> topicNameOf)
         if (isFenced && TransactionalIdOf(request) is { } fencedId)
             return [new ResponseError(firstError, AclResourceType.TransactionalId, fencedId, Message: null)];
 
-        var errors = OfTopics(response)
+        var errors = ListTopicErrors(response)
             .Where(error => IsNoteworthy(error.Error))
             .DistinctBy(error => (error.Error, error.Resource))
             .Take(ErrorsMax)
@@ -73,9 +73,11 @@ internal sealed class ResponseErrors(Func<Uuid, string?> topicNameOf)
             return [new ResponseError(firstError, AclResourceType.TransactionalId, transactionalId, Message: null)];
 
         // Metadata also has an error for each offline partition, whether or not the client uses that partition.
-        return response is MetadataResponse
-            ? []
-            : [new ResponseError(firstError, AclResourceType.Any, "", Message: null)];
+        if (response is MetadataResponse)
+            return [];
+
+        // The resource type Any means that the error concerns no particular resource.
+        return [new ResponseError(firstError, AclResourceType.Any, "", Message: null)];
     }
 
     private static string? GroupOf(IMessage request) =>
@@ -123,31 +125,31 @@ internal sealed class ResponseErrors(Func<Uuid, string?> topicNameOf)
             _ => null,
         };
 
-    private IEnumerable<ResponseError> OfTopics(IMessage response) =>
+    private IEnumerable<ResponseError> ListTopicErrors(IMessage response) =>
         response switch
         {
             ProduceResponse produce => from topic in produce.Responses
             from partition in topic.PartitionResponses
-            select OfTopic(topic.Name, topic.TopicId, partition.ErrorCode, partition.ErrorMessage),
+            select TopicError(topic.Name, topic.TopicId, partition.ErrorCode, partition.ErrorMessage),
             FetchResponse fetch => from topic in fetch.Responses
             from partition in topic.Partitions
-            select OfTopic(topic.Topic, topic.TopicId, partition.ErrorCode),
+            select TopicError(topic.Topic, topic.TopicId, partition.ErrorCode),
             ListOffsetsResponse list => from topic in list.Topics
             from partition in topic.Partitions
-            select OfTopic(topic.Name, Uuid.Zero, partition.ErrorCode),
+            select TopicError(topic.Name, Uuid.Zero, partition.ErrorCode),
             MetadataResponse metadata => metadata.Topics.Select(topic =>
-                OfTopic(topic.Name, topic.TopicId, topic.ErrorCode)
+                TopicError(topic.Name, topic.TopicId, topic.ErrorCode)
             ),
             DescribeTopicPartitionsResponse describe => describe.Topics.Select(topic =>
-                OfTopic(topic.Name, topic.TopicId, topic.ErrorCode)
+                TopicError(topic.Name, topic.TopicId, topic.ErrorCode)
             ),
             CreateTopicsResponse create => create.Topics.Select(topic =>
-                OfTopic(topic.Name, Uuid.Zero, topic.ErrorCode, topic.ErrorMessage)
+                TopicError(topic.Name, Uuid.Zero, topic.ErrorCode, topic.ErrorMessage)
             ),
             _ => [],
         };
 
-    private ResponseError OfTopic(string? name, Uuid id, ErrorCode error, string? message = null)
+    private ResponseError TopicError(string? name, Uuid id, ErrorCode error, string? message = null)
     {
         if (string.IsNullOrEmpty(name) && !id.IsZero)
             name = topicNameOf(id) ?? id.ToString();

@@ -3,7 +3,10 @@ using Ottla.Broker.Metrics.Exposition;
 
 namespace Ottla.Broker.Metrics;
 
-/// <summary>Exposes the node's metrics as a .NET <see cref="Meter"/>, for exporters that push them.</summary>
+/// <summary>
+/// Exposes the node's metrics as a .NET <see cref="Meter"/>, for exporters that push them. A collection is one pass of
+/// an exporter over all instruments.
+/// </summary>
 /// <remarks>
 /// The exporter reads the instruments sequentially on its own thread, which may be blocked. The first instrument of a
 /// collection computes all metrics, and the others take their values from that result.
@@ -15,10 +18,10 @@ public sealed class NodeMeter : IDisposable
 
     private readonly Meter _meter = new(Name);
     private readonly NodeMetrics _metrics;
-    private readonly Dictionary<string, List<Measurement<double>>> _measurements = [];
+    private readonly Dictionary<string, List<Measurement<double>>> _unreadMeasurements = [];
 
     /// <summary>The instruments that have been read in the current collection.</summary>
-    private readonly HashSet<string> _observed = [];
+    private readonly HashSet<string> _readInstruments = [];
 
     public NodeMeter(NodeMetrics metrics)
     {
@@ -45,25 +48,25 @@ public sealed class NodeMeter : IDisposable
     {
         // .NET does not signal the start of a collection. A repeated read of an instrument shows that a new one has
         // begun.
-        if (_observed.Count == 0 || _observed.Contains(name))
+        if (_readInstruments.Count == 0 || _readInstruments.Contains(name))
         {
-            _measurements.Clear();
+            _unreadMeasurements.Clear();
             _metrics.Read(ReadAll, CancellationToken.None).GetAwaiter().GetResult();
-            _observed.Clear();
+            _readInstruments.Clear();
         }
 
-        _observed.Add(name);
-        return _measurements.Remove(name, out var measurements) ? measurements : [];
+        _readInstruments.Add(name);
+        return _unreadMeasurements.Remove(name, out var measurements) ? measurements : [];
     }
 
     private Task ReadAll()
     {
         foreach (var metric in _metrics.All)
-            metric.Read(new Measurements(metric.Name, _measurements));
+            metric.Read(new MeasurementSink(metric.Name, _unreadMeasurements));
         return Task.CompletedTask;
     }
 
-    private sealed class Measurements(string name, Dictionary<string, List<Measurement<double>>> measurements)
+    private sealed class MeasurementSink(string name, Dictionary<string, List<Measurement<double>>> measurements)
         : ISamples
     {
         public void Add(double value, params ReadOnlySpan<Label> labels) => Add(name, value, labels);

@@ -18,10 +18,15 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>Each collector runs the request to one leader, and keeps that leader's last response.</summary>
     private readonly Dictionary<int, TimeLimitedCollector<Response>> _collectorsByLeader = [];
+
+    /// <summary>
+    /// Each partition's end offsets from past scrapes, with their times, for estimating the lag in seconds.
+    /// </summary>
     private readonly Dictionary<TopicPartition, EndOffsetHistory> _histories = [];
     private ILookup<int, TopicPartition>? _partitionsByLeader;
-    private HashSet<TopicPartition> _failed = [];
+    private HashSet<TopicPartition> _partitionsNotRefreshed = [];
 
     /// <summary>The age of the last end offsets from each other broker.</summary>
     public IEnumerable<(int Broker, long AgeMs)> AgesMs
@@ -53,7 +58,7 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
     public EndOffsetHistory? Find(TopicPartition partition) => _histories.GetValueOrDefault(partition);
 
     /// <summary>Whether the partition exists, but the last refresh got no new end offset for it.</summary>
-    public bool HasFailed(TopicPartition partition) => _failed.Contains(partition);
+    public bool HasFailed(TopicPartition partition) => _partitionsNotRefreshed.Contains(partition);
 
     public async ValueTask Refresh(IReadOnlyList<CommittedOffset> offsets, CancellationToken cancellation)
     {
@@ -66,11 +71,7 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
             .ToHashSet();
         _partitionsByLeader = withoutNewEndOffset.ToLookup(partition => topics.Find(partition)!.Leader);
 
-        // Drop the state of the partitions and leaders that no committed offset refers to anymore.
-        foreach (var gone in _histories.Keys.Where(partition => !withoutNewEndOffset.Contains(partition)))
-            _histories.Remove(gone);
-        foreach (var gone in _collectorsByLeader.Keys.Where(leader => !_partitionsByLeader.Contains(leader)))
-            _collectorsByLeader.Remove(gone);
+        RemoveUnusedState(withoutNewEndOffset, _partitionsByLeader);
 
         var responses = await Task.WhenAll(_partitionsByLeader.Select(led => CollectNewResponse(led.Key, cancellation)))
             .ConfigureAwait(false);
@@ -87,7 +88,18 @@ internal sealed class EndOffsets(PartitionLookups lookups, PublishedMetadata clu
             }
         }
 
-        _failed = withoutNewEndOffset;
+        _partitionsNotRefreshed = withoutNewEndOffset;
+    }
+
+    /// <summary>Drops the state of the partitions and leaders that no committed offset refers to anymore.</summary>
+    private void RemoveUnusedState(HashSet<TopicPartition> partitions, ILookup<int, TopicPartition> partitionsByLeader)
+    {
+        // A Dictionary allows Remove during enumeration.
+        foreach (var unused in _histories.Keys.Where(partition => !partitions.Contains(partition)))
+            _histories.Remove(unused);
+
+        foreach (var unused in _collectorsByLeader.Keys.Where(leader => !partitionsByLeader.Contains(leader)))
+            _collectorsByLeader.Remove(unused);
     }
 
     /// <summary>Returns an empty response if the leader has not responded since the last refresh.</summary>

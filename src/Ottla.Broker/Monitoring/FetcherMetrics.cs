@@ -8,7 +8,7 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class FetcherMetrics : IMetricSource
 {
-    private const string Client = "clientId";
+    private const string ClientIdLabel = "clientId";
 
     private readonly ReplicaFetchers _fetchers;
     private FetcherSnapshot[] _snapshots = [];
@@ -19,7 +19,7 @@ internal sealed class FetcherMetrics : IMetricSource
     {
         _fetchers = fetchers;
         // Kafka reports the totals of all replica fetchers under this client ID.
-        var allFetchers = new Label(Client, "Replica");
+        var allFetchers = new Label(ClientIdLabel, "Replica");
         Metrics =
         [
             Metric.Gauge(
@@ -33,10 +33,14 @@ internal sealed class FetcherMetrics : IMetricSource
                     + "log has the cause.",
                 samples => samples.Add(CountFailedPartitions(), allFetchers)
             ),
-            ByFetcher("requests", "Fetch requests of this replica fetcher that received a response.", static fetcher =>
-                fetcher.Requests
+            CounterPerFetcher(
+                "requests",
+                "Fetch requests of this replica fetcher that received a response.",
+                static fetcher => fetcher.Requests
             ),
-            ByFetcher("bytes", "Record bytes that this replica fetcher received.", static fetcher => fetcher.Bytes),
+            CounterPerFetcher("bytes", "Record bytes that this replica fetcher received.", static fetcher =>
+                fetcher.Bytes
+            ),
             Metric.Gauge(
                 "kafka_server_fetcherlagmetrics_consumerlag",
                 "Lag of a follower replica, in committed records.",
@@ -74,7 +78,7 @@ internal sealed class FetcherMetrics : IMetricSource
 
                 samples.Add(
                     lag,
-                    new Label(Client, fetcher.Name),
+                    new Label(ClientIdLabel, fetcher.Name),
                     new Label("topic", partition.Topic),
                     new Label("partition", partition.Partition)
                 );
@@ -83,13 +87,13 @@ internal sealed class FetcherMetrics : IMetricSource
         }
     }
 
-    private Metric ByFetcher(string name, string help, Func<FetcherSnapshot, long> read) =>
+    private Metric CounterPerFetcher(string name, string help, Func<FetcherSnapshot, long> read) =>
         Metric.Counter($"kafka_server_fetcherstats_{name}_total", help, samples =>
         {
             foreach (var fetcher in _snapshots)
                 samples.Add(
                     read(fetcher),
-                    new Label(Client, fetcher.Name),
+                    new Label(ClientIdLabel, fetcher.Name),
                     new Label("brokerHost", fetcher.Leader.Host),
                     new Label("brokerPort", fetcher.Leader.Port)
                 );

@@ -16,6 +16,9 @@ internal sealed class GroupMetrics : IMetricSource
     private const string ManagerPrefix = "kafka_coordinator_group_groupmetadatamanager_";
     private const string CoordinatorPrefix = "kafka_server_group_coordinator_metrics_";
 
+    /// <summary>
+    /// Reads the coordinator's metrics. If that takes too long, it is overdue and the scrape uses the previous values.
+    /// </summary>
     private readonly TimeLimitedCollector<GroupFigures> _collector;
     private readonly EndOffsets _endOffsets;
 
@@ -39,7 +42,11 @@ internal sealed class GroupMetrics : IMetricSource
         _offsetsMax = offsetsMax;
         _unconsumedRecords = new(_endOffsets, lookups, time);
         _collector = new(_snapshot, () => groups.Figures(_offsetsMax), time);
-        Metrics =
+        Metrics = [.. CreateCoordinatorMetrics(groups), .. CreateLagMetrics()];
+    }
+
+    /// <summary>The metrics that Kafka's group coordinator has too.</summary>
+    private Metric[] CreateCoordinatorMetrics(GroupCoordinator groups) =>
         [
             Metric.Gauge(ManagerPrefix + "numgroups", "Number of classic groups.", () => CountClassicGroups(null)),
             .. ClassicStates.Select(state =>
@@ -106,26 +113,35 @@ internal sealed class GroupMetrics : IMetricSource
                 "Number of __consumer_offsets partitions that this node coordinates.",
                 AddPartitionCounts
             ),
+        ];
+
+    /// <summary>The lag, offsets and members of each group, and how complete those values are.</summary>
+    private Metric[] CreateLagMetrics() =>
+        [
             Metric.Gauge(
                 "kafka_consumergroup_lag",
                 "Consumer group lag: records between the committed offset and the high watermark.",
-                ByPartition(LagOf)
+                SamplePerPartition(LagOf)
             ),
-            Metric.Gauge("kafka_consumergroup_lag_sum", "A group's lag in all partitions of a topic.", ByTopic(LagOf)),
+            Metric.Gauge(
+                "kafka_consumergroup_lag_sum",
+                "A group's lag in all partitions of a topic.",
+                SumPerTopic(LagOf)
+            ),
             Metric.Gauge(
                 "kafka_consumergroup_lag_seconds",
                 "How long a group's oldest unconsumed record has been waiting, in seconds.",
-                ByPartition(committed => _unconsumedRecords.AgeMsOf(committed) / 1000d)
+                SamplePerPartition(committed => _unconsumedRecords.AgeMsOf(committed) / 1000d)
             ),
             Metric.Gauge(
                 "kafka_consumergroup_current_offset",
                 "A group's committed offset.",
-                ByPartition(committed => committed.Offset)
+                SamplePerPartition(committed => committed.Offset)
             ),
             Metric.Gauge(
                 "kafka_consumergroup_current_offset_sum",
                 "The sum of a group's committed offsets in a topic.",
-                ByTopic(committed => committed.Offset)
+                SumPerTopic(committed => committed.Offset)
             ),
             Metric.Gauge("kafka_consumergroup_members", "Number of members of a group.", AddMemberCounts),
             Metric.Gauge(
@@ -147,7 +163,6 @@ internal sealed class GroupMetrics : IMetricSource
                 () => Math.Max(0, _snapshot.Offsets - _snapshot.Committed.Count)
             ),
         ];
-    }
 
     private static readonly string[] ClassicStates =
     [
@@ -217,7 +232,7 @@ internal sealed class GroupMetrics : IMetricSource
             ? Math.Max(0, end.LatestOffset - committed.Offset)
             : null;
 
-    private Action<ISamples> ByPartition(Func<CommittedOffset, double?> read) =>
+    private Action<ISamples> SamplePerPartition(Func<CommittedOffset, double?> read) =>
         samples =>
         {
             foreach (var committed in _committed)
@@ -230,7 +245,7 @@ internal sealed class GroupMetrics : IMetricSource
     /// <summary>
     /// Sums a value by group and topic. If any partition's value is unknown (null), so is the sum, and it is omitted.
     /// </summary>
-    private Action<ISamples> ByTopic(Func<CommittedOffset, double?> read) =>
+    private Action<ISamples> SumPerTopic(Func<CommittedOffset, double?> read) =>
         samples =>
         {
             var sums = _committed.AggregateBy(

@@ -21,7 +21,8 @@ internal sealed class LogMetrics(
     TimeProvider time
 ) : IMetricSource
 {
-    private readonly RecentSummary _flushes = new(unit: 1000);
+    /// <summary>Computes the quantiles of recent flushes. The unit converts microseconds to milliseconds.</summary>
+    private readonly RecentSummary _flushTimeSummary = new(unit: 1000);
 
     public IReadOnlyList<Metric> Metrics =>
         field ??= [
@@ -120,7 +121,7 @@ internal sealed class LogMetrics(
                 {
                     var distribution = new Distribution();
                     flushes.AddTo(distribution);
-                    samples.Add(_flushes.Read(distribution, time));
+                    samples.Add(_flushTimeSummary.Read(distribution, time));
                 }
             ),
         ];
@@ -173,6 +174,8 @@ internal sealed class LogMetrics(
         foreach (var directory in logs.All)
         {
             var bytes = bytesOf(directory.Space());
+
+            // A negative value means that the size is unknown.
             if (bytes >= 0)
                 samples.Add(bytes, new Label("logDirectory", directory.Path));
         }

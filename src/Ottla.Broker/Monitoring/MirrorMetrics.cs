@@ -10,10 +10,14 @@ namespace Ottla.Broker.Monitoring;
 /// The metrics of mirrors, which copy topics from other clusters. Without a mirror, there are no series.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The other cluster is the source. A topic is promoted when mirroring ends and it becomes writable here. A session is
 /// this broker's running state for one mirror.
+/// </para>
+/// <para>
 /// Each broker reports the mirrored partitions that it leads. The mirror coordinator, the one broker that syncs topics,
 /// groups, ACLs and schemas, also reports on that sync.
+/// </para>
 /// </remarks>
 internal sealed class MirrorMetrics : IMetricSource
 {

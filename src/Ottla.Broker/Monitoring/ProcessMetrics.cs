@@ -24,7 +24,7 @@ internal sealed class ProcessMetrics : IMetricSource
     private readonly TimeProvider _time;
 
     /// <summary>The network thread's total busy time at the last scrape, and the timestamp of that scrape.</summary>
-    private (TimeSpan Busy, long At) _previous;
+    private (TimeSpan Busy, long At) _lastScrape;
     private double? _idleRatio;
     private IReadOnlyList<(string Name, long Value)> _ioCounters = [];
 
@@ -36,11 +36,11 @@ internal sealed class ProcessMetrics : IMetricSource
     {
         (_transport, _time) = (transport, time);
         var age = ProcessUsage.Age(time);
-        var started = time.GetUtcNow().ToUnixTimeMilliseconds() - (long)age.TotalMilliseconds;
+        var startTimeMs = time.GetUtcNow().ToUnixTimeMilliseconds() - (long)age.TotalMilliseconds;
         // Until a scrape has measured an interval, the idle ratio covers the whole life of the process.
         if (transport.Busy is { } busySinceStart)
             _idleRatio = Math.Clamp(1 - busySinceStart / age, 0, 1);
-        _previous = (transport.Busy ?? TimeSpan.Zero, time.GetTimestamp());
+        _lastScrape = (transport.Busy ?? TimeSpan.Zero, time.GetTimestamp());
         Metrics =
         [
             Metric.Counter(
@@ -62,12 +62,12 @@ internal sealed class ProcessMetrics : IMetricSource
                     samples.Add(files);
             }),
             Metric.Gauge("process_start_time_seconds", "Start time of the node, in seconds since the Unix epoch.", () =>
-                started / 1000d
+                startTimeMs / 1000d
             ),
             Metric.Gauge(
                 "kafka_server_app_info_start_time_ms",
                 "Start time of the node, in ms since the Unix epoch.",
-                () => started
+                () => startTimeMs
             ),
             Metric.Gauge("process_max_fds", "Limit on open file descriptors (files and sockets).", () => openFilesMax),
             Metric.Gauge(
@@ -100,11 +100,11 @@ internal sealed class ProcessMetrics : IMetricSource
     {
         _ioCounters = ProcessUsage.Io();
         var now = _time.GetTimestamp();
-        var elapsed = _time.GetElapsedTime(_previous.At, now);
+        var elapsed = _time.GetElapsedTime(_lastScrape.At, now);
         if (_transport.Busy is { } busy && elapsed.TotalMilliseconds > 1)
         {
-            _idleRatio = Math.Clamp(1 - (busy - _previous.Busy) / elapsed, 0, 1);
-            _previous = (busy, now);
+            _idleRatio = Math.Clamp(1 - (busy - _lastScrape.Busy) / elapsed, 0, 1);
+            _lastScrape = (busy, now);
         }
 
         return ValueTask.CompletedTask;
@@ -120,6 +120,10 @@ internal sealed class ProcessMetrics : IMetricSource
             }
         });
 
+    /// <summary>
+    /// Ottla handles requests on its network thread, so both of Kafka's idle metrics have this value. There is no
+    /// sample if the transport does not measure its busy time.
+    /// </summary>
     private void AddIdleRatio(ISamples samples)
     {
         if (_idleRatio is { } share)

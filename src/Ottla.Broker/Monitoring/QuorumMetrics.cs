@@ -19,14 +19,18 @@ internal sealed class QuorumMetrics : IMetricSource
     private const string BrokerPrefix = "kafka_server_broker_metadata_metrics_";
 
     private readonly ControllerService _metadata;
-    private readonly Func<MetadataImage> _applied;
+    private readonly Func<MetadataImage> _getAppliedImage;
     private readonly bool _hasStaticVoters;
+
+    /// <summary>
+    /// Reads the values on the quorum's event loop. If that loop is blocked, a scrape uses the previous values.
+    /// </summary>
     private readonly TimeLimitedCollector<(QuorumPosition, MetadataFigures)> _collector;
 
     /// <summary>
     /// This node's quorum state at the last refresh. The initial value stands for no leader, no vote and an empty log.
     /// </summary>
-    private QuorumPosition _position = new(
+    private QuorumPosition _quorumState = new(
         QuorumRole.Unattached,
         default,
         BrokerId.None,
@@ -50,22 +54,22 @@ internal sealed class QuorumMetrics : IMetricSource
         TimeProvider time
     )
     {
-        (_metadata, _hasStaticVoters, _applied) = (metadata, hasStaticVoters, applied);
-        _collector = new((_position, _metadataMetrics), Collect, time);
+        (_metadata, _hasStaticVoters, _getAppliedImage) = (metadata, hasStaticVoters, applied);
+        _collector = new((_quorumState, _metadataMetrics), Collect, time);
         Metrics =
         [
             Metric.Gauge(
                 RaftPrefix + "current_state_info",
                 "Always 1. The label holds this node's state in the quorum.",
-                samples => samples.Add(1, new Label("state", _position.Role.ToString().ToLowerInvariant()))
+                samples => samples.Add(1, new Label("state", _quorumState.Role.ToString().ToLowerInvariant()))
             ),
             Metric.Gauge(RaftPrefix + "current_leader", "ID of the quorum leader; -1 if it is unknown.", () =>
-                _position.Leader.Value
+                _quorumState.Leader.Value
             ),
             Metric.Gauge(
                 RaftPrefix + "current_vote",
                 "ID of the node that this node voted for in the current epoch; -1 if it has not voted.",
-                () => _position.Vote.Value
+                () => _quorumState.Vote.Value
             ),
             Metric.Gauge(
                 BrokerPrefix + "ignored_static_voters",
@@ -77,20 +81,20 @@ internal sealed class QuorumMetrics : IMetricSource
                 "1 if controller.quorum.voters is ignored because the quorum is dynamic.",
                 () => IgnoredStaticVoters
             ),
-            Metric.Gauge(RaftPrefix + "current_epoch", "Current quorum epoch.", () => _position.Epoch.Value),
+            Metric.Gauge(RaftPrefix + "current_epoch", "Current quorum epoch.", () => _quorumState.Epoch.Value),
             Metric.Gauge(
                 RaftPrefix + "high_watermark",
                 "High watermark of the metadata log (the first uncommitted offset), as known to this node.",
-                () => _position.HighWatermark.Value
+                () => _quorumState.HighWatermark.Value
             ),
             Metric.Gauge(RaftPrefix + "log_end_offset", "End offset of this node's metadata log.", () =>
-                _position.LogEnd.Value
+                _quorumState.LogEnd.Value
             ),
-            Metric.Gauge(RaftPrefix + "number_of_voters", "Number of voters in the quorum.", () => _position.Voters),
+            Metric.Gauge(RaftPrefix + "number_of_voters", "Number of voters in the quorum.", () => _quorumState.Voters),
             Metric.Gauge(
                 RaftPrefix + "number_of_observers",
                 "Number of observers (nodes that replicate but do not vote). Only the leader knows this.",
-                () => _position.Observers
+                () => _quorumState.Observers
             ),
             Metric.Gauge(RaftPrefix + "log_end_epoch", "Epoch of the last batch in this node's metadata log.", () =>
                 _metadataMetrics.LatestEpoch.Value
@@ -118,10 +122,10 @@ internal sealed class QuorumMetrics : IMetricSource
             Metric.Gauge(
                 LoaderPrefix + "currentcontrollerid",
                 "ID of the active controller; -1 if it is unknown.",
-                () => _position.Leader.Value
+                () => _quorumState.Leader.Value
             ),
             Metric.Gauge(LoaderPrefix + "currentmetadataversion", "The cluster's metadata.version.", () =>
-                Applied.Features.VersionOrMinimum.Level
+                AppliedImage.Features.VersionOrMinimum.Level
             ),
             Metric.Gauge(
                 LoaderPrefix + "finalizedlevel",
@@ -141,31 +145,31 @@ internal sealed class QuorumMetrics : IMetricSource
             Metric.Gauge(
                 BrokerPrefix + "last_applied_record_offset",
                 "Offset of the last metadata record that this node applied.",
-                () => Applied.Provenance.EndOffset.Value - 1
+                () => AppliedImage.Provenance.EndOffset.Value - 1
             ),
             Metric.Gauge(
                 BrokerPrefix + "last_applied_record_timestamp",
                 "Timestamp of the last applied metadata record, in ms since the Unix epoch.",
-                () => Applied.LastTimestampMs
+                () => AppliedImage.LastTimestampMs
             ),
             Metric.Gauge(
                 BrokerPrefix + "last_applied_record_lag_ms",
                 "Age of the last applied metadata record, in ms. An idle cluster writes a record every 500 ms.",
-                () => time.GetUtcNow().ToUnixTimeMilliseconds() - Applied.LastTimestampMs
+                () => time.GetUtcNow().ToUnixTimeMilliseconds() - AppliedImage.LastTimestampMs
             ),
         ];
     }
 
     public IReadOnlyList<Metric> Metrics { get; }
 
-    private MetadataImage Applied => _applied();
+    private MetadataImage AppliedImage => _getAppliedImage();
 
-    private int IgnoredStaticVoters => _hasStaticVoters && _position.HasDynamicVoters ? 1 : 0;
+    private int IgnoredStaticVoters => _hasStaticVoters && _quorumState.HasDynamicVoters ? 1 : 0;
 
     public async ValueTask Refresh(CancellationToken cancellation)
     {
         await _collector.Refresh(cancellation).ConfigureAwait(false);
-        (_position, _metadataMetrics) = _collector.Value;
+        (_quorumState, _metadataMetrics) = _collector.Value;
     }
 
     private async Task<(QuorumPosition, MetadataFigures)> Collect() =>
@@ -179,7 +183,7 @@ internal sealed class QuorumMetrics : IMetricSource
 
     private void AddFinalizedLevels(ISamples samples)
     {
-        foreach (var feature in Applied.Features.Finalized())
+        foreach (var feature in AppliedImage.Features.Finalized())
             samples.Add(feature.Level, new Label("featureName", feature.Name));
     }
 }

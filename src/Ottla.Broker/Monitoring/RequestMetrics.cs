@@ -17,12 +17,14 @@ internal sealed class RequestMetrics : IMetricSource
     private readonly RequestMeter _meter;
     private readonly TimeProvider _time;
     private readonly Dictionary<(string Metric, string Api), RecentSummary> _summaries = [];
+
+    /// <summary>Scratch space that is reused for each series. Scrapes run one at a time.</summary>
     private readonly Distribution _merged = new();
 
     /// <summary>
-    /// The APIs of the current scrape. Each processor records its own statistics, so an API has several to merge.
+    /// The APIs of the current scrape. Each CPU records its own statistics, so an API has several to merge.
     /// </summary>
-    private List<(string Name, ApiTimes[] Times)> _apis = [];
+    private List<(string Name, ApiTimes[] StatisticsByProcessor)> _apis = [];
 
     public RequestMetrics(RequestMeter meter, TimeProvider time)
     {
@@ -35,24 +37,30 @@ internal sealed class RequestMetrics : IMetricSource
                 "Errors returned in responses. Each partition or group in a response counts separately.",
                 AddErrorCounts
             ),
-            Summary(
+            SummaryPerApi(
                 "totaltimems",
                 "Time from receiving the last byte of a request until its response is ready, in ms.",
-                static times => (times.Immediate, times.Waits?.Total)
+                static statistics => (statistics.Immediate, statistics.Waits?.Total)
             ),
-            Summary("localtimems", "Time that this broker spent processing a request, in ms.", static times =>
-                (times.Immediate, times.Waits?.Local)
+            SummaryPerApi(
+                "localtimems",
+                "Time that this broker spent processing a request, in ms.",
+                static statistics => (statistics.Immediate, statistics.Waits?.Local)
             ),
-            Summary(
+            SummaryPerApi(
                 "remotetimems",
                 "Time that a request waited for replicas, producers or group members, in ms.",
-                static times => (null, times.Waits?.Remote)
+                static statistics => (null, statistics.Waits?.Remote)
             ),
-            Summary("throttletimems", "Time that clients were throttled for exceeding a quota, in ms.", static times =>
-                (null, times.Throttles)
+            SummaryPerApi(
+                "throttletimems",
+                "Time that clients were throttled for exceeding a quota, in ms.",
+                static statistics => (null, statistics.Throttles)
             ),
-            Summary("responsesendtimems", "Time spent sending a response to the client, in ms.", static times =>
-                (null, times.Sends)
+            SummaryPerApi(
+                "responsesendtimems",
+                "Time spent sending a response to the client, in ms.",
+                static statistics => (null, statistics.Sends)
             ),
             Metric.Gauge(
                 "kafka_server_delayedoperationpurgatory_numdelayedoperations",
@@ -64,7 +72,12 @@ internal sealed class RequestMetrics : IMetricSource
                 "Number of delayed requests. Each counts once, regardless of its number of partitions.",
                 AddDelayedCounts
             ),
-            Summary("requestbytes", "Request size, in bytes.", static times => (times.Bytes, null), unit: 1),
+            SummaryPerApi(
+                "requestbytes",
+                "Request size, in bytes.",
+                static statistics => (statistics.Bytes, null),
+                unit: 1
+            ),
         ];
     }
 
@@ -77,7 +90,7 @@ internal sealed class RequestMetrics : IMetricSource
     }
 
     /// <summary>Returns each request name, as Kafka spells it, with the statistics to sum for it.</summary>
-    private IEnumerable<(string Name, ApiTimes[] Times)> Apis()
+    private IEnumerable<(string Name, ApiTimes[] StatisticsByProcessor)> Apis()
     {
         ApiTimes[] consumers = [.. _meter.All(RequestKind.FetchConsumer)],
             followers = [.. _meter.All(RequestKind.FetchFollower)];
@@ -87,20 +100,20 @@ internal sealed class RequestMetrics : IMetricSource
         // The request kinds below FetchConsumer have the same numbers as their API keys.
         for (var key = 0; key < (int)RequestKind.FetchConsumer; key++)
         {
-            ApiTimes[] times = [.. _meter.All((RequestKind)key)];
-            if (times.Length > 0 || (ApiKey)key == ApiKey.Produce)
-                yield return (((ApiKey)key).ToString(), times);
+            ApiTimes[] statistics = [.. _meter.All((RequestKind)key)];
+            if (statistics.Length > 0 || (ApiKey)key == ApiKey.Produce)
+                yield return (((ApiKey)key).ToString(), statistics);
         }
     }
 
     private void AddRequestCounts(ISamples samples)
     {
-        foreach (var (name, times) in _apis)
+        foreach (var (name, statistics) in _apis)
         {
             for (var version = 0; version < ApiTimes.VersionsMax; version++)
             {
                 var count = 0L;
-                foreach (var api in times)
+                foreach (var api in statistics)
                     count += Volatile.Read(ref api.Versions[version]);
                 if (count > 0)
                     samples.Add(count, new("request", name), new("version", version));
@@ -137,22 +150,22 @@ internal sealed class RequestMetrics : IMetricSource
     /// <param name="name">The name after the prefix.</param>
     /// <param name="help">A one-line description.</param>
     /// <param name="histograms">
-    /// Selects the histograms to merge. `Immediate` has the requests that completed without waiting, and `Waits` the
-    /// others. Requests that are in neither selected histogram count as 0.
+    /// Selects the histograms to merge. `TimesWithoutWait` has the requests that completed without waiting, and `Waits`
+    /// the others. Requests that are in neither selected histogram count as 0.
     /// </param>
     /// <param name="unit">
     /// Recorded units per reported unit: 1,000 for microseconds that are reported as milliseconds.
     /// </param>
-    private Metric Summary(
+    private Metric SummaryPerApi(
         string name,
         string help,
         Func<ApiTimes, (Histogram? One, Histogram? Other)> histograms,
         double unit = 1000
     ) => Metric.Summary(Prefix + name, help, samples =>
         {
-            foreach (var (api, times) in _apis)
+            foreach (var (api, statistics) in _apis)
             {
-                MergeHistograms(times, histograms);
+                MergeHistograms(statistics, histograms);
                 if (!_summaries.TryGetValue((name, api), out var summary))
                     _summaries.Add((name, api), summary = new RecentSummary(unit));
                 samples.Add(summary.Read(_merged, _time), new Label("request", api));
@@ -161,21 +174,21 @@ internal sealed class RequestMetrics : IMetricSource
 
     /// <summary>Fills <see cref="_merged"/> with the selected histograms of all processors.</summary>
     private void MergeHistograms(
-        ApiTimes[] timesByProcessor,
+        ApiTimes[] statisticsByProcessor,
         Func<ApiTimes, (Histogram? One, Histogram? Other)> histograms
     )
     {
         _merged.Clear();
-        foreach (var processorTimes in timesByProcessor)
+        foreach (var processorStatistics in statisticsByProcessor)
         {
-            var (first, second) = histograms(processorTimes);
+            var (first, second) = histograms(processorStatistics);
             first?.AddTo(_merged);
             second?.AddTo(_merged);
         }
 
         // Some histograms omit requests. For example, a request that was not throttled records no throttle time, and
         // must count as 0.
-        var requests = timesByProcessor.Sum(static times => times.Versions.Sum());
+        var requests = statisticsByProcessor.Sum(static statistics => statistics.Versions.Sum());
         if (_merged.Count < requests)
             _merged.AddZeros(requests - _merged.Count);
     }

@@ -16,6 +16,7 @@ internal sealed class ShareMetrics : IMetricSource
     private const string SessionPrefix = "kafka_server_sharesessioncache_";
     private const string CoordinatorPrefix = "kafka_server_share_coordinator_metrics_";
 
+    /// <summary>Computes the quantiles of recent load times. The unit converts microseconds to milliseconds.</summary>
     private readonly RecentSummary _loadTimes = new(unit: 1000);
     private readonly TimeLimitedCollector<(int Active, int Loading)> _statePartitionCounts;
 

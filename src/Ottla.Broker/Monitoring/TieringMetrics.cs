@@ -11,6 +11,11 @@ internal sealed class TieringMetrics : IMetricSource
     private readonly RemoteLogManager _manager;
     private readonly Func<IEnumerable<TieredPartition>> _partitions;
     private readonly int _topicsMax;
+
+    /// <summary>
+    /// The tiered topics of the current scrape, each with the remote storage usage of the partitions that this broker
+    /// leads.
+    /// </summary>
     private (string Topic, RemoteUsage[] Led)[] _topics = [];
 
     public TieringMetrics(RemoteLogManager manager, Func<IEnumerable<TieredPartition>> partitions, int topicsMax)
@@ -18,58 +23,68 @@ internal sealed class TieringMetrics : IMetricSource
         (_manager, _partitions, _topicsMax) = (manager, partitions, topicsMax);
         Metrics =
         [
-            Counter("remotecopybytes", "Bytes of segments copied to remote storage.", static counts =>
+            TotalAndPerTopicCounter("remotecopybytes", "Bytes of segments copied to remote storage.", static counts =>
                 counts.Bytes(RemoteOperation.Copy)
             ),
-            Counter("remotecopyrequests", "Attempts to copy a segment to remote storage.", static counts =>
-                counts.Requests(RemoteOperation.Copy)
+            TotalAndPerTopicCounter(
+                "remotecopyrequests",
+                "Attempts to copy a segment to remote storage.",
+                static counts => counts.Requests(RemoteOperation.Copy)
             ),
-            Counter("remotecopyerrors", "Copies to remote storage that failed.", static counts =>
+            TotalAndPerTopicCounter("remotecopyerrors", "Copies to remote storage that failed.", static counts =>
                 counts.Errors(RemoteOperation.Copy)
             ),
-            Counter("remotefetchbytes", "Record bytes served from remote storage.", static counts =>
+            TotalAndPerTopicCounter("remotefetchbytes", "Record bytes served from remote storage.", static counts =>
                 counts.Bytes(RemoteOperation.Fetch)
             ),
-            Counter("remotefetchrequests", "Reads of records from remote storage.", static counts =>
+            TotalAndPerTopicCounter("remotefetchrequests", "Reads of records from remote storage.", static counts =>
                 counts.Requests(RemoteOperation.Fetch)
             ),
-            Counter("remotefetcherrors", "Remote reads that failed or returned wrong bytes.", static counts =>
-                counts.Errors(RemoteOperation.Fetch)
+            TotalAndPerTopicCounter(
+                "remotefetcherrors",
+                "Remote reads that failed or returned wrong bytes.",
+                static counts => counts.Errors(RemoteOperation.Fetch)
             ),
-            Counter("remotedeleterequests", "Attempts to delete a remote segment.", static counts =>
+            TotalAndPerTopicCounter("remotedeleterequests", "Attempts to delete a remote segment.", static counts =>
                 counts.Requests(RemoteOperation.Delete)
             ),
-            Counter("remotedeleteerrors", "Deletions of remote segments that failed.", static counts =>
+            TotalAndPerTopicCounter("remotedeleteerrors", "Deletions of remote segments that failed.", static counts =>
                 counts.Errors(RemoteOperation.Delete)
             ),
-            Counter(
+            TotalAndPerTopicCounter(
                 "buildremotelogauxstaterequests",
                 "Attempts to start a follower from remote storage.",
                 static counts => counts.Requests(RemoteOperation.Restore)
             ),
-            Counter(
+            TotalAndPerTopicCounter(
                 "buildremotelogauxstateerrors",
                 "Starts of a follower from remote storage that failed.",
                 static counts => counts.Errors(RemoteOperation.Restore)
             ),
-            Gauge(
+            TotalAndPerTopicGauge(
                 "remotelogsizebytes",
                 "Bytes in remote storage, of the partitions that this broker leads.",
                 static usage => usage.Bytes
             ),
-            Gauge("remotelogmetadatacount", "Remote segments of the partitions that this broker leads.", static usage =>
-                usage.Segments
+            TotalAndPerTopicGauge(
+                "remotelogmetadatacount",
+                "Remote segments of the partitions that this broker leads.",
+                static usage => usage.Segments
             ),
-            Gauge("remotecopylagbytes", "Bytes of closed segments that are not copied yet.", static usage =>
-                usage.CopyLagBytes
+            TotalAndPerTopicGauge(
+                "remotecopylagbytes",
+                "Bytes of closed segments that are not copied yet.",
+                static usage => usage.CopyLagBytes
             ),
-            Gauge("remotecopylagsegments", "Closed segments that are not copied yet.", static usage =>
+            TotalAndPerTopicGauge("remotecopylagsegments", "Closed segments that are not copied yet.", static usage =>
                 usage.CopyLagSegments
             ),
-            Gauge("remotedeletelagbytes", "Bytes of remote segments that wait for deletion.", static usage =>
-                usage.DeleteLagBytes
+            TotalAndPerTopicGauge(
+                "remotedeletelagbytes",
+                "Bytes of remote segments that wait for deletion.",
+                static usage => usage.DeleteLagBytes
             ),
-            Gauge("remotedeletelagsegments", "Remote segments that wait for deletion.", static usage =>
+            TotalAndPerTopicGauge("remotedeletelagsegments", "Remote segments that wait for deletion.", static usage =>
                 usage.DeleteLagSegments
             ),
             Metric.Gauge(
@@ -103,7 +118,7 @@ internal sealed class TieringMetrics : IMetricSource
         return ValueTask.CompletedTask;
     }
 
-    private Metric Counter(string name, string help, Func<RemoteCounters, long> value) =>
+    private Metric TotalAndPerTopicCounter(string name, string help, Func<RemoteCounters, long> value) =>
         Metric.Counter($"{Prefix}{name}_total", help, samples =>
         {
             samples.Add(value(_manager.Activity.Total));
@@ -114,7 +129,7 @@ internal sealed class TieringMetrics : IMetricSource
             }
         });
 
-    private Metric Gauge(string name, string help, Func<RemoteUsage, long> value) =>
+    private Metric TotalAndPerTopicGauge(string name, string help, Func<RemoteUsage, long> value) =>
         Metric.Gauge(Prefix + name, help, samples =>
         {
             samples.Add(_topics.Sum(topic => topic.Led.Sum(value)));

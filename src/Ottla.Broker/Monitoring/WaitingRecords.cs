@@ -5,16 +5,22 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Monitoring;
 
 /// <summary>
-/// Finds how long the oldest record that a group has not consumed has been waiting. One caller at a time.
+/// Estimates consumer lag as a time: how long the oldest record that a group has not consumed has been waiting. One
+/// caller at a time.
 /// </summary>
 /// <remarks>
-/// This is the consumer lag in seconds. For a group that makes progress, it is estimated from the history: the
-/// partition's end offsets and their times, as sampled by earlier scrapes. The log itself is read (a lookup), once per
-/// committed offset, in two cases:
-/// (1) The offset is unchanged since the last scrape. If only transaction markers follow the offset, no record is
-/// waiting.
-/// (2) The offset is older than the history, such as after a restart. Only in this case is the record's timestamp used,
-/// because a producer can set it to any time.
+/// <para>
+/// The estimate normally comes from the partition's history, which is its end offsets as sampled by earlier scrapes.
+/// For example, if the end offset was 100 at 12:00 and 200 at 12:01, the record at offset 150 was appended within that
+/// minute.
+/// </para>
+/// <para>In two cases, the record is looked up in the log, once per committed offset:</para>
+/// <list type="bullet">
+/// <item>The committed offset is unchanged since the last scrape. It may be followed only by transaction markers, and
+/// then no record is waiting.</item>
+/// <item>The committed offset is older than the history, such as after a restart. Only then is the record's timestamp
+/// used, because a producer can set it to any time.</item>
+/// </list>
 /// </remarks>
 internal sealed class WaitingRecords
 {
@@ -24,7 +30,7 @@ internal sealed class WaitingRecords
     /// <summary>
     /// The limit on markers to skip. Each transactional producer of a partition can leave one at its end.
     /// </summary>
-    private const int MarkersMax = 32;
+    private const int SkippedMarkersMax = 32;
 
     private readonly EndOffsets _endOffsets;
     private readonly PartitionLookups _lookups;
@@ -54,10 +60,7 @@ internal sealed class WaitingRecords
     {
         _refreshCount++;
         var previous = _laggingOffsets;
-        var lagging = offsets
-            .Select(Position.Of)
-            .Where(position => position.Offset < _endOffsets.Find(position.Partition)?.LatestOffset)
-            .Distinct();
+        var lagging = offsets.Select(Position.Of).Where(IsBelowKnownEndOffset).Distinct();
         _laggingOffsets = lagging.ToDictionary(
             position => position,
             position => previous.GetValueOrDefault(position) ?? new() { RefreshNumber = _refreshCount }
@@ -118,6 +121,9 @@ internal sealed class WaitingRecords
         return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
     }
 
+    private bool IsBelowKnownEndOffset(Position position) =>
+        _endOffsets.Find(position.Partition) is { } history && position.Offset < history.LatestOffset;
+
     private bool NeedsLookup(Position position, LagState lag, EndOffsetHistory history)
     {
         if (_endOffsets.HasFailed(position.Partition))
@@ -137,11 +143,18 @@ internal sealed class WaitingRecords
         var logStartOffsets = await _lookups.ListOffsets(partitions, PartitionLookups.Earliest).ConfigureAwait(false);
         foreach (var (position, end) in due)
         {
-            if (!logStartOffsets.TryGetValue(position.Partition, out var start))
+            if (!logStartOffsets.TryGetValue(position.Partition, out var logStartOffset))
                 continue;
-            // A hung disk must block neither the scrape nor a thread that polls sockets.
+            // Continue on the thread pool, because a hung disk must block neither the scrape nor a thread that polls
+            // sockets.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var first = await FindFirstRecordAfterMarkers(position.Partition, Math.Max(start, position.Offset), end)
+
+            // Retention may have deleted the record at the committed offset.
+            var first = await FindFirstRecordAfterMarkers(
+                    position.Partition,
+                    Math.Max(logStartOffset, position.Offset),
+                    end
+                )
                 .ConfigureAwait(false);
             if (first is not null)
                 found.Add(position, first);
@@ -161,7 +174,7 @@ internal sealed class WaitingRecords
             var found = await _lookups.BatchAt(partition, offset).ConfigureAwait(false);
             if (found is not { } batch)
                 return null;
-            if (!batch.IsMarker || markers == MarkersMax)
+            if (!batch.IsMarker || markers == SkippedMarkersMax)
                 return new(offset, batch.TimestampMs);
         }
 

@@ -27,6 +27,7 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
         ClientIdLength = key => key.Subject.ClientId?.Length ?? 0,
     };
 
+    /// <summary>The connection creation rate of each client address.</summary>
     private readonly QuotaMeters<string, QuotaMeter> _connectionMeters = new(window.TotalMs, () =>
         new QuotaMeter(window)
     );
@@ -104,6 +105,7 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
     {
         if (_table.Find(QuotaKind.Fetch, user, clientId ?? "") is not { } limit)
             return int.MaxValue;
+        // The newest sample of the window may have only just begun, so it adds no allowance.
         var completeSamples = Math.Max(1, window.Samples - 1);
         var bytesPerWindow = limit.PerSecond * completeSamples * window.SampleMs / 1000;
         return (int)Math.Clamp(bytesPerWindow, 1, int.MaxValue);

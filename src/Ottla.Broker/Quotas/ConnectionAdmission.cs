@@ -88,7 +88,7 @@ internal sealed class ConnectionAdmission(
                     Refusal: $"{hostConnections} connections from this host are open (max.connections.per.ip)",
                     DelayMs: 0
                 );
-            if (!replacesAnother && CheckCountLimits(settings, listenerLimits, listener, isInterNode) is { } reason)
+            if (!replacesAnother && GetReasonIfFull(settings, listenerLimits, listener, isInterNode) is { } reason)
                 return new Admission(reason, DelayMs: 0) { IsNodeFull = true };
             if (!isInterNode && quotas is not null)
             {
@@ -102,8 +102,10 @@ internal sealed class ConnectionAdmission(
             _connectionCount++;
             // Exceeding the creation rate of the node or listener only delays the connection.
             const string wholeNode = "";
-            var nodeDelayMs = isInterNode ? 0 : RecordCreation(settings, wholeNode, settings.MaxConnectionCreationRate);
-            var listenerDelayMs = RecordCreation(settings, listener, listenerLimits.MaxCreationRate);
+            var nodeDelayMs = isInterNode
+                ? 0
+                : RecordCreationAndGetDelayMs(settings, wholeNode, settings.MaxConnectionCreationRate);
+            var listenerDelayMs = RecordCreationAndGetDelayMs(settings, listener, listenerLimits.MaxCreationRate);
             return new Admission(Refusal: null, Math.Max(nodeDelayMs, listenerDelayMs));
         }
     }
@@ -124,7 +126,7 @@ internal sealed class ConnectionAdmission(
     }
 
     /// <summary>Returns the reason to refuse a connection if the node or listener is full, otherwise null.</summary>
-    private string? CheckCountLimits(
+    private string? GetReasonIfFull(
         NetworkSettings settings,
         ListenerLimits listenerLimits,
         string listener,
@@ -145,7 +147,7 @@ internal sealed class ConnectionAdmission(
     /// Records a connection against a creation rate, and returns its delay in ms. As in Kafka, that is at most one
     /// sample window.
     /// </summary>
-    private int RecordCreation(NetworkSettings settings, string listener, int rateMax)
+    private int RecordCreationAndGetDelayMs(NetworkSettings settings, string listener, int rateMax)
     {
         // The default, int.MaxValue, means no limit.
         if (rateMax == int.MaxValue)

@@ -12,7 +12,7 @@ internal sealed class QuotaMeter(QuotaWindow window)
     private readonly SampledRate _rate = new(window);
 
     /// <summary>The total time and the number of throttles, for their average. Null until the first throttle.</summary>
-    private (SampledRate Ms, SampledRate Times)? _throttles;
+    private (SampledRate TotalMs, SampledRate Count)? _throttles;
 
     /// <summary>Records usage.</summary>
     /// <returns>
@@ -23,7 +23,7 @@ internal sealed class QuotaMeter(QuotaWindow window)
         lock (_gate)
         {
             _rate.Record(amount, nowMs);
-            return Throttle(limit, nowMs, throttleMsMax);
+            return ComputeAndRecordThrottleMs(limit, nowMs, throttleMsMax);
         }
     }
 
@@ -39,7 +39,7 @@ internal sealed class QuotaMeter(QuotaWindow window)
         {
             var hasNoRecentUsage = _rate.PerSecond(nowMs) <= 0;
             _rate.Record(amount, nowMs);
-            var throttleMs = Throttle(limit, nowMs);
+            var throttleMs = ComputeAndRecordThrottleMs(limit, nowMs);
             if (throttleMs == 0 || hasNoRecentUsage)
                 return (true, throttleMs);
             // The usage is refused, so take it back.
@@ -56,12 +56,12 @@ internal sealed class QuotaMeter(QuotaWindow window)
             var perSecond = _rate.PerSecond(nowMs);
             if (_throttles is not { } throttles)
                 return (perSecond, 0);
-            var throttlesPerSecond = throttles.Times.PerSecond(nowMs);
-            return (perSecond, throttlesPerSecond > 0 ? throttles.Ms.PerSecond(nowMs) / throttlesPerSecond : 0);
+            var throttlesPerSecond = throttles.Count.PerSecond(nowMs);
+            return (perSecond, throttlesPerSecond > 0 ? throttles.TotalMs.PerSecond(nowMs) / throttlesPerSecond : 0);
         }
     }
 
-    private int Throttle(double limit, long nowMs, long throttleMsMax = int.MaxValue)
+    private int ComputeAndRecordThrottleMs(double limit, long nowMs, long throttleMsMax = int.MaxValue)
     {
         var rate = _rate.PerSecond(nowMs, out var elapsedMs);
         if (rate <= limit)
@@ -69,9 +69,9 @@ internal sealed class QuotaMeter(QuotaWindow window)
         // The extra time over which the same usage would average out to the limit.
         var throttleMs = (int)Math.Min(throttleMsMax, Math.Round((rate - limit) / limit * elapsedMs));
         _throttles ??= (new(window), new(window));
-        var (ms, times) = _throttles.Value;
-        ms.Record(throttleMs, nowMs);
-        times.Record(1, nowMs);
+        var (totalMs, count) = _throttles.Value;
+        totalMs.Record(throttleMs, nowMs);
+        count.Record(1, nowMs);
         return throttleMs;
     }
 }

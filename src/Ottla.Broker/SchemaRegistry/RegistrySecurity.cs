@@ -44,6 +44,10 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             && (listener.Mechanisms.Count > 0 || listener.ClientAuth == ClientAuth.Required)
         );
 
+    /// <summary>
+    /// Runs the TLS handshake if the registry uses HTTPS. Returns the stream to use, and the client's certificate if it
+    /// sent one.
+    /// </summary>
     public async Task<(IByteStream Stream, X509Certificate2? Certificate)> Handshake(IByteStream plain)
     {
         if (security.RegistryTls is not { } listener)
@@ -90,8 +94,8 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             if (authorization is not null && saslListener is { ClientAuth: ClientAuth.Required })
                 RequireCertificate(saslListener, certificate);
 
-            // A node without users ignores credentials, so a client that is set up for production also works in
-            // development.
+            // Each way to log in yields its principal in the form of a final SASL step. A node without users ignores
+            // credentials, so a client that is set up for production also works in development.
             SaslStep step;
             if (authorization is not null && saslListener is not null)
                 step = await VerifyAuthorizationHeader(saslListener, authorization).ConfigureAwait(false);
@@ -104,6 +108,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
 
             if (step.Principal is null)
                 return null;
+            // A login must not outlive its token.
             var lifetimeMs = _loginLifetime.TotalMilliseconds;
             if (saslListener is not null && step.ExpiresAtMs is { } expiresAtMs)
                 lifetimeMs = Math.Min(lifetimeMs, expiresAtMs - saslListener.Environment.UnixMs);
@@ -117,6 +122,8 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
         catch (SaslException failure)
         {
             security.Log.ReportFailedLogin(failure.User, source, "HTTP", failure.Detail ?? failure.Message);
+
+            // The delay slows down password guessing.
             await Task.Delay(saslListener?.FailureDelay ?? _failureDelay, time).ConfigureAwait(false);
             return null;
         }

@@ -23,7 +23,7 @@ namespace Ottla.Broker.SchemaRegistry;
 /// <param name="partitions">The hosted partitions.</param>
 /// <param name="links">For reads, writes and confirmations, so that none waits behind another kind.</param>
 /// <param name="create">Asks the controller for the topic.</param>
-/// <param name="otherRegistry">Knows whether another registry is running.</param>
+/// <param name="otherRegistry">Detects an external schema registry that writes to the same topic.</param>
 /// <param name="time">For timeouts.</param>
 internal sealed class SchemaTopic(
     PublishedMetadata cluster,
@@ -49,23 +49,23 @@ internal sealed class SchemaTopic(
 
             // A new partition replicates before its metadata is published, so a local replica also proves that the
             // topic exists, and may already hold an acknowledged schema.
-            var isMissing = LocalPartition is null && Registration is null;
+            var isMissing = LocalPartition is null && PartitionMetadata is null;
             return isMissing ? TopicPlace.Missing : TopicPlace.LedElsewhere;
         }
     }
 
-    public int BatchBytesMax => LedPartition.Topic.Policy.Rules.MessageBytesMax;
+    public int BatchBytesMax => LedPartitionOrThrow.Topic.Policy.Rules.MessageBytesMax;
 
     private Partition? LocalPartition => partitions.Find(Name)?.Find(0);
 
     /// <summary>
-    /// The partition, if this broker leads it. Otherwise the getter throws NOT_LEADER_OR_FOLLOWER as a
+    /// Returns the partition if this broker leads it. Otherwise throws NOT_LEADER_OR_FOLLOWER as a
     /// <see cref="StoreException"/>.
     /// </summary>
-    private Partition LedPartition =>
+    private Partition LedPartitionOrThrow =>
         LocalPartition is { IsLeader: true } partition ? partition : throw StoreError(ErrorCode.NotLeaderOrFollower);
 
-    private PartitionRegistration? Registration => cluster.Image.Topics.Find(Name)?.Partition(0);
+    private PartitionRegistration? PartitionMetadata => cluster.Image.Topics.Find(Name)?.Partition(0);
 
     public async Task Create(CancellationToken cancellation)
     {
@@ -76,28 +76,33 @@ internal sealed class SchemaTopic(
             );
     }
 
+    /// <summary>
+    /// Reads committed batches on the leader. The chunk also has the next offset to read, and the high watermark.
+    /// </summary>
     public TopicChunk Read(long from)
     {
-        var partition = LedPartition;
+        var partition = LedPartitionOrThrow;
         if (partition.Log is not { } log)
             throw StoreError(ErrorCode.KafkaStorageError);
 
         // A new leader's high watermark can be below what the former one has acknowledged.
         if (!partition.Leader.KnowsHighWatermark)
             throw StoreError(ErrorCode.OffsetNotAvailable);
-        var committed = partition.HighWatermark;
+        var highWatermark = partition.HighWatermark;
         var start = Math.Max(from, log.LogStartOffset.Value);
-        var committedEnd = committed.Value.Value;
+        var committedEnd = highWatermark.Value.Value;
         // There is nothing new: return a chunk without records.
         if (start >= committedEnd)
             return new(partition.Topic.Id, default, Math.Min(start, log.LogEndOffset.Value), committedEnd);
         try
         {
-            var slice = log.Read(new Offset(start), ReadBytesMax, committed, atLeastOneBatch: true);
+            var slice = log.Read(new Offset(start), ReadBytesMax, highWatermark, atLeastOneBatch: true);
             using var range = slice.Records;
             var bytes = new byte[slice.Length];
             if (slice.Error != ErrorCode.None)
                 throw StoreError(slice.Error);
+            // Committed records exist from this offset, so a read that makes no progress or comes back short has
+            // failed.
             if (slice.NextOffset.Value <= start)
                 throw StoreError(ErrorCode.OffsetNotAvailable);
             var bytesRead = range?.ReadInto(bytes) ?? 0;
@@ -116,7 +121,7 @@ internal sealed class SchemaTopic(
     {
         try
         {
-            var error = await LedPartition
+            var error = await LedPartitionOrThrow
                 .Leader.Checks.Confirm(LeaderEpoch.None)
                 .WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs), time, cancellation)
                 .ConfigureAwait(false);
@@ -148,10 +153,10 @@ internal sealed class SchemaTopic(
             var link = links.Confirmations.GetLink(broker.Id) ?? throw StoreError(ErrorCode.BrokerNotAvailable);
             using var response = await link.Send(NodeApis.OffsetForLeaderEpoch, request, TimeoutMs, cancellation)
                 .ConfigureAwait(false);
-            if (
-                !response.HasMessage
-                || response.Message.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.UnknownTopicOrPartition }] }]
-            )
+            var isUnknownThere =
+                response.HasMessage
+                && response.Message.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.UnknownTopicOrPartition }] }];
+            if (!isUnknownThere)
                 throw new StoreException(
                     $"this broker does not know the topic {Name}, but broker {broker.Id} may have it"
                 );
@@ -164,7 +169,7 @@ internal sealed class SchemaTopic(
     /// </summary>
     public async Task Append(Uuid topicId, long logEnd, ReadOnlyMemory<byte> batch, CancellationToken cancellation)
     {
-        var partition = LedPartition;
+        var partition = LedPartitionOrThrow;
         if (partition.Topic.Id != topicId)
             throw StoreError(ErrorCode.InconsistentTopicId);
         var hasHeader = BatchHeader.TryRead(batch.Span, out var header);
@@ -189,9 +194,10 @@ internal sealed class SchemaTopic(
             throw StoreError(commitError, mayHaveWritten: true);
     }
 
+    /// <summary>Returns why the registry must not write to the topic, or null if it may.</summary>
     public async Task<string?> WhyReadOnly(CancellationToken cancellation)
     {
-        if (LedPartition.Topic.Policy.HasUnsafeCleanupPolicy)
+        if (LedPartitionOrThrow.Topic.Policy.HasUnsafeCleanupPolicy)
             return $"Apache Kafka would delete schemas from the topic {Name} by retention. Set cleanup.policy=compact on it.";
         return await otherRegistry.DescribeIfActive(cancellation).ConfigureAwait(false);
     }
@@ -209,7 +215,7 @@ internal sealed class SchemaTopic(
         CancellationToken cancellation
     )
     {
-        if (Registration is not { HasLeader: true, Leader: var leader } || leader == cluster.Self.Value)
+        if (PartitionMetadata is not { HasLeader: true, Leader: var leader } || leader == cluster.Self.Value)
             throw StoreError(ErrorCode.LeaderNotAvailable);
         var link = route.GetLink(new BrokerId(leader)) ?? throw StoreError(ErrorCode.LeaderNotAvailable);
         using var response = await link.Send(

@@ -29,6 +29,10 @@ internal static class SchemaValidation
     /// Returns the batch's first violation. Returns null if there is none, or if the batch is malformed, which Produce
     /// then reports with its own error.
     /// </summary>
+    /// <remarks>
+    /// Subjects that are named after the record need the schema parsed. That is too slow for a connection's thread,
+    /// which passes false for <paramref name="mayParseSchemas"/>.
+    /// </remarks>
     public static SchemaViolation? Check(
         ReadOnlySpan<byte> batch,
         HostedTopic topic,

@@ -89,7 +89,8 @@ internal sealed partial class CertificateWatch(TimeProvider time, ILogger log) :
     }
 
     /// <summary>
-    /// Runs a reload and logs its result. After a failure, the listener keeps its current certificates.
+    /// Runs <paramref name="reload"/>, which returns whether it replaced the certificates, and logs the result. After a
+    /// failure, the listener keeps its current certificates.
     /// </summary>
     public void ReloadAndLog(string listener, Func<bool> reload)
     {
@@ -117,7 +118,7 @@ internal sealed partial class CertificateWatch(TimeProvider time, ILogger log) :
         _revocations?.Poll();
         var isFirstPoll = !Interlocked.Exchange(ref _hasPolled, true);
         if (isFirstPoll)
-            CheckInitialStores();
+            WarnIfNodesCannotConnect();
         foreach (var (listener, tls) in Listeners)
             ReloadAndLog(listener, tls.ReloadChangedFiles);
         WarnOfExpiry();
@@ -127,7 +128,7 @@ internal sealed partial class CertificateWatch(TimeProvider time, ILogger log) :
     /// Warns if a node with the same stores could not connect to this one. It is not an error, because a node's trust
     /// store need not cover its own certificate.
     /// </summary>
-    private void CheckInitialStores()
+    private void WarnIfNodesCannotConnect()
     {
         foreach (var (listener, tls) in Listeners)
         {

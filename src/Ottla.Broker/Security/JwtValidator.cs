@@ -96,6 +96,8 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
         {
             var jwt = _handler.ReadJsonWebToken(token);
             using var header = Parse(jwt.EncodedHeader);
+
+            // "crit" lists extensions that a recipient must understand (RFC 7515). Ottla supports none.
             if (header.RootElement.TryGetProperty("crit", out _))
                 return TokenVerdict.Invalid("the token requires an unsupported extension");
             if (await VerifySignature(jwt).ConfigureAwait(false) is { } problem)
@@ -127,7 +129,8 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
             return jwt.Alg == SecurityAlgorithms.None ? null : "the token is signed, but no JWKS URL is configured";
         if (!_algorithms.Contains(jwt.Alg))
             return "the token is unsigned, or not signed with an RSA or EC key";
-        if (await Keys.Find(jwt.Kid).ConfigureAwait(false) is not { Length: > 0 } keysWithId)
+        var keysWithId = await Keys.Find(jwt.Kid).ConfigureAwait(false);
+        if (keysWithId.Length == 0)
             return Keys.IsEmpty
                 ? "the provider's keys are not available"
                 : "the provider has no key with the token's key id";
@@ -160,15 +163,15 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
     /// <exception cref="InvalidOperationException">A claim has the wrong type.</exception>
     private TokenVerdict VerifyClaims(JsonElement claims)
     {
-        var now = _environment.UnixMs / 1000.0;
-        if (Claim("exp")?.GetDouble() is not { } expiry)
+        var nowSeconds = _environment.UnixMs / 1000.0;
+        if (Claim("exp")?.GetDouble() is not { } expirySeconds)
             return TokenVerdict.Invalid("the token has no exp claim");
         var requiresSignedTokens = Keys is not null;
         if (requiresSignedTokens && Claim("iat")?.GetDouble() is null)
             return TokenVerdict.Invalid("the token has no iat claim");
-        if (now - _skewSeconds >= expiry)
+        if (nowSeconds - _skewSeconds >= expirySeconds)
             return TokenVerdict.Invalid("the token has expired");
-        if (Claim("nbf")?.GetDouble() is { } notBefore && now + _skewSeconds < notBefore)
+        if (Claim("nbf")?.GetDouble() is { } notBefore && nowSeconds + _skewSeconds < notBefore)
             return TokenVerdict.Invalid("the token is not valid yet");
         if (_issuer is not null && Claim("iss")?.GetString() != _issuer)
             return TokenVerdict.Invalid($"the token's issuer is not {_issuer}");
@@ -177,7 +180,7 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
         if (_identity.WhyRefused(claims) is { } reason)
             return TokenVerdict.Invalid(reason);
         // The cap keeps a huge exp claim from overflowing later arithmetic.
-        var expiryMs = (long)Math.Min(expiry * 1000, long.MaxValue / 2);
+        var expiryMs = (long)Math.Min(expirySeconds * 1000, long.MaxValue / 2);
         return new(_identity.UserOf(claims), expiryMs, null) { Groups = _identity.GroupsOf(claims) };
 
         JsonElement? Claim(string name) =>

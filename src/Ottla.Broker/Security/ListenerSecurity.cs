@@ -36,7 +36,7 @@ internal sealed class ListenerSecurity
     /// </summary>
     private const int LoginMemoryBytes = 16 << 20;
 
-    private readonly long[] _logins = new long[Enum.GetValues<LoginOutcome>().Length];
+    private readonly long[] _loginCountsByOutcome = new long[Enum.GetValues<LoginOutcome>().Length];
 
     /// <exception cref="SecurityConfigException">A setting is invalid or missing.</exception>
     public ListenerSecurity(
@@ -93,7 +93,10 @@ internal sealed class ListenerSecurity
     /// <summary>The largest request that a connection may send before it has logged in.</summary>
     public int LoginBytesMax { get; }
 
-    /// <summary>The bytes of large login frames, which are kept apart from the memory for users' requests.</summary>
+    /// <summary>
+    /// The memory budget for large requests before login. It is separate, so that unauthenticated clients cannot use up
+    /// the memory for the requests of logged-in users.
+    /// </summary>
     public ConnectionBudget LoginMemory { get; }
 
     /// <summary>Null without TLS.</summary>
@@ -112,9 +115,9 @@ internal sealed class ListenerSecurity
     public static bool UsesSasl(SecurityProtocol protocol) =>
         protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
-    public void Count(LoginOutcome outcome) => Interlocked.Increment(ref _logins[(int)outcome]);
+    public void Count(LoginOutcome outcome) => Interlocked.Increment(ref _loginCountsByOutcome[(int)outcome]);
 
-    public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _logins[(int)outcome]);
+    public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _loginCountsByOutcome[(int)outcome]);
 
     private static SslPrincipalRules RulesOf(SecurityProperties properties)
     {

@@ -37,6 +37,9 @@ internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMe
     /// </summary>
     public Func<MetadataImage, bool> IsCurrent { get; set; } = static _ => true;
 
+    /// <summary>
+    /// Returns a client's rights. <paramref name="client"/> is called only when a decision is logged.
+    /// </summary>
     public ClientAccess AccessOf(Principal principal, string host, Func<AuditSource> client) =>
         new(this, Acls.RequesterOf(principal, host), client);
 

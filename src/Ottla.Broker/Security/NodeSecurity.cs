@@ -55,13 +55,15 @@ internal sealed partial class NodeSecurity : IDisposable
             JavaPattern.Translate
         )
         {
-            // Unknown SCRAM users get fake salts, which must be equal on all nodes, so they are derived from the
-            // cluster ID.
+            // Unknown SCRAM users get fake salts, so that a login attempt does not reveal which users exist. The salts
+            // must be equal on all nodes, so they are derived from the cluster ID.
             DecoyKey = () => Encoding.UTF8.GetBytes(ClusterId),
         };
         if (AuthorizerCheck.IsConfigured(_config.Static))
             Authorizer = new(_config.Static, _log);
         ToBrokers = new(host.Transport, host.Time, host.Random, host.Fault);
+
+        // Controller connections use the clock that never jumps, because a false timeout would fence the node.
         ToControllers = ToBrokers with { Time = host.MembershipTime ?? host.Time };
     }
 
@@ -116,13 +118,7 @@ internal sealed partial class NodeSecurity : IDisposable
         try
         {
             security.Configure(settings.Node);
-            if (security.Audit is { } audit)
-                host.Status.AuditSink = audit.Write;
-            host.Status.HasScramUser = (hash, user) =>
-                security.CommittedImage().Security.Scram.ContainsKey(new(hash.Code, user));
-            host.Status.SetTlsContexts(name =>
-                security.Certificates.Listeners.Find(listener => listener.Key == name).Value.Current
-            );
+            security.ShareWithHttpListener(host.Status);
             foreach (var validator in security._jwtValidators)
             {
                 if (validator.Keys is { } keys)
@@ -221,8 +217,21 @@ internal sealed partial class NodeSecurity : IDisposable
             _jwtValidators.ForEach(validator => validator.Dispose());
     }
 
+    /// <summary>
+    /// Makes the audit log, the SCRAM users and the TLS contexts available outside the Kafka listeners.
+    /// </summary>
+    private void ShareWithHttpListener(NodeStatus status)
+    {
+        if (Audit is { } audit)
+            status.AuditSink = audit.Write;
+
+        status.HasScramUser = (hash, user) => CommittedImage().Security.Scram.ContainsKey(new(hash.Code, user));
+        status.SetTlsContexts(name => Certificates.Listeners.Find(listener => listener.Key == name).Value.Current);
+    }
+
     private void Configure(NodeSettings node)
     {
+        // Delegation tokens need the system's cryptography library, so fail now if it is missing.
         if (TokenSecret is not null)
             PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
         // Warn of JVM options for certificate revocation, which Ottla does not apply.
@@ -312,6 +321,7 @@ internal sealed partial class NodeSecurity : IDisposable
                 $"the certificate's extended key usage lacks clientAuth, so listener {listener} of other nodes refuses this node. "
                     + "Use a certificate with serverAuth and clientAuth, or authenticate the nodes with SASL"
             );
+            // Startup fails only if other nodes exist and would certainly refuse the certificate.
             if (hasPeers && tls.ClientAuthBetweenNodes == ClientAuth.Required)
                 throw failure;
             LogServerOnly(_log.Authentication, failure.Message);

@@ -16,12 +16,12 @@ namespace Ottla.Broker.Security;
 /// </remarks>
 internal sealed partial class RevocationFile
 {
-    private const string Name = OwnConfig.CrlName;
+    private const string LocationConfig = OwnConfig.CrlName;
 
     private readonly Lock _gate = new();
     private readonly SecurityProperties _properties;
     private readonly ILogger _log;
-    private readonly SparseLog _outdatedWarnings;
+    private readonly SparseLog _outdatedWarningLimiter;
     private List<RevocationList> _lists = [];
     private byte[] _loadedContents;
     private byte[] _lastReadContents;
@@ -31,9 +31,9 @@ internal sealed partial class RevocationFile
     public RevocationFile(SecurityProperties properties, ILogger log)
     {
         (_properties, _log) = (properties, log);
-        _outdatedWarnings = new(properties.Environment.Time, TimeSpan.FromDays(1));
-        properties.RequireCryptography(Name);
-        _lastReadContents = _loadedContents = properties.ReadFile(Name);
+        _outdatedWarningLimiter = new(properties.Environment.Time, TimeSpan.FromDays(1));
+        properties.RequireCryptography(LocationConfig);
+        _lastReadContents = _loadedContents = properties.ReadFile(LocationConfig);
         Load();
     }
 
@@ -48,7 +48,7 @@ internal sealed partial class RevocationFile
             try
             {
                 var before = _lastReadContents;
-                _lastReadContents = _properties.ReadFile(Name);
+                _lastReadContents = _properties.ReadFile(LocationConfig);
                 var isStable = _lastReadContents.SequenceEqual(before);
                 if (isStable && !_lastReadContents.SequenceEqual(_loadedContents))
                     Load();
@@ -62,7 +62,7 @@ internal sealed partial class RevocationFile
             }
 
             var now = _properties.Environment.Time.GetUtcNow();
-            if (_lists.Find(list => list.NextUpdate < now) is { } outdated && _outdatedWarnings.MaySay(out _))
+            if (_lists.Find(list => list.NextUpdate < now) is { } outdated && _outdatedWarningLimiter.MaySay(out _))
                 LogOutdated(_log, outdated.Issuer, outdated.NextUpdate!.Value);
         }
     }
@@ -77,7 +77,11 @@ internal sealed partial class RevocationFile
         }
         catch (KeyStoreException invalid)
         {
-            throw _properties.Invalid(Name, $"cannot load {_properties[Name]}: {invalid.Message}", invalid);
+            throw _properties.Invalid(
+                LocationConfig,
+                $"cannot load {_properties[LocationConfig]}: {invalid.Message}",
+                invalid
+            );
         }
 
         var revoked = RevocationList.Combine(_lists);
@@ -104,7 +108,7 @@ internal sealed partial class RevocationFile
         EventId = 1614,
         Level = LogLevel.Warning,
         Message = "The revocation list of {Issuer} was due for an update on {Due:yyyy-MM-dd}. It stays in use; replace the file in "
-            + Name
+            + LocationConfig
     )]
     private static partial void LogOutdated(ILogger logger, string issuer, DateTimeOffset due);
 }

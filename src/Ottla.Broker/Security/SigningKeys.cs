@@ -16,7 +16,7 @@ internal sealed partial class SigningKeys : IDisposable
     public const string UrlConfigName = "sasl.oauthbearer.jwks.endpoint.url";
 
     /// <summary>The minimum interval between refreshes for an unknown key id, which any client can present.</summary>
-    private static readonly TimeSpan _unknownKeyPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _unknownKeyRefreshInterval = TimeSpan.FromSeconds(10);
 
     private readonly SecurityProperties _properties;
     private readonly OAuthEndpoint _endpoint;
@@ -25,7 +25,7 @@ internal sealed partial class SigningKeys : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private volatile SigningKey[] _keys = [];
-    private Task<string?>? _refresh;
+    private Task<string?>? _latestRefresh;
     private long? _lastUnknownKeyRefreshAt;
 
     /// <exception cref="SecurityConfigException">The URL is invalid or not allowed.</exception>
@@ -80,8 +80,8 @@ internal sealed partial class SigningKeys : IDisposable
         var time = _properties.Environment.Time;
         lock (_gate)
         {
-            if (_lastUnknownKeyRefreshAt is { } last && time.GetElapsedTime(last) < _unknownKeyPause)
-                return _refresh!;
+            if (_lastUnknownKeyRefreshAt is { } last && time.GetElapsedTime(last) < _unknownKeyRefreshInterval)
+                return _latestRefresh!;
             _lastUnknownKeyRefreshAt = time.GetTimestamp();
             return Refresh();
         }
@@ -94,9 +94,9 @@ internal sealed partial class SigningKeys : IDisposable
     {
         lock (_gate)
         {
-            if (_refresh is null || _refresh.IsCompleted)
-                _refresh = Fetch();
-            return _refresh;
+            if (_latestRefresh is null || _latestRefresh.IsCompleted)
+                _latestRefresh = Fetch();
+            return _latestRefresh;
         }
     }
 

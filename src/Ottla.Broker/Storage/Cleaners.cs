@@ -7,11 +7,15 @@ namespace Ottla.Broker.Storage;
 
 /// <summary>Compacts up to `log.cleaner.threads` logs at a time, each on an event loop that may block.</summary>
 /// <remarks>
+/// <para>
 /// Each worker has its own loop. It runs one time slice of work and then posts the next, so stopping waits for one
 /// slice only. If no log needs cleaning, it backs off for `log.cleaner.backoff.ms`. If it is throttled, it waits and
 /// rechecks the rate every second.
+/// </para>
+/// <para>
 /// A lower thread count takes effect when the cleanings in progress finish; a higher one within one backoff. With
 /// several log directories, spare workers replace those that a hung disk blocks.
+/// </para>
 /// </remarks>
 internal sealed class Cleaners : IDisposable
 {
@@ -79,7 +83,10 @@ internal sealed class Cleaners : IDisposable
     private bool MayBegin(int workerIndex)
     {
         lock (_lock)
-            return _workers.Take(workerIndex).Count(worker => !worker.IsBlocked) < _cleaner.Options.Threads;
+        {
+            var unblockedEarlierWorkers = _workers.Take(workerIndex).Count(worker => !worker.IsBlocked);
+            return unblockedEarlierWorkers < _cleaner.Options.Threads;
+        }
     }
 
     private sealed class Worker : IDisposable
@@ -87,31 +94,40 @@ internal sealed class Cleaners : IDisposable
         private readonly Cleaners _owner;
         private readonly int _index;
         private readonly EventLoop _loop;
-        private readonly ITimer _timer;
-        private readonly DiskActivity _diskActivity;
+        private readonly ITimer _wakeTimer;
+
+        /// <summary>
+        /// Measures how long the current slice has been running. A worker runs one slice at a time, so at most one can
+        /// be stalled.
+        /// </summary>
+        private readonly DiskActivity _sliceStopwatch;
+
+        /// <summary>
+        /// The compaction of one log that this worker continues in each slice. Null while the worker is idle.
+        /// </summary>
         private LogCleaning? _cleaning;
 
         public Worker(Cleaners owner, int number)
         {
             _owner = owner;
             _index = number;
-            _diskActivity = new(owner._time, stalledMax: 1);
+            _sliceStopwatch = new(owner._time, stalledMax: 1);
             _loop = new EventLoop($"log-cleaner-{number}", owner._fault, owner._loops);
-            _timer = owner._time.CreateTimer(
+            _wakeTimer = owner._time.CreateTimer(
                 static worker => ((Worker)worker!).Wake(),
                 this,
                 Timeout.InfiniteTimeSpan,
                 Timeout.InfiniteTimeSpan
             );
-            _timer.Change(Backoff(), Timeout.InfiniteTimeSpan);
+            _wakeTimer.Change(Backoff(), Timeout.InfiniteTimeSpan);
         }
 
         /// <summary>Whether the current slice has run for so long that its disk must be hung.</summary>
-        public bool IsBlocked => _diskActivity.OldestPendingMs >= PendingCall.BackgroundLimitMs;
+        public bool IsBlocked => _sliceStopwatch.OldestPendingMs >= PendingCall.BackgroundLimitMs;
 
         public async Task Stop()
         {
-            _timer.Dispose();
+            _wakeTimer.Dispose();
             await _loop
                 .Run(() =>
                 {
@@ -121,7 +137,7 @@ internal sealed class Cleaners : IDisposable
                 .ConfigureAwait(false);
         }
 
-        public void Dispose() => _timer.Dispose();
+        public void Dispose() => _wakeTimer.Dispose();
 
         private TimeSpan Backoff() => TimerWait.OfMs(Math.Max(BackoffMsMin, _owner._cleaner.Options.BackoffMs));
 
@@ -132,12 +148,12 @@ internal sealed class Cleaners : IDisposable
         {
             if (_owner._stopped)
                 return;
-            using var timed = _diskActivity.Begin();
+            using var timed = _sliceStopwatch.Begin();
             if (_cleaning is null && _owner.MayBegin(_index))
                 _cleaning = _owner._cleaner.Begin();
             if (_cleaning is null)
             {
-                _timer.Change(Backoff(), Timeout.InfiniteTimeSpan);
+                _wakeTimer.Change(Backoff(), Timeout.InfiniteTimeSpan);
                 return;
             }
 
@@ -147,9 +163,9 @@ internal sealed class Cleaners : IDisposable
             if (_cleaning.IsDone)
                 EndCleaning();
             if (wasAborted)
-                _timer.Change(Backoff(), Timeout.InfiniteTimeSpan);
+                _wakeTimer.Change(Backoff(), Timeout.InfiniteTimeSpan);
             else if (throttleMs > 0)
-                _timer.Change(TimerWait.OfMs(Math.Min(throttleMs, ThrottleWaitMsMax)), Timeout.InfiniteTimeSpan);
+                _wakeTimer.Change(TimerWait.OfMs(Math.Min(throttleMs, ThrottleWaitMsMax)), Timeout.InfiniteTimeSpan);
             else
                 Wake();
         }
@@ -158,6 +174,8 @@ internal sealed class Cleaners : IDisposable
         private long RunSlice(LogCleaning cleaning)
         {
             var startTimestamp = _owner._time.GetTimestamp();
+
+            // All workers share the I/O rate limit, so this one may be throttled before its first step.
             var throttleMs = _owner._cleaner.WaitMs;
             while (
                 throttleMs == 0

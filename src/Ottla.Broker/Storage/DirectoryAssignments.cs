@@ -8,11 +8,15 @@ namespace Ottla.Broker.Storage;
 /// Reports to the controller which of this node's log directories holds each replica (AssignReplicasToDirs, KIP-858).
 /// </summary>
 /// <remarks>
+/// <para>
 /// Thread-safe. Only the latest assignment of each partition is queued, so the queue is bounded by the partition count.
 /// One request is in flight at a time, with up to <see cref="ReplicasPerRequestMax"/> assignments: 10,000 new
 /// partitions cost a handful of requests and flushes.
+/// </para>
+/// <para>
 /// After a top-level error, the assignments are requeued and retried after a backoff, until the node stops. An error
 /// for a single replica is not retried: the partition was deleted or reassigned, as the next metadata image will show.
+/// </para>
 /// </remarks>
 /// <param name="send">Sends a request to the active controller and returns its top-level error.</param>
 /// <param name="self">Returns this broker's id and registered epoch.</param>

@@ -5,7 +5,7 @@ namespace Ottla.Broker.Storage;
 
 /// <summary>
 /// Runs the periodic work of the log directories, such as retention and checkpoints, once a second. The same timer also
-/// calls the `everySecond` callback.
+/// calls `everySecond`, with which other parts of the broker start their periodic work. That callback must not block.
 /// </summary>
 /// <remarks>
 /// With several directories, each task has its own loop and thread, so a hung disk stops only the work on it.
@@ -36,7 +36,7 @@ internal sealed class LogMaintenanceScheduler : IDisposable
         var threads = tasks.Count == 1 ? loops : loops.ForBlocking("upkeep", tasks.Count);
         _workers = [.. tasks.Select(task => new Worker(new EventLoop("upkeep", fault, threads), task))];
         _timer = time.CreateTimer(
-            static scheduler => ((LogMaintenanceScheduler)scheduler!).WakeAll(),
+            static scheduler => ((LogMaintenanceScheduler)scheduler!).OnTimer(),
             this,
             Interval,
             Interval
@@ -64,15 +64,15 @@ internal sealed class LogMaintenanceScheduler : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    private void WakeAll()
+    private void OnTimer()
     {
         if (_stopped)
             return;
         _everySecond();
-        _workers.ForEach(Wake);
+        _workers.ForEach(QueueRunIfIdle);
     }
 
-    private void Wake(Worker worker)
+    private void QueueRunIfIdle(Worker worker)
     {
         // If work is already queued on the loop, skip this run, so that runs do not pile up behind a slow disk.
         if (worker.Loop.Waiting > 0)
@@ -83,7 +83,7 @@ internal sealed class LogMaintenanceScheduler : IDisposable
                 return;
             var hasMore = worker.Tick();
             if (hasMore)
-                Wake(worker);
+                QueueRunIfIdle(worker);
         });
     }
 

@@ -208,6 +208,7 @@ internal sealed class NodeDirectories : IDisposable
             );
             if (CheckForOrphanedData(service, host) is not { } orphaned)
                 return service;
+            // Close the metadata log of the service, which was never started.
             service.Abandon();
             throw new BrokerStartException(orphaned);
         }
@@ -230,16 +231,13 @@ internal sealed class NodeDirectories : IDisposable
         if (!service.IsSoleVoter)
             return null;
         var readable = _logDirPaths.Where(path => !_metaProperties.Failed.ContainsKey(path));
-        // An empty metadata log lists no partition. Otherwise IsTold checks whether the log mentions a directory's
-        // topic ID.
-        return service.IsNew
-            ? OrphanedData.PartitionsWithoutMetadata(host.Files, readable, _metaProperties.MetadataLogDir)
-            : OrphanedData.PartitionsOfOtherMetadata(
-                host.Files,
-                readable,
-                _metaProperties.MetadataLogDir,
-                service.IsTold
-            );
+        var metadataDir = _metaProperties.MetadataLogDir;
+        var isMetadataLogEmpty = service.IsNew;
+        if (isMetadataLogEmpty)
+            return OrphanedData.PartitionsWithoutMetadata(host.Files, readable, metadataDir);
+
+        var logMentionsTopicId = service.IsTold;
+        return OrphanedData.PartitionsOfOtherMetadata(host.Files, readable, metadataDir, logMentionsTopicId);
     }
 
     private ControllerSettings ControllerSettingsOf(BrokerSettings settings, BrokerHost host) =>

@@ -31,6 +31,8 @@ internal static class OtlpMetrics
             scopeMetricsField = 2,
             metricsField = 2;
         var samples = new List<ClientSample>();
+
+        // The messages are nested as MetricsData > ResourceMetrics > ScopeMetrics > Metric.
         for (var root = new ProtobufFieldReader(data); root.Next(); )
         {
             if (root.FieldNumber != resourceMetricsField)

@@ -36,8 +36,8 @@ internal sealed class MarkerSender(
     /// <summary>The timeout of one attempt. A leader waits for its followers before it responds.</summary>
     private const int RequestTimeoutMs = 30_000;
 
-    private const int RetryMs = 20;
-    private const int RetryMsMax = 1_000;
+    private const int RetryBackoffMs = 20;
+    private const int RetryBackoffMsMax = 1_000;
 
     private readonly EventLoop _loop = new("transaction-markers", fault, loops);
     private readonly MarkerQueues _queues = new(findLeader);
@@ -47,10 +47,10 @@ internal sealed class MarkerSender(
     /// The transactions whose markers are all written. The state machine adds to this list, and
     /// <see cref="ProcessQueues"/> empties it after each step.
     /// </summary>
-    private readonly List<MarkerCommand> _completed = [];
-    private ITimer? _timer;
+    private readonly List<MarkerCommand> _completedTransactions = [];
+    private ITimer? _retryTimer;
     private bool _isRetryScheduled;
-    private int _failures;
+    private int _consecutiveRetries;
     private int _parkedCount;
 
     /// <summary>
@@ -61,8 +61,12 @@ internal sealed class MarkerSender(
     /// <summary>Called when all markers of a transaction are written. It runs on the loop and must not block.</summary>
     public Action<MarkerCommand>? MarkersWritten { get; set; }
 
-    public void Send(MarkerCommand command) => PostStep(() => _queues.Add(command, _completed));
+    /// <summary>Queues the commit or abort markers for all partitions of one transaction.</summary>
+    public void Send(MarkerCommand command) => PostStep(() => _queues.Add(command, _completedTransactions));
 
+    /// <summary>
+    /// Drops the pending markers of a `__transaction_state` partition that this node no longer coordinates.
+    /// </summary>
     public void Cancel(int statePartition, LeaderEpoch coordinatorEpoch) =>
         PostStep(() => _queues.Cancel(statePartition, coordinatorEpoch));
 
@@ -72,16 +76,17 @@ internal sealed class MarkerSender(
         {
             if (_queues.Count == 0)
                 return;
-            _failures = 0;
-            _queues.Reroute(_completed);
+            _consecutiveRetries = 0;
+            _queues.Reroute(_completedTransactions);
         });
 
     public void Dispose()
     {
         _stopping.Cancel();
-        _loop.Post(() => _timer?.Dispose());
+        _loop.Post(() => _retryTimer?.Dispose());
     }
 
+    /// <summary>Runs a change of the queues on the event loop, and then acts on their new state.</summary>
     private void PostStep(Action step) =>
         _loop.Post(() =>
         {
@@ -97,20 +102,25 @@ internal sealed class MarkerSender(
     /// </summary>
     private void ProcessQueues()
     {
-        foreach (var command in _completed)
+        foreach (var command in _completedTransactions)
             MarkersWritten?.Invoke(command);
-        _completed.Clear();
+        _completedTransactions.Clear();
         foreach (var batch in _queues.TakeReady())
             _ = SendBatch(batch);
         Volatile.Write(ref _parkedCount, _queues.ParkedCount);
         if (!_queues.HasParked || _isRetryScheduled)
             return;
         _isRetryScheduled = true;
-        _timer ??= time.CreateTimer(_ => PostStep(Retry), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _retryTimer ??= time.CreateTimer(
+            _ => PostStep(Retry),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         // No jitter is needed: each node has one request in flight, so retries do not arrive together.
-        _failures++;
-        _timer.Change(
-            TimeSpan.FromMilliseconds(ExponentialDelay.After(_failures, RetryMs, RetryMsMax)),
+        _consecutiveRetries++;
+        _retryTimer.Change(
+            TimeSpan.FromMilliseconds(ExponentialDelay.After(_consecutiveRetries, RetryBackoffMs, RetryBackoffMsMax)),
             Timeout.InfiniteTimeSpan
         );
     }
@@ -118,9 +128,9 @@ internal sealed class MarkerSender(
     private void Retry()
     {
         _isRetryScheduled = false;
-        _queues.Unpark(_completed);
+        _queues.Unpark(_completedTransactions);
         if (!_queues.HasParked)
-            _failures = 0;
+            _consecutiveRetries = 0;
     }
 
     private async Task SendBatch(MarkerQueues.Batch batch)
@@ -147,7 +157,7 @@ internal sealed class MarkerSender(
             fault(bug);
         }
 
-        PostStep(() => _queues.HandleResponse(batch, errorOf, _completed));
+        PostStep(() => _queues.HandleResponse(batch, errorOf, _completedTransactions));
     }
 
     private async Task<Func<MarkerCommand, TopicPartition, ErrorCode>?> SendToBroker(MarkerQueues.Batch batch)

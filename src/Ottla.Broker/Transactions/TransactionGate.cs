@@ -35,7 +35,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
             header.ProducerEpoch,
             header.BaseSequence
         );
-        private bool _holdsVerification;
+        private bool _mustEndVerification;
 
         public TopicPartition PartitionName => partition.Name;
 
@@ -51,7 +51,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
         public TransactionVerification? Verification { get; private set; }
 
         /// <summary>Whether the coordinator must confirm the partition before the append.</summary>
-        public bool AwaitsVerification => _holdsVerification && Error == ErrorCode.None;
+        public bool AwaitsVerification => _mustEndVerification && Error == ErrorCode.None;
 
         public void BeginVerification(bool addsPartitions)
         {
@@ -61,16 +61,16 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
                 _producer.Sequence,
                 addsPartitions
             );
-            _holdsVerification = Verification is not null;
+            _mustEndVerification = Verification is not null;
         }
 
         public void SkipVerification() => Verification = TransactionVerification.Waived;
 
         public void EndVerification()
         {
-            if (_holdsVerification)
+            if (_mustEndVerification)
                 partition.EndVerification(Verification!);
-            _holdsVerification = false;
+            _mustEndVerification = false;
         }
     }
 
@@ -86,6 +86,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
         CancellationToken cancellation
     )
     {
+        // A transactional ID has only one producer ID and epoch at a time.
         var hasSeveralProducers = entries.Any(entry => entry.Producer != entries[0].Producer);
         if (hasSeveralProducers)
         {
@@ -96,7 +97,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
 
         var addsPartitions = version >= ImplicitAddMinVersion;
         var needsVerification = addsPartitions || isVerificationEnabled();
-        List<Entry>? waiting = null;
+        List<Entry>? unverified = null;
         foreach (var entry in entries)
         {
             if (needsVerification)
@@ -104,33 +105,35 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
             else
                 entry.SkipVerification();
             if (entry.AwaitsVerification)
-                (waiting ??= []).Add(entry);
+                (unverified ??= []).Add(entry);
         }
 
-        if (waiting is null)
+        if (unverified is null)
             return default;
         var supportsAbortable = version >= AbortableErrorMinVersion;
-        return new(VerifyWithCoordinator(transactionalId, waiting, addsPartitions, supportsAbortable, cancellation));
+        return new(VerifyWithCoordinator(transactionalId, unverified, addsPartitions, supportsAbortable, cancellation));
     }
 
     private async Task VerifyWithCoordinator(
         string transactionalId,
-        List<Entry> waiting,
+        List<Entry> unverified,
         bool addsPartitions,
         bool supportsAbortable,
         CancellationToken cancellation
     )
     {
-        var (producer, epoch) = waiting[0].Producer;
+        var (producer, epoch) = unverified[0].Producer;
+        var partitions = unverified.Select(static entry => entry.PartitionName).ToHashSet();
+        var transactionVersion = addsPartitions ? Transaction.EpochBumpVersion : (short)0;
         var request = new AddPartitionsOperations.Request(
             transactionalId,
             producer,
             epoch,
-            waiting.Select(static entry => entry.PartitionName).ToHashSet(),
-            addsPartitions ? Transaction.EpochBumpVersion : (short)0
+            partitions,
+            transactionVersion
         );
         var response = await verifier.VerifyOrAdd(request, addsPartitions, cancellation).ConfigureAwait(false);
-        foreach (var entry in waiting)
+        foreach (var entry in unverified)
             entry.Error = TransactionVerifier.ToProducerError(response.ErrorOf(entry.PartitionName), supportsAbortable);
     }
 }

@@ -48,17 +48,18 @@ internal sealed class TransactionalOffsets(
             return GroupCoordinator.Refused(request, ErrorCode.NotCoordinator);
         try
         {
-            // The verification is null if the log already knows that this transaction is open, so the coordinator is
-            // not needed.
+            // The verification is a token like Kafka's verification guard. It is null if the log already knows that
+            // this transaction is open, so the transaction coordinator is not needed.
             if (verification is not null)
             {
                 var offsetsPartition = new TopicPartition(GroupCoordinator.OffsetsTopic, partition);
+                var transactionVersion = addsPartition ? Transaction.EpochBumpVersion : (short)0;
                 var verifyRequest = new AddPartitionsOperations.Request(
                     request.TransactionalId,
                     producer,
                     request.ProducerEpoch,
                     [offsetsPartition],
-                    addsPartition ? Transaction.EpochBumpVersion : (short)0
+                    transactionVersion
                 );
                 var response = await verifier
                     .VerifyOrAdd(verifyRequest, addsPartition, cancellation)

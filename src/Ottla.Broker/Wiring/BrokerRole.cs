@@ -22,26 +22,30 @@ internal sealed class BrokerRole
     public BrokerRole(NodeParts node)
     {
         Applier = new MetadataApplier(node, _features);
-        var link = new ControllerLink(node.Controller, Applier.CaughtUp, node.Member.Remote)
+
+        // The link sends requests to the active controller, and waits until this broker has applied their changes.
+        var controllerLink = new ControllerLink(node.Controller, Applier.CaughtUp, node.Member.Remote)
         {
             Limits = new(node.Limits, node.Cluster),
         };
-        Add(new SecurityFeature(node, link));
-        var configs = Add(new ConfigFeature(node, link));
+        Add(new SecurityFeature(node, controllerLink));
+        var configs = Add(new ConfigFeature(node, controllerLink));
         Add(new LimitFeature(node));
-        Quotas = Add(new QuotaFeature(node, link)).Quotas;
+        Quotas = Add(new QuotaFeature(node, controllerLink)).Quotas;
         Storage = Add(new StorageFeature(node));
-        Topics = Add(new TopicFeature(node, link));
-        Setup = node.Host.Initial is { } initial ? new InitialSetup(initial, node, link, Topics.Creation) : null;
+        Topics = Add(new TopicFeature(node, controllerLink));
+        Setup = node.Host.Initial is { } initial
+            ? new InitialSetup(initial, node, controllerLink, Topics.Creation)
+            : null;
         // Tiering and replication refer to each other, so tiering is created first and gets the partitions afterwards.
-        var tiering = node.Settings.Tiering is null ? null : new TieringFeature(node, link, Storage, Topics);
+        var tiering = node.Settings.Tiering is null ? null : new TieringFeature(node, controllerLink, Storage, Topics);
         Replication = Add(new ReplicationFeature(node, Storage, Applier, tiering is null ? null : tiering.Attach));
         if (tiering is not null)
             Add(tiering).Partitions = Replication.Partitions;
         var scrub = Add(new RepairFeature(node, Replication)).Service;
         configs.Scrub = scrub;
         var groups = Add(new GroupFeature(node, Replication, Topics));
-        var transactions = Add(new TransactionFeature(node, link, Replication, groups, Topics.Creation));
+        var transactions = Add(new TransactionFeature(node, controllerLink, Replication, groups, Topics.Creation));
         Registry = Add(new RegistryFeature(node, Replication, groups, Topics));
         Add(new RecordsFeature(node, Replication, transactions.Gate, Registry));
         var activity = Add(new ActivityFeature(node, Replication, groups));
@@ -51,7 +55,7 @@ internal sealed class BrokerRole
         Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
         // Added last, because it reports to the controller that an image has been applied.
-        Add(new ClusterFeature(node, link));
+        Add(new ClusterFeature(node, controllerLink));
 
         // ApiVersions and FindCoordinator span several features.
         var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry)

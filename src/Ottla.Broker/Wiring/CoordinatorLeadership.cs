@@ -9,19 +9,22 @@ namespace Ottla.Broker.Wiring;
 /// Notifies a group, transaction or share coordinator when this broker starts or stops leading a partition of the
 /// coordinator's internal topic.
 /// </summary>
-/// <param name="elected">
+/// <param name="loadPartition">
 /// Makes the coordinator load a partition. The load is not awaited; an unexpected exception from it is passed to the
 /// node's fault handler.
 /// </param>
-/// <param name="resigned">Makes the coordinator unload a partition.</param>
+/// <param name="unloadPartition">Makes the coordinator unload a partition.</param>
 internal sealed class CoordinatorLeadership(
     NodeParts node,
     string topic,
-    Func<int, LeaderEpoch, Task> elected,
-    Action<int> resigned
+    Func<int, LeaderEpoch, Task> loadPartition,
+    Action<int> unloadPartition
 )
 {
-    /// <summary>Keeps a late call of <see cref="Abandon"/> from undoing a later election.</summary>
+    /// <summary>
+    /// Makes the leadership check and the unload in <see cref="Abandon"/> atomic. Otherwise that method could unload a
+    /// partition that another thread has just loaded for a new leadership.
+    /// </summary>
     private readonly Lock _gate = new();
 
     /// <summary>
@@ -34,7 +37,7 @@ internal sealed class CoordinatorLeadership(
         lock (_gate)
         {
             if (partition.Name.Topic == topic && !partition.IsLeader)
-                resigned(partition.Name.Partition);
+                unloadPartition(partition.Name.Partition);
         }
     }
 
@@ -48,11 +51,11 @@ internal sealed class CoordinatorLeadership(
         if (partition.Name.Topic != topic)
             return;
         using var locked = _gate.EnterScope();
-        resigned(partition.Name.Partition);
+        unloadPartition(partition.Name.Partition);
         // A leader is cut off from new records while the broker is isolated from the cluster, or while the end of its
         // log awaits repair.
         if (partition is { IsLeader: true, IsCutOffFromNewRecords: false })
-            Unawaited.Watch(elected(partition.Name.Partition, partition.LeaderEpoch), node.Host.Fault);
+            Unawaited.Watch(loadPartition(partition.Name.Partition, partition.LeaderEpoch), node.Host.Fault);
     }
 
     /// <summary>Applies the leader changes and the deletion of the coordinator's topic from a metadata delta.</summary>
@@ -64,7 +67,7 @@ internal sealed class CoordinatorLeadership(
             if (deleted.Name != topic)
                 continue;
             for (var number = 0; number < deleted.PartitionCount; number++)
-                resigned(number);
+                unloadPartition(number);
         }
 
         foreach (var changed in delta.Topics.Changed)
@@ -74,9 +77,9 @@ internal sealed class CoordinatorLeadership(
             foreach (var (number, registration) in changed.ChangedPartitions)
             {
                 if (registration.Leader == node.Cluster.Self.Value)
-                    Unawaited.Watch(elected(number, registration.LeaderEpoch), node.Host.Fault);
+                    Unawaited.Watch(loadPartition(number, registration.LeaderEpoch), node.Host.Fault);
                 else
-                    resigned(number);
+                    unloadPartition(number);
             }
         }
     }

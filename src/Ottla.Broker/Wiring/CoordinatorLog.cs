@@ -9,11 +9,15 @@ namespace Ottla.Broker.Wiring;
 
 /// <summary>Gives a coordinator access to the partitions of its internal topic.</summary>
 /// <remarks>
+/// <para>
 /// Thread-safe, but each partition is appended to and read only by its shard: the coordinator's state machine and event
 /// loop for that partition. Calls share no buffers: the caller owns the keys and values that a read returns.
+/// </para>
+/// <para>
 /// An append that the disk or the partition rejects returns an error. A log that cannot be read to its end must not be
 /// treated as a shorter log, or groups and transactions would lose their state. If the log is corrupt, the load waits
 /// until the log is repaired from another replica or an operator accepts the loss. Any other failure throws.
+/// </para>
 /// </remarks>
 /// <param name="findPartition">Returns the partition with that number, if this broker hosts it.</param>
 /// <param name="time">Provides record timestamps.</param>
@@ -29,6 +33,10 @@ internal sealed class CoordinatorLog(
     public int BatchBytesMax(int partition) =>
         findPartition(partition)?.Topic.Policy.Rules.MessageBytesMax ?? Limits.BytesPerAppendMax;
 
+    /// <summary>
+    /// Appends the records as one batch. If <paramref name="transaction"/> has an end, appends its commit or abort
+    /// marker instead.
+    /// </summary>
     public ValueTask<LogAppend> Append(
         int partition,
         LeaderEpoch epoch,
@@ -66,6 +74,8 @@ internal sealed class CoordinatorLog(
             AppendOrigin.Coordinator,
             epoch
         );
+
+        // The partition can reject the whole append, and the log can reject the individual batch.
         var error = appended.Error == ErrorCode.None ? pending.Error : appended.Error;
         return new(
             error == ErrorCode.None
@@ -74,6 +84,10 @@ internal sealed class CoordinatorLog(
         );
     }
 
+    /// <summary>
+    /// Begins a transaction verification (KIP-890). A coordinator's batches have no sequence number, so none is passed
+    /// on.
+    /// </summary>
     public (ErrorCode Error, TransactionVerification? Verification) BeginVerification(
         int partition,
         ProducerId producer,
@@ -89,6 +103,10 @@ internal sealed class CoordinatorLog(
     public void EndVerification(int partition, TransactionVerification verification) =>
         findPartition(partition)?.EndVerification(verification);
 
+    /// <summary>
+    /// Reads the next batches for a coordinator that is loading the partition. <see cref="Offset.None"/> starts at the
+    /// log start offset.
+    /// </summary>
     public LogRead Read(int partition, LeaderEpoch epoch, Offset from)
     {
         if (findPartition(partition) is not { } hosted)

@@ -39,15 +39,8 @@ internal sealed partial class InitialSetup(
             await SetPassword(ScramHash.Sha512, user, password).ConfigureAwait(false);
         }
 
-        var unlistedUsers = node
-            .Cluster.Image.Security.Scram.Values.Select(user => user.Name)
-            .Except(initialState.Users.Select(user => user.Name));
         if (initialState.Users.Count > 0)
-        {
-            var names = string.Join(", ", unlistedUsers.Take(LoggedUsersMax));
-            if (names.Length > 0)
-                LogOtherUsers(_log, names);
-        }
+            WarnOfUnlistedUsers();
         foreach (var topic in initialState.Topics)
         {
             if (await TryCreateTopic(topic).ConfigureAwait(false))
@@ -55,6 +48,18 @@ internal sealed partial class InitialSetup(
             LogTopicWaits(_log, topic.Name);
             Unawaited.Watch(RetryCreateTopic(topic), node.Host.Fault);
         }
+    }
+
+    /// <summary>
+    /// A user that was removed from the variables keeps its credentials, which the operator may not expect.
+    /// </summary>
+    private void WarnOfUnlistedUsers()
+    {
+        var storedUsers = node.Cluster.Image.Security.Scram.Values.Select(user => user.Name);
+        var unlistedUsers = storedUsers.Except(initialState.Users.Select(user => user.Name));
+        var names = string.Join(", ", unlistedUsers.Take(LoggedUsersMax));
+        if (names.Length > 0)
+            LogOtherUsers(_log, names);
     }
 
     private async Task SetPassword(ScramHash hash, string user, string password)

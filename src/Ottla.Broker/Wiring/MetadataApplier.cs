@@ -6,11 +6,15 @@ namespace Ottla.Broker.Wiring;
 
 /// <summary>Applies each committed metadata image to the broker's features, and publishes it to clients.</summary>
 /// <remarks>
+/// <para>
 /// Owns one loop, which receives the images in order. It is separate from the metadata loop because opening and
 /// creating logs blocks on the disk.
+/// </para>
+/// <para>
 /// Request handlers see an image only after its new partitions exist (BeforePublish), so a client can produce to a
 /// topic as soon as it sees it. Deleted partitions are removed afterwards (AfterPublish), so that requests waiting on
 /// them report the deletion.
+/// </para>
 /// </remarks>
 /// <param name="node">The node's parts.</param>
 /// <param name="features">The broker's features. The list must be complete before the first image arrives.</param>

@@ -27,10 +27,10 @@ internal sealed partial class TopicCreation
     {
         const string operationName = "automatic CreateTopics";
         // Mirrors and restores keep their state in reserved topic configs, which a group must not be able to set.
-        if (requested.Configs.Find(config => StateConfigs.IsTopicState(config.Name)) is { } state)
+        if (requested.Configs.Find(config => StateConfigs.IsTopicState(config.Name)) is { } reservedConfig)
         {
             AuditCreation(client?.ToAuditSource(), requested, ErrorCode.InvalidConfig);
-            var message = $"{state.Name} is reserved for mirrors and restores.";
+            var message = $"{reservedConfig.Name} is reserved for mirrors and restores.";
             return new()
             {
                 Name = requested.Name,
@@ -43,20 +43,20 @@ internal sealed partial class TopicCreation
         (topic.NumPartitions, topic.Configs) = (requested.NumPartitions, requested.Configs);
         if (requested.ReplicationFactor != -1)
             topic.ReplicationFactor = requested.ReplicationFactor;
-        var requestContext = client is null
+        var requester = client is null
             ? Asker.Self(operationName)
             : new Asker(operationName, client.ClientId, client.ClientHost) { User = client.Principal.Name };
-        var source = client?.ToAuditSource();
+        var auditSource = client?.ToAuditSource();
         var (response, _) = await controller
             .Send<CreateTopicsRequest, CreateTopicsResponse, CreateTopics>(
                 new CreateTopicsRequest { Topics = [topic] },
                 CreateTopics.Versions.Max,
-                requestContext,
+                requester,
                 client is null ? ForwardedClient.ThisNode : ForwardedClient.Of(client),
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        AuditCreation(source, topic, response.Topics[0].ErrorCode);
+        AuditCreation(auditSource, topic, response.Topics[0].ErrorCode);
         return response.Topics[0];
     }
 

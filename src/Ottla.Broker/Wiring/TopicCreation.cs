@@ -57,9 +57,10 @@ internal sealed partial class TopicCreation(
     /// </remarks>
     private static readonly TimeSpan CreationDelay = TimeSpan.FromMilliseconds(40);
 
+    /// <summary>The running creations by topic name, in a thread-safe dictionary.</summary>
     private readonly SharedTable<string, Task> _inProgress = new(StringComparer.Ordinal);
     private readonly MirrorViews _mirrors = new(cluster);
-    private readonly SparseLog _rejectionWarnings = new(time, TimeSpan.FromSeconds(30));
+    private readonly SparseLog _rejectionWarningLimiter = new(time, TimeSpan.FromSeconds(30));
     private volatile TopicRules? _cachedPolicyRules;
 
     /// <summary>Null if the node has no audit log.</summary>
@@ -277,9 +278,11 @@ internal sealed partial class TopicCreation(
         if (result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists)
             return;
 
-        var isWithinLogRateLimit = _rejectionWarnings.MaySay(out var suppressed);
+        var isWithinLogRateLimit = _rejectionWarningLimiter.MaySay(out var suppressed);
         if (!isWithinLogRateLimit)
             return;
+        // The partition limit and the topic policy share an error code, so the config that the message names tells them
+        // apart.
         // The partition limit logs its own warning, with the right advice.
         if (result.ErrorMessage?.Contains(StateKind.Partitions.ConfigName, StringComparison.Ordinal) == true)
             return;

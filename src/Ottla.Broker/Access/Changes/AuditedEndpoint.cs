@@ -61,20 +61,35 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
     {
         // A request without a network stream that was not forwarded comes from this process itself.
         var isFromThisNode = context.Stream is null && !context.IsForwarded;
-        var isExempt = isFromThisNode || RoutineRequests.Include(context, cluster);
-        // Take one more than the limit to detect an excess. The extra change is replaced by a notice. Its key matches
-        // no result, so its outcome is logged as unknown.
-        Change[] changes = isExempt ? [] : [.. audit.ChangesOf(context).Take(ChangesMax + 1)];
+
+        // Routine requests between brokers, such as a coordinator's transaction markers, are not audited either.
+        if (isFromThisNode || RoutineRequests.Include(context, cluster))
+            return endpoint.Run(context);
+
+        var changes = ListChangesUpToLimit(context);
+        return changes.Length == 0 ? endpoint.Run(context) : RunAndAudit(changes, context);
+    }
+
+    /// <summary>
+    /// Returns the request's first <see cref="ChangesMax"/> changes, followed by a notice if it has more.
+    /// </summary>
+    private Change[] ListChangesUpToLimit(RequestContext context)
+    {
+        Change[] changes = [.. audit.ChangesOf(context).Take(ChangesMax + 1)];
         if (changes.Length > ChangesMax)
+        {
+            // The notice's key matches no result, so its outcome is logged as unknown.
             changes[^1] = new Change(
                 Resource: "*",
                 Detail: $"The request has more than {ChangesMax} items.",
                 Key: new object()
             );
-        return changes.Length == 0 ? endpoint.Run(context) : RunAndRecord(changes, context);
+        }
+
+        return changes;
     }
 
-    private async ValueTask<HandlerResult> RunAndRecord(Change[] changes, RequestContext context)
+    private async ValueTask<HandlerResult> RunAndAudit(Change[] changes, RequestContext context)
     {
         var source = context.ToAuditSource();
         HandlerResult result = default;
@@ -85,15 +100,17 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
         }
         finally
         {
-            Record(changes, source, result.Response);
+            WriteAuditLines(changes, source, result.Response);
         }
     }
 
     /// <summary>
     /// Matches each requested change with its results in the response by key, and logs the outcome. A top-level error
     /// applies to all changes. Without a result, the outcome is unknown.
+    /// A result can carry the actual change, such as an ACL that a filter deleted, which is then logged instead of the
+    /// requested one.
     /// </summary>
-    private void Record(Change[] changes, AuditSource source, IMessage? response)
+    private void WriteAuditLines(Change[] changes, AuditSource source, IMessage? response)
     {
         var keys = changes.Select(change => change.Key).ToHashSet();
         var allResults = response is null ? [] : audit.ResultsOf(response);

@@ -18,7 +18,7 @@ internal static class ClusterAudits
         {
             ApiKey.CreateAcls => AclCreations(),
             ApiKey.DeleteAcls => AclDeletions(),
-            ApiKey.AlterUserScramCredentials => Users(),
+            ApiKey.AlterUserScramCredentials => ScramCredentialChanges(),
             ApiKey.CreateDelegationToken => ChangeAudit.Of<CreateDelegationTokenRequest, CreateDelegationTokenResponse>(
                 _ => [new Change("DelegationToken", Detail: null, Key: "")],
                 token =>
@@ -39,7 +39,7 @@ internal static class ClusterAudits
             ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken => ChangeAudit.OfSingle<object>(_ =>
                 "DelegationToken"
             ),
-            ApiKey.UpdateFeatures => Features(),
+            ApiKey.UpdateFeatures => FeatureLevelChanges(),
             ApiKey.UnregisterBroker => ChangeAudit.OfSingle<UnregisterBrokerRequest>(request =>
                 $"Broker:{request.BrokerId}"
             ),
@@ -129,7 +129,7 @@ internal static class ClusterAudits
         }
     }
 
-    private static ChangeAudit Users() =>
+    private static ChangeAudit ScramCredentialChanges() =>
         ChangeAudit.Of<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(
             request =>
                 request
@@ -141,7 +141,7 @@ internal static class ClusterAudits
     /// <summary>
     /// Audits feature updates. All updates share one result, because the controller applies all of them or none.
     /// </summary>
-    private static ChangeAudit Features() =>
+    private static ChangeAudit FeatureLevelChanges() =>
         ChangeAudit.Of<UpdateFeaturesRequest, UpdateFeaturesResponse>(
             request =>
                 request.ValidateOnly

@@ -14,15 +14,15 @@ internal static class OffsetAudits
     public static ChangeAudit? Of(ApiKey key, Func<string?, Uuid, string> topicName, TimeProvider time) =>
         key switch
         {
-            ApiKey.OffsetCommit => Resets(topicName, new ResetDetector(time)),
-            ApiKey.OffsetDelete => Deletions(),
-            ApiKey.AlterShareGroupOffsets => ShareResets(),
+            ApiKey.OffsetCommit => AuditOfOffsetResets(topicName, new ResetDetector(time)),
+            ApiKey.OffsetDelete => AuditOfOffsetDelete(),
+            ApiKey.AlterShareGroupOffsets => AuditOfAlterShareGroupOffsets(),
             ApiKey.DeleteShareGroupOffsets => ChangeAudit.Of<
                 DeleteShareGroupOffsetsRequest,
                 DeleteShareGroupOffsetsResponse
             >(
                 request =>
-                    request.Topics.Select(topic => OfTopic(request.GroupId, topic.TopicName, "", topic.TopicName)),
+                    request.Topics.Select(topic => TopicChange(request.GroupId, topic.TopicName, "", topic.TopicName)),
                 response => response.Responses.Select(topic => new ChangeResult(topic.TopicName, topic.ErrorCode))
             ),
             ApiKey.DeleteGroups => ChangeAudit.Of<DeleteGroupsRequest, DeleteGroupsResponse>(
@@ -35,14 +35,14 @@ internal static class OffsetAudits
     /// <summary>
     /// Audits only the commits that look like an offset reset. The routine commits of consumers are left out.
     /// </summary>
-    private static ChangeAudit Resets(Func<string?, Uuid, string> topicName, ResetDetector resets)
+    private static ChangeAudit AuditOfOffsetResets(Func<string?, Uuid, string> topicName, ResetDetector resets)
     {
         var commits = ChangeAudit.Of<OffsetCommitRequest, OffsetCommitResponse>(
             request =>
                 from topic in request.Topics
                 let name = topicName(topic.Name, topic.TopicId)
                 from partition in topic.Partitions
-                select OfPartition(
+                select PartitionChange(
                     request.GroupId,
                     name,
                     partition.PartitionIndex,
@@ -57,24 +57,24 @@ internal static class OffsetAudits
         return commits with { ChangesOf = context => resets.IsReset(context) ? commits.ChangesOf(context) : [] };
     }
 
-    private static ChangeAudit Deletions() =>
+    private static ChangeAudit AuditOfOffsetDelete() =>
         ChangeAudit.Of<OffsetDeleteRequest, OffsetDeleteResponse>(
             request =>
                 from topic in request.Topics
                 from partition in topic.Partitions
-                select OfPartition(request.GroupId, topic.Name, partition.PartitionIndex, ""),
+                select PartitionChange(request.GroupId, topic.Name, partition.PartitionIndex, ""),
             response =>
                 from topic in response.Topics
                 from partition in topic.Partitions
                 select new ChangeResult((topic.Name, partition.PartitionIndex), partition.ErrorCode)
         );
 
-    private static ChangeAudit ShareResets() =>
+    private static ChangeAudit AuditOfAlterShareGroupOffsets() =>
         ChangeAudit.Of<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>(
             request =>
                 from topic in request.Topics
                 from partition in topic.Partitions
-                select OfPartition(
+                select PartitionChange(
                     request.GroupId,
                     topic.TopicName,
                     partition.PartitionIndex,
@@ -86,9 +86,9 @@ internal static class OffsetAudits
                 select new ChangeResult((topic.TopicName, partition.PartitionIndex), partition.ErrorCode)
         );
 
-    private static Change OfPartition(string groupId, string topic, int partition, string detail) =>
-        OfTopic(groupId, topic, $" partition={partition}{detail}", (topic, partition));
+    private static Change PartitionChange(string groupId, string topic, int partition, string detail) =>
+        TopicChange(groupId, topic, $" partition={partition}{detail}", (topic, partition));
 
-    private static Change OfTopic(string groupId, string topic, string detail, object key) =>
+    private static Change TopicChange(string groupId, string topic, string detail, object key) =>
         new($"Group:{Quote.Of(groupId)}", $"topic={Quote.Of(topic)}{detail}", key);
 }

@@ -20,28 +20,29 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     /// </summary>
     private const int EvictionMs = 5 * 60_000;
 
-    private readonly Dictionary<(string Topic, bool Writes), TopicUse> _uses = [];
+    private readonly Dictionary<(string Topic, bool Writes), TopicUse> _entries = [];
 
     /// <summary>The most recently used entry, which saves a lookup. Null if the last topic did not fit.</summary>
-    private TopicUse? _lastUse;
+    private TopicUse? _lastEntry;
     private long _lastEvictionMs;
 
     /// <summary>Whether a topic was left out for lack of room.</summary>
     public bool IsIncomplete { get; private set; }
 
+    /// <summary>Adds bytes that the connection produced (if <paramref name="writes"/> is true) or fetched.</summary>
     public void Record(string topic, bool writes, long bytes)
     {
-        var isSameAsLast = _lastUse is { } last && last.Writes == writes && last.Topic == topic;
+        var isSameAsLast = _lastEntry is { } last && last.Writes == writes && last.Topic == topic;
         if (!isSameAsLast)
-            _lastUse = _uses.TryGetValue((topic, writes), out var existing) ? existing : TryAdd(topic, writes);
-        _lastUse?.Add(bytes, nowMs());
+            _lastEntry = _entries.TryGetValue((topic, writes), out var existing) ? existing : TryAdd(topic, writes);
+        _lastEntry?.Add(bytes, nowMs());
     }
 
     /// <summary>Any thread.</summary>
     public TopicUse[] Snapshot()
     {
-        lock (_uses)
-            return [.. _uses.Values];
+        lock (_entries)
+            return [.. _entries.Values];
     }
 
     /// <summary>
@@ -50,10 +51,10 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     /// </summary>
     private TopicUse? TryAdd(string topic, bool writes)
     {
-        if (_uses.Count < UsesMax && budget.TryTake())
+        if (_entries.Count < UsesMax && budget.TryTake())
         {
-            lock (_uses)
-                return _uses[(topic, writes)] = new(topic, writes, nowMs());
+            lock (_entries)
+                return _entries[(topic, writes)] = new(topic, writes, nowMs());
         }
 
         IsIncomplete = true;
@@ -65,12 +66,12 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     private void EvictIdle()
     {
         _lastEvictionMs = nowMs();
-        lock (_uses)
+        lock (_entries)
         {
-            var idle = _uses.Values.Where(use => _lastEvictionMs - use.LastMs >= EvictionMs).ToList();
+            var idle = _entries.Values.Where(use => _lastEvictionMs - use.LastMs >= EvictionMs).ToList();
             foreach (var use in idle)
-                _uses.Remove((use.Topic, use.Writes));
-            _uses.TrimExcess();
+                _entries.Remove((use.Topic, use.Writes));
+            _entries.TrimExcess();
             budget.Return(idle.Count);
         }
     }
@@ -78,18 +79,19 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     /// <summary>Bounds the entries of all connections together. Any thread.</summary>
     internal sealed class Budget(int uses)
     {
-        private int _free = uses;
+        private int _freeEntries = uses;
 
         public bool TryTake()
         {
-            if (Volatile.Read(ref _free) <= 0)
+            if (Volatile.Read(ref _freeEntries) <= 0)
                 return false;
-            if (Interlocked.Decrement(ref _free) >= 0)
+            if (Interlocked.Decrement(ref _freeEntries) >= 0)
                 return true;
+            // Another thread took the last free entry, so undo the decrement.
             Return(1);
             return false;
         }
 
-        public void Return(int count) => Interlocked.Add(ref _free, count);
+        public void Return(int count) => Interlocked.Add(ref _freeEntries, count);
     }
 }

@@ -30,7 +30,10 @@ internal sealed class RequestTimer(RequestMeter meter)
         meter.AddDelayed(_kind, 1);
     }
 
-    /// <summary>Moves the current request to its own timer, so that this one can time the next.</summary>
+    /// <summary>
+    /// Moves the current request to a timer of its own. The connection uses this when it starts its next request while
+    /// the current one still waits.
+    /// </summary>
     public RequestTimer Detach()
     {
         var detached = new RequestTimer(meter)
@@ -47,18 +50,18 @@ internal sealed class RequestTimer(RequestMeter meter)
     public void End(short version, int bytes, int throttleMs)
     {
         var now = meter.Now;
-        var times = meter.Of(_kind);
-        Interlocked.Increment(ref times.Versions[Math.Min((int)version, ApiTimes.VersionsMax - 1)]);
-        times.Bytes.Record(bytes);
+        var statistics = meter.Of(_kind);
+        Interlocked.Increment(ref statistics.Versions[Math.Min((int)version, ApiTimes.VersionsMax - 1)]);
+        statistics.Bytes.Record(bytes);
         if (throttleMs > 0)
-            times.RecordThrottle(throttleMs * 1000L);
+            statistics.RecordThrottle(throttleMs * 1000L);
         if (_waitStartedAt == 0)
         {
-            times.Immediate.Record(meter.Microseconds(_startedAt, now));
+            statistics.Immediate.Record(meter.Microseconds(_startedAt, now));
             return;
         }
 
-        times.RecordWait(meter.Microseconds(_startedAt, _waitStartedAt), meter.Microseconds(_waitStartedAt, now));
+        statistics.RecordWait(meter.Microseconds(_startedAt, _waitStartedAt), meter.Microseconds(_waitStartedAt, now));
         EndWait();
     }
 
@@ -84,6 +87,10 @@ internal sealed class RequestTimer(RequestMeter meter)
         meter.Of(_kind).RecordSend(meter.Microseconds(startedAt, meter.Now));
     }
 
+    /// <summary>
+    /// A request kind has the number of its API key, except that Fetch is split into consumers and followers, as in
+    /// Kafka.
+    /// </summary>
     private static RequestKind KindOf(ApiKey key, IMessage? request)
     {
         if (key != ApiKey.Fetch)

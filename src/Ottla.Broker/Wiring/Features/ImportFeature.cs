@@ -21,7 +21,8 @@ namespace Ottla.Broker.Wiring.Features;
 /// to copy topics from another cluster.
 /// </summary>
 /// <remarks>
-/// At first only the Envelope endpoint exists, which carries Ottla's own requests. The mirror manager is created once
+/// Import and mirror requests arrive in Envelope requests. That API also carries Ottla's other own requests, such as
+/// log checks and client diagnostics, so this feature is given their services too. The mirror manager is created once
 /// the cluster has a mirror or a client sends a mirror request.
 /// </remarks>
 [SuppressMessage(
@@ -51,7 +52,7 @@ internal sealed class ImportFeature(
     private const int UsualReplicationFactor = 3;
 
     private readonly Lock _gate = new();
-    private volatile MirrorManager? _mirrors;
+    private volatile MirrorManager? _mirrorManager;
     private bool _isStopped;
 
     public override IEnumerable<Endpoint> Endpoints() =>
@@ -60,7 +61,7 @@ internal sealed class ImportFeature(
                 new(
                     registry.Service,
                     new ImportService(replication.Finder, replication.StoreLogStarts, node.Host.Time),
-                    new MirrorService(GetOrCreateMirrors, node.Security.Audit),
+                    new MirrorService(GetOrCreateMirrorManager, node.Security.Audit),
                     scrub,
                     clients,
                     activity,
@@ -70,7 +71,7 @@ internal sealed class ImportFeature(
         ];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
-        [new MirrorMetrics(() => _mirrors, node.Settings.Node.Metrics.PartitionsMax)];
+        [new MirrorMetrics(() => _mirrorManager, node.Settings.Node.Metrics.PartitionsMax)];
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
@@ -79,8 +80,8 @@ internal sealed class ImportFeature(
             return;
         lock (_gate)
         {
-            if (!_isStopped && (_mirrors is not null || MirrorViews.HasMirrors(image)))
-                GetOrCreateMirrors().ApplyDefinitions();
+            if (!_isStopped && (_mirrorManager is not null || MirrorViews.HasMirrors(image)))
+                GetOrCreateMirrorManager().ApplyDefinitions();
         }
     }
 
@@ -88,16 +89,16 @@ internal sealed class ImportFeature(
     {
         lock (_gate)
             _isStopped = true;
-        return _mirrors?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+        return _mirrorManager?.DisposeAsync().AsTask() ?? Task.CompletedTask;
     }
 
-    private MirrorManager GetOrCreateMirrors()
+    private MirrorManager GetOrCreateMirrorManager()
     {
         lock (_gate)
         {
             // The inter-broker credentials must not be used for a source cluster, so they are removed.
             var platform = node.Security.ToBrokers with { Security = null };
-            return _mirrors ??= new(
+            return _mirrorManager ??= new(
                 new()
                 {
                     Self = node.Settings.NodeId.Value,

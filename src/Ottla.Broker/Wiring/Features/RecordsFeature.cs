@@ -27,8 +27,9 @@ internal sealed class RecordsFeature(
     private readonly ExpirationCounters _expirations = new();
 
     /// <summary>
-    /// Tracks whether the followers allow a leader to append several Produce requests of a connection before the first
-    /// is acknowledged. Followers report that in their fetches.
+    /// Decides whether a leader may append several Produce requests of a connection before the first is acknowledged.
+    /// That needs followers that could deduplicate the retries of those requests if they became leader, which they
+    /// report in their fetches.
     /// </summary>
     private readonly PipeliningSupport _pipelining = new(node.Cluster);
 

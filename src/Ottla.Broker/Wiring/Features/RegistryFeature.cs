@@ -45,26 +45,27 @@ internal sealed partial class RegistryFeature(
         {
             if (_service is not null)
                 return _service;
-            // Each kind of request has its own connections, because a broker handles the requests of one connection in
-            // order.
-            _links.AddRange([
-                node.LinksFor("registry-reads"),
-                node.LinksFor("registry-writes"),
-                node.LinksFor("registry-confirmations"),
-            ]);
-            var other = new OtherRegistryDetector(
+            // Reads, writes and checks that this node's view is current (confirmations) each have their own connections
+            // to other brokers, because a broker handles the requests of one connection in order.
+            var links = (
+                Reads: node.LinksFor("registry-reads"),
+                Writes: node.LinksFor("registry-writes"),
+                Confirmations: node.LinksFor("registry-confirmations")
+            );
+            _links.AddRange([links.Reads, links.Writes, links.Confirmations]);
+            var externalRegistryDetector = new OtherRegistryDetector(
                 node.Settings.Node.Registry.GroupId,
                 node.Cluster,
                 groups.Coordinator,
                 topics.LeaderLinks
             );
-            var links = (Reads: _links[0], Writes: _links[1], Confirmations: _links[2]);
+
             var topic = new SchemaTopic(
                 node.Cluster,
                 replication.Partitions,
                 links,
                 topics.Creation.CreateSchemas,
-                other,
+                externalRegistryDetector,
                 Time
             );
             return _service = new(topic, Time, Log, node.Stopping)

@@ -14,9 +14,9 @@ namespace Ottla.Broker.Wiring.Features;
 /// Repairs get the missing data from donors, which are the partition's other replicas.
 /// </summary>
 /// <remarks>
-/// Each kind of repair has its own lane, which runs that repair for every partition that needs it. A leader that cannot
-/// be repaired in time withdraws: it asks the controller to take its leadership away. While there is nothing to do, the
-/// feature only checks a few flags once a second.
+/// Each kind of repair has its own scheduler, which runs that repair for every partition that needs it. A leader that
+/// cannot be repaired in time withdraws: it asks the controller to take its leadership away. While there is nothing to
+/// do, the feature only checks a few flags once a second.
 /// </remarks>
 [SuppressMessage(
     "Design",
@@ -28,7 +28,7 @@ internal sealed class RepairFeature : BrokerFeature
     private readonly CancellationTokenSource _stopping = new();
     private readonly DamageMonitor _monitor;
     private readonly BrokerLinks _links;
-    private readonly RepairLane[] _lanes;
+    private readonly RepairLane[] _schedulers;
     private readonly Scrubbers _scrubbers;
     private readonly AlterPartitionManager _withdrawalSender;
     private volatile bool _hasAppliedFirstImage;
@@ -56,14 +56,14 @@ internal sealed class RepairFeature : BrokerFeature
             new GapCheck(donors, time),
             new RangeRepair(donors, withdrawals, logs.Cleaner, acceptedLosses, time),
         ];
-        _lanes = Array.ConvertAll(repairs, repair => new RepairLane(
+        _schedulers = Array.ConvertAll(repairs, repair => new RepairLane(
             repair,
             replication.Partitions,
             logs.Threads,
             node.Host
         ));
         _scrubbers = new(logs, node.Settings.Node.Scrub);
-        Service = new(_scrubbers, _lanes, acceptedLosses, _monitor, time, node.Security.Audit);
+        Service = new(_scrubbers, _schedulers, acceptedLosses, _monitor, time, node.Security.Audit);
         replication.EverySecond += Tick;
     }
 
@@ -78,13 +78,13 @@ internal sealed class RepairFeature : BrokerFeature
         // A newly elected replica is unavailable until its log has been compared with the other replicas. Start a
         // requested repair now instead of at the next tick.
         if (_monitor.TakeRepairRequest())
-            TickLanes(isRequested: true);
+            TickSchedulers(isRequested: true);
     }
 
     public override async Task StopWork()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_lanes.Select(lane => lane.Stop())).ConfigureAwait(false);
+        await Task.WhenAll(_schedulers.Select(scheduler => scheduler.Stop())).ConfigureAwait(false);
         _withdrawalSender.Stop();
         await _scrubbers.Stop().ConfigureAwait(false);
         _links.Dispose();
@@ -96,12 +96,16 @@ internal sealed class RepairFeature : BrokerFeature
             return;
         _scrubbers.Tick();
         Service.Tick();
-        TickLanes(_monitor.TakeRepairRequest());
+        TickSchedulers(_monitor.TakeRepairRequest());
     }
 
-    private void TickLanes(bool isRequested)
+    /// <summary>
+    /// Runs the repairs that are due. <paramref name="isRequested"/> means that a log has requested a repair since the
+    /// last call.
+    /// </summary>
+    private void TickSchedulers(bool isRequested)
     {
-        foreach (var lane in _lanes)
-            lane.Tick(isRequested, _stopping.Token);
+        foreach (var scheduler in _schedulers)
+            scheduler.Tick(isRequested, _stopping.Token);
     }
 }

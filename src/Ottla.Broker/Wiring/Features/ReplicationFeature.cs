@@ -18,6 +18,12 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Wiring.Features;
 
 /// <summary>The partitions that this broker leads and follows, with their ISRs and fetchers.</summary>
+/// <remarks>
+/// Each metadata image is applied in two steps on the metadata applier's loop. <see cref="BeforePublish"/> creates
+/// partitions and changes their roles before request handlers see the image. <see cref="AfterPublish"/> then removes
+/// the deleted ones. A change that a partition cannot apply yet is deferred and retried by a timer, so that it does not
+/// hold up the other partitions.
+/// </remarks>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -40,7 +46,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     /// The partitions whose metadata change could not take effect yet, because a write hangs or the log must first
     /// catch up with other replicas.
     /// </summary>
-    private readonly HashSet<Partition> _deferred = [];
+    private readonly HashSet<Partition> _partitionsWithDeferredChange = [];
     private ITimer? _deferredRetryTimer;
 
     public ReplicationFeature(
@@ -59,24 +65,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             host.Time,
             host.Fault
         );
-        var replicaContext = new ReplicaContext
-        {
-            Self = settings.NodeId,
-            Time = host.Time,
-            LagTimeMaxMs = settings.Replication.LagTimeMaxMs,
-            RegisteredEpoch = RegisteredEpoch,
-            IsDirectoryOffline = IsDirectoryOffline,
-            FollowerHealth = () => node.Member.Health.ReplicaHealth,
-            OnLeadershipAbandoned = OnLeadershipAbandoned,
-            OnChangeDeferred = partition => _deferred.Add(partition),
-            OnSuspensionChanged = partition => ServingChanged?.Invoke(partition),
-            CachePolicy = CachePolicies.Of(settings.Config.Static)!.Value,
-            FollowersServeConsumers = settings.Replication.IsRackAware,
-            AlterPartitions = _alterPartitions,
-            Flushes = storage.Logs.Flushes,
-            Threads = storage.Logs.Threads,
-            AttachRemote = attachRemote,
-        };
+        var replicaContext = CreateReplicaContext(attachRemote);
         IsrChangeCounters = replicaContext.IsrChangeCounters;
         var throttles = CreateThrottles(node);
         _fetchers = new ReplicaFetchers(
@@ -92,6 +81,8 @@ internal sealed class ReplicationFeature : BrokerFeature
             _fetchers,
             node.Logger(nameof(Partitions))
         );
+
+        // The cleaner keeps tombstones and transaction markers while an out-of-sync replica may still need them.
         storage.Logs.Cleaner.AreAllReplicasInSync = name =>
             Partitions.Find(name)?.Removals.AreAllReplicasInSync == true;
         _isrChecks = new IsrChecks(
@@ -118,6 +109,8 @@ internal sealed class ReplicationFeature : BrokerFeature
         );
         StalledRequests = new(Partitions, host.Time, host.Fault);
         Delays = new(host.Time);
+
+        // Give the node's failure detection access to the local replicas.
         node.Member.Health.Replicas = new ReplicaHealth(Partitions, storage.Logs, _isrChecks, Delays, replicaContext);
     }
 
@@ -154,7 +147,7 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public IsrChangeCounters IsrChangeCounters { get; }
 
-    private bool HasChangesToRetry => _fetchers.HasStalledPartitions || _deferred.Count > 0;
+    private bool HasChangesToRetry => _fetchers.HasStalledPartitions || _partitionsWithDeferredChange.Count > 0;
 
     /// <summary>One of the coordinators' topics, as its coordinator reads and writes it.</summary>
     public CoordinatorLog CoordinatorLogOf(string topic, int loadBytes) =>
@@ -190,7 +183,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         [
             new FetcherMetrics(_fetchers, partitionsMax),
             new PartitionMetrics(Partitions, partitionsMax),
-            new RemovalMetrics(LedRemovalWaits, partitionsMax),
+            new RemovalMetrics(FindBlockedTombstoneRemovals, partitionsMax),
             new ExporterMetrics(_node.Cluster, Partitions, partitionsMax),
         ];
     }
@@ -231,6 +224,31 @@ internal sealed class ReplicationFeature : BrokerFeature
         _deferredRetryTimer?.Dispose();
         await _fetchers.Stop().ConfigureAwait(false);
         _logMaintenance.Dispose();
+    }
+
+    /// <summary>Creates the settings and callbacks that all partitions share.</summary>
+    /// <param name="attachRemote">Connects a partition to tiered storage. Null if this broker has none.</param>
+    private ReplicaContext CreateReplicaContext(Func<Partition, RemoteReplica>? attachRemote)
+    {
+        var settings = _node.Settings;
+        return new ReplicaContext
+        {
+            Self = settings.NodeId,
+            Time = _node.Host.Time,
+            LagTimeMaxMs = settings.Replication.LagTimeMaxMs,
+            RegisteredEpoch = RegisteredEpoch,
+            IsDirectoryOffline = IsDirectoryOffline,
+            FollowerHealth = () => _node.Member.Health.ReplicaHealth,
+            OnLeadershipAbandoned = OnLeadershipAbandoned,
+            OnChangeDeferred = partition => _partitionsWithDeferredChange.Add(partition),
+            OnSuspensionChanged = partition => ServingChanged?.Invoke(partition),
+            CachePolicy = CachePolicies.Of(settings.Config.Static)!.Value,
+            FollowersServeConsumers = settings.Replication.IsRackAware,
+            AlterPartitions = _alterPartitions,
+            Flushes = _storage.Logs.Flushes,
+            Threads = _storage.Logs.Threads,
+            AttachRemote = attachRemote,
+        };
     }
 
     private static ReplicationThrottles CreateThrottles(NodeParts node)
@@ -279,9 +297,9 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         if (_node.Stopping.IsCancellationRequested)
             return;
-        foreach (var partition in _deferred.Where(partition => !partition.Stalls.IsStuck).ToList())
+        foreach (var partition in _partitionsWithDeferredChange.Where(partition => !partition.Stalls.IsStuck).ToList())
         {
-            _deferred.Remove(partition);
+            _partitionsWithDeferredChange.Remove(partition);
             var hasTakenEffect = partition.ApplyDeferred();
             if (!hasTakenEffect)
                 continue;
@@ -299,7 +317,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     /// <summary>
     /// The compacted partitions led here that keep their tombstones and markers because a replica is out of sync.
     /// </summary>
-    private IEnumerable<RemovalWait> LedRemovalWaits() =>
+    private IEnumerable<RemovalWait> FindBlockedTombstoneRemovals() =>
         RemovalWaits
             .Find(_node.Cluster.Image, _node.Dynamic.Current.Config)
             .Where(wait => wait.Leader == _node.Cluster.Self.Value);

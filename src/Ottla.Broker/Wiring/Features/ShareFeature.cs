@@ -35,7 +35,7 @@ internal sealed class ShareFeature : BrokerFeature
     private readonly Func<string, ShareGroupSettings> _settingsOf;
     private readonly ShareCounters _counters = new();
     private readonly ShareCoordinator _coordinator;
-    private readonly RemoteShareCoordinators _remote;
+    private readonly RemoteShareCoordinators _remoteCoordinators;
     private readonly BrokerLinks _deadLetterLinks;
     private readonly SharePartitions _partitions;
     private readonly ShareSessions _sessions;
@@ -61,16 +61,22 @@ internal sealed class ShareFeature : BrokerFeature
             host.Fault,
             host.Loops
         );
-        _remote = new RemoteShareCoordinators(() => node.LinksFor("share-state"), host.Fault);
-        var store = new ShareStateClient(
+
+        // Group coordinators and partition leaders read and write share state through one client, which finds the share
+        // coordinator on this or another broker.
+        _remoteCoordinators = new RemoteShareCoordinators(() => node.LinksFor("share-state"), host.Fault);
+        var stateClient = new ShareStateClient(
             _coordinator,
-            _remote,
+            _remoteCoordinators,
             cluster,
             () => topics.Creation.EnsureInternal(TopicNames.ShareGroupState),
             host.Time,
             node.Stopping
         );
-        groups.Coordinator.ShareOffsets.Store = store;
+        groups.Coordinator.ShareOffsets.Store = stateClient;
+
+        // The partition leader's side: records in flight, share sessions, and dead-letter topics for undeliverable
+        // records.
         _deadLetterLinks = node.LinksFor("dead-letters");
         var deadLetters = new DeadLetterWriter(
             _finder,
@@ -84,7 +90,7 @@ internal sealed class ShareFeature : BrokerFeature
         );
         _partitions = new SharePartitions(
             _finder,
-            new(store, deadLetters, _settingsOf, _counters, host.Time, logger, host.Fault)
+            new(stateClient, deadLetters, _settingsOf, _counters, host.Time, logger, host.Fault)
         );
         _sessions = new ShareSessions(
             _partitions,
@@ -93,7 +99,7 @@ internal sealed class ShareFeature : BrokerFeature
             host.Fault
         );
         _lookups = new PartitionLookups(_finder, cluster, topics.LeaderLinks);
-        _progress = new ShareProgress(store, _lookups, cluster, _settingsOf, host.Time);
+        _progress = new ShareProgress(stateClient, _lookups, cluster, _settingsOf, host.Time);
         _leadership = new(node, TopicNames.ShareGroupState, _coordinator.OnElected, _coordinator.OnResigned);
         replication.LeadershipAbandoned += _leadership.Abandon;
         replication.ServingChanged += _leadership.Reload;
@@ -179,7 +185,7 @@ internal sealed class ShareFeature : BrokerFeature
     public override Task ReleaseRequests()
     {
         _partitions.Stop();
-        _remote.Dispose();
+        _remoteCoordinators.Dispose();
         _deadLetterLinks.Dispose();
         return _coordinator.Stop();
     }

@@ -35,8 +35,8 @@ internal sealed class TransactionFeature : BrokerFeature
     private readonly GroupFeature _groups;
     private readonly TopicCreation _creation;
     private readonly ProducerIdBlocks _producerIds;
-    private readonly MarkerWriter _markers;
-    private readonly MarkerSender _sender;
+    private readonly MarkerWriter _markerWriter;
+    private readonly MarkerSender _markerSender;
     private readonly TransactionVerifier _verifier;
     private readonly BrokerLinks _markerLinks;
     private readonly BrokerLinks _verificationLinks;
@@ -54,22 +54,22 @@ internal sealed class TransactionFeature : BrokerFeature
         _markerLinks = node.LinksFor("transaction-markers");
         _verificationLinks = node.LinksFor("transaction-partitions");
         _producerIds = new ProducerIdBlocks(link, cluster);
-        _markers = new MarkerWriter(replication.Finder, groups.Coordinator, host.Time);
-        _sender = new MarkerSender(
+        _markerWriter = new MarkerWriter(replication.Finder, groups.Coordinator, host.Time);
+        _markerSender = new MarkerSender(
             partition => DestinationOf(partition, cluster.Image),
             cluster.Self,
-            _markers,
+            _markerWriter,
             _markerLinks,
             host.Time,
             host.Fault,
             host.Loops
         );
         Coordinator = new TransactionCoordinator(
-            RulesOf(settings, cluster),
+            CoordinatorSettingsOf(settings, cluster),
             replication.CoordinatorLogOf(TopicNames.TransactionState, settings.Transactions.StateLogLoadBufferBytes),
             new TopicCatalog(cluster),
             _producerIds.Next,
-            _sender,
+            _markerSender,
             host.Time,
             node.Logger(nameof(TransactionCoordinator)),
             host.Fault,
@@ -78,7 +78,7 @@ internal sealed class TransactionFeature : BrokerFeature
         {
             StateLimits = node.Limits,
         };
-        _sender.MarkersWritten = order => Unawaited.Watch(Coordinator.Complete(order), host.Fault);
+        _markerSender.MarkersWritten = command => Unawaited.Watch(Coordinator.Complete(command), host.Fault);
         _verifier = new TransactionVerifier(
             Coordinator,
             cluster,
@@ -110,7 +110,7 @@ internal sealed class TransactionFeature : BrokerFeature
             ),
             Serve.With<EndTxnRequest, EndTxnResponse, EndTxn>(new(Coordinator)),
             Serve.With<WriteTxnMarkersRequest, WriteTxnMarkersResponse, WriteTxnMarkers>(
-                new(_markers, _node.Host.Time)
+                new(_markerWriter, _node.Host.Time)
             ),
             Serve.With<TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommit>(
                 new(
@@ -125,19 +125,19 @@ internal sealed class TransactionFeature : BrokerFeature
         ];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
-        [new TransactionMetrics(Coordinator, _sender, _verifier, _node.Host.Time)];
+        [new TransactionMetrics(Coordinator, _markerSender, _verifier, _node.Host.Time)];
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
     {
         _leadership.Apply(delta);
-        _sender.OnMetadataChanged();
+        _markerSender.OnMetadataChanged();
     }
 
     /// <summary>Completes when the coordinator has resigned and failed all waiting requests.</summary>
     public override async Task ReleaseRequests()
     {
         await Coordinator.Stop().ConfigureAwait(false);
-        _sender.Dispose();
+        _markerSender.Dispose();
         _markerLinks.Dispose();
         _verificationLinks.Dispose();
     }
@@ -153,7 +153,7 @@ internal sealed class TransactionFeature : BrokerFeature
         return new MarkerDestination(Exists: true, leader);
     }
 
-    private static TransactionRules RulesOf(BrokerSettings settings, PublishedMetadata cluster) =>
+    private static TransactionRules CoordinatorSettingsOf(BrokerSettings settings, PublishedMetadata cluster) =>
         new()
         {
             StateLogPartitions = settings.Transactions.StateLogNumPartitions,
