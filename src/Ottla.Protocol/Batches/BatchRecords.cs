@@ -90,6 +90,8 @@ public ref struct BatchRecords
         try
         {
             var reader = new RecordReader(header, decompressed.Written);
+
+            // Reading a record validates it.
             while (reader.MoveNext()) { }
             return false;
         }

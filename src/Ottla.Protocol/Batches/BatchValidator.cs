@@ -6,13 +6,17 @@ namespace Ottla.Protocol.Batches;
 
 /// <summary>Validates the produced records of one partition before the broker appends them.</summary>
 /// <remarks>
+/// <para>
 /// Checks the header, the checksum, and the length and offset delta of each record, to reject a wrong count or an
 /// offset gap. Keys and values are skipped, so this takes a few nanoseconds per record. As in Kafka, a compressed batch
-/// is decompressed for the check (but see <see cref="HeaderOnlyValidation"/>): into one pooled buffer up to 2 MiB,
-/// otherwise through a 128 KiB window. A valid batch causes no allocation except for .NET's gzip stream. Invalid data
-/// yields an error result and never throws. Stateless and thread-safe.
+/// is decompressed for the check (unless the topic is configured to check only its header): into one pooled buffer up
+/// to 2 MiB, otherwise through a 128 KiB window. A valid batch causes no allocation except for .NET's gzip stream.
+/// Invalid data yields an error result and never throws. Stateless and thread-safe.
+/// </para>
+/// <para>
 /// Kafka returns UNKNOWN_SERVER_ERROR for an unknown codec or invalid compressed data. Ottla returns the more specific
 /// UNSUPPORTED_COMPRESSION_TYPE and INVALID_RECORD.
+/// </para>
 /// </remarks>
 public static class BatchValidator
 {

@@ -37,7 +37,11 @@ public static class ControlRecord
     /// </summary>
     public static ControlRecordType TypeOf(NullableBytes key)
     {
-        if (key.Length < KeyBytes || BinaryPrimitives.ReadInt16BigEndian(key.Span) < 0)
+        if (key.Length < KeyBytes)
+            return ControlRecordType.Unknown;
+
+        var version = BinaryPrimitives.ReadInt16BigEndian(key.Span);
+        if (version < 0)
             return ControlRecordType.Unknown;
         var type = (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(key.Span[2..]);
         return type is >= ControlRecordType.Abort and <= ControlRecordType.KRaftVoters

@@ -38,14 +38,14 @@ public static class FilteredBatch
         // A new delete horizon replaces the base timestamp, so the timestamp deltas must be recomputed. With
         // LogAppendTime, readers ignore the deltas.
         if (deleteHorizonMs is not { } horizon || hasAppendTime)
-            return WriteRecords(original, records, count, maxTimestamp, deleteHorizonMs, target);
+            return WriteBatch(original, records, count, maxTimestamp, deleteHorizonMs, target);
         using var rebased = new PooledBytes(records.Length + count * Varint.LongBytesMax);
         foreach (var record in new RecordReader(original, records, count))
-            Append(rebased, record, original.BaseOffset, horizon);
-        return WriteRecords(original, rebased.Written, count, maxTimestamp, deleteHorizonMs, target);
+            AppendWithNewBaseTimestamp(rebased, record, original.BaseOffset, horizon);
+        return WriteBatch(original, rebased.Written, count, maxTimestamp, deleteHorizonMs, target);
     }
 
-    private static CodecOutcome WriteRecords(
+    private static CodecOutcome WriteBatch(
         in BatchHeader original,
         ReadOnlySpan<byte> records,
         int count,
@@ -55,6 +55,8 @@ public static class FilteredBatch
     )
     {
         var start = target.Length;
+
+        // Reserve space for the header, which is written last.
         target.Take(BatchHeader.Size);
         if (original.IsCompressed)
         {
@@ -92,7 +94,12 @@ public static class FilteredBatch
         return CodecOutcome.Done;
     }
 
-    private static void Append(PooledBytes target, in Record record, Offset baseOffset, long baseTimestamp)
+    private static void AppendWithNewBaseTimestamp(
+        PooledBytes target,
+        in Record record,
+        Offset baseOffset,
+        long baseTimestamp
+    )
     {
         var timestampDelta = record.Timestamp - baseTimestamp;
         var offsetDelta = (int)(record.Offset - baseOffset);

@@ -67,15 +67,15 @@ public readonly ref struct RecordHeaders
     {
         private readonly RecordHeaders _headers = headers;
         private int _position;
-        private int _count;
+        private int _headersRead;
 
         public Header Current { get; private set; }
 
         public bool MoveNext()
         {
-            if (_count == _headers.Count)
+            if (_headersRead == _headers.Count)
                 return false;
-            _count++;
+            _headersRead++;
             var key = ReadField();
             Current = new Header { KeyUtf8 = key.Span, Value = ReadField() };
             return true;
@@ -83,7 +83,8 @@ public readonly ref struct RecordHeaders
 
         private NullableBytes ReadField()
         {
-            Invariant.That(Varint.TryRead(_headers.Encoded, ref _position, out int length));
+            var hasLength = Varint.TryRead(_headers.Encoded, ref _position, out int length);
+            Invariant.That(hasLength);
             var bytes = NullableBytes.Slice(_headers.Encoded, _position, length);
             _position += bytes.Length;
             return bytes;

@@ -54,7 +54,7 @@ internal ref struct SpanCursor(ReadOnlySpan<byte> records) : IRecordCursor
 internal struct WindowCursor(Decompressor source, byte[] window, long bytesMax) : IRecordCursor
 {
     private int _windowPosition;
-    private int _filled;
+    private int _windowLength;
     private long _bytesBeforeWindow;
 
     /// <summary>
@@ -66,24 +66,25 @@ internal struct WindowCursor(Decompressor source, byte[] window, long bytesMax) 
 
     public bool TryRead(out int value)
     {
+        // The result is ignored, because a short varint near the end of the data needs fewer bytes.
         Fill(Varint.BytesMax);
-        return Varint.TryRead(window.AsSpan(0, _filled), ref _windowPosition, out value);
+        return Varint.TryRead(window.AsSpan(0, _windowLength), ref _windowPosition, out value);
     }
 
     public bool TryRead(out long value)
     {
         Fill(Varint.LongBytesMax);
-        return Varint.TryRead(window.AsSpan(0, _filled), ref _windowPosition, out value);
+        return Varint.TryRead(window.AsSpan(0, _windowLength), ref _windowPosition, out value);
     }
 
     public bool TrySkip(int count)
     {
         if (count < 0)
             return false;
-        while (count > _filled - _windowPosition)
+        while (count > _windowLength - _windowPosition)
         {
-            count -= _filled - _windowPosition;
-            _windowPosition = _filled;
+            count -= _windowLength - _windowPosition;
+            _windowPosition = _windowLength;
             if (!Fill(1))
                 return false;
         }
@@ -99,22 +100,23 @@ internal struct WindowCursor(Decompressor source, byte[] window, long bytesMax) 
     /// </summary>
     private bool Fill(int count)
     {
-        if (_filled - _windowPosition >= count)
+        if (_windowLength - _windowPosition >= count)
             return true;
-        window.AsSpan(_windowPosition, _filled - _windowPosition).CopyTo(window);
+        // Move the unread bytes to the start of the window, and decompress more after them.
+        window.AsSpan(_windowPosition, _windowLength - _windowPosition).CopyTo(window);
         _bytesBeforeWindow += _windowPosition;
-        _filled -= _windowPosition;
+        _windowLength -= _windowPosition;
         _windowPosition = 0;
-        while (_filled < count && !IsTooLarge)
+        while (_windowLength < count && !IsTooLarge)
         {
-            var read = source.Read(window.AsSpan(_filled));
+            var read = source.Read(window.AsSpan(_windowLength));
             if (read == 0)
                 break;
-            _filled += read;
-            if (_bytesBeforeWindow + _filled > bytesMax)
+            _windowLength += read;
+            if (_bytesBeforeWindow + _windowLength > bytesMax)
                 IsTooLarge = true;
         }
 
-        return _filled >= count && !IsTooLarge;
+        return _windowLength >= count && !IsTooLarge;
     }
 }

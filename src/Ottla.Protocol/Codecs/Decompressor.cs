@@ -43,7 +43,8 @@ internal abstract class BlockDecompressor : Decompressor
         while (_position == _length)
         {
             _position = 0;
-            _length = Outcome == CodecOutcome.Done ? NextBlock(ref _block) : -1;
+            var hasFailed = Outcome != CodecOutcome.Done;
+            _length = hasFailed ? -1 : NextBlock(ref _block);
             if (_length < 0)
             {
                 // The data has ended or is invalid.
@@ -58,7 +59,7 @@ internal abstract class BlockDecompressor : Decompressor
         return taken;
     }
 
-    public override void Dispose() => Grow(ref _block, 0);
+    public override void Dispose() => Grow(ref _block, bytes: 0);
 
     /// <summary>
     /// Replaces the pooled buffer if it is smaller than <paramref name="bytes"/>. A size of 0 releases it.

@@ -3,6 +3,10 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Protocol.Codecs;
 
 /// <summary>Reads one block of the Snappy format with Snappier, as strictly as Java's consumers do.</summary>
+/// <remarks>
+/// A block is its uncompressed length as a varint, followed by elements. Each element starts with a tag byte, and is
+/// either literal bytes or a copy of earlier output.
+/// </remarks>
 internal static class SnappyBlock
 {
     /// <summary>
@@ -53,21 +57,21 @@ internal static class SnappyBlock
     /// </summary>
     private static bool HasWholeElements(ReadOnlySpan<byte> elements, int length)
     {
-        var (at, total) = (0, 0L);
-        while (at < elements.Length)
+        var (position, outputBytes) = (0, 0L);
+        while (position < elements.Length)
         {
-            var tag = elements[at++];
+            var tag = elements[position++];
             // The tag's low two bits are 0 for a literal, and 1 to 3 for a copy. Its other bits hold the length.
             var kind = tag & 3;
             if (kind == 0)
             {
                 if (
-                    !TryReadLiteralLength(elements, tag, ref at, out var literalLength)
-                    || literalLength > (uint)(elements.Length - at)
+                    !TryReadLiteralLength(elements, tag, ref position, out var literalLength)
+                    || literalLength > (uint)(elements.Length - position)
                 )
                     return false;
-                at += (int)literalLength;
-                total += literalLength;
+                position += (int)literalLength;
+                outputBytes += literalLength;
                 continue;
             }
 
@@ -75,25 +79,25 @@ internal static class SnappyBlock
             // and the others their length minus 1 in six.
             var offsetBytes = 1 << (kind - 1);
             var copyLength = kind == 1 ? 4 + ((tag >> 2) & 7) : 1 + (tag >> 2);
-            at += offsetBytes;
-            total += copyLength;
+            position += offsetBytes;
+            outputBytes += copyLength;
         }
 
-        return at == elements.Length && total == length;
+        return position == elements.Length && outputBytes == length;
     }
 
-    private static bool TryReadLiteralLength(ReadOnlySpan<byte> elements, byte tag, ref int at, out uint length)
+    private static bool TryReadLiteralLength(ReadOnlySpan<byte> elements, byte tag, ref int position, out uint length)
     {
         length = (uint)(tag >> 2);
         if (length >= 60)
         {
             // The values 60 to 63 mean that the length follows in 1 to 4 little-endian bytes.
             var bytes = (int)length - 59;
-            if (bytes > elements.Length - at)
+            if (bytes > elements.Length - position)
                 return false;
             length = 0;
             for (var i = 0; i < bytes; i++)
-                length |= (uint)elements[at++] << (8 * i);
+                length |= (uint)elements[position++] << (8 * i);
         }
 
         // The format stores the length minus one, so 0 means an overflow.

@@ -5,13 +5,23 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Protocol.Codecs;
 
 /// <summary>
-/// Zstandard, by libzstd if it is installed and by its managed port otherwise. The first use loads the library.
+/// The Zstandard codec. It uses libzstd if that is installed, and its managed port otherwise. The first use loads the
+/// library.
 /// </summary>
 /// <remarks>
-/// Contexts are pooled: a compression context uses several hundred KiB, a decompression context 160 KiB. Java producers
-/// omit the content size, so the block headers provide an upper bound. Frames of up to 2 MiB are decompressed in one
-/// call, which needs no window. Larger frames are streamed with an unpooled context, because a context retains its
-/// window (up to 128 MiB of address space, resident only where written).
+/// <para>
+/// zstd keeps its working memory in a context: several hundred KiB for compression, and 160 KiB for decompression. So
+/// contexts are pooled.
+/// </para>
+/// <para>
+/// Callers choose how to decompress by <see cref="DecompressedBytesMax"/>. That is only an upper bound from the block
+/// headers, because Java producers omit the content size. Up to 2 MiB, they call <see cref="Decompress"/>, and above
+/// that they stream through <see cref="Open"/>.
+/// </para>
+/// <para>
+/// Only streaming needs a window, which is the decoder's copy of recent output (up to 128 MiB of address space,
+/// resident only where written). A context retains its window, so streaming contexts are not pooled.
+/// </para>
 /// </remarks>
 internal sealed unsafe class Zstd : ICodec
 {

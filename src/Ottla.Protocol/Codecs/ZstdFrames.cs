@@ -2,10 +2,14 @@ namespace Ottla.Protocol.Codecs;
 
 /// <summary>Checks the framing of zstd data (RFC 8878) without decompressing it.</summary>
 /// <remarks>
+/// <para>
 /// A frame is a header followed by blocks. The header declares the window, which is how much earlier output a decoder
 /// must keep.
+/// </para>
+/// <para>
 /// Kafka's consumers decode as a stream, which limits the size of the window and of each block. Decoding in one call
 /// applies neither limit, so without this check a broker would store batches that those consumers cannot read.
+/// </para>
 /// </remarks>
 internal static class ZstdFrames
 {

@@ -15,9 +15,9 @@ public readonly record struct PlacementBroker(int Id, string? Rack, bool IsActiv
 /// Places the replicas of one topic. The controller, `reassign-partitions --generate` and the console all use it.
 /// </summary>
 /// <remarks>
-/// Does no I/O. A partition spans as many racks as possible. Subject to that, each replica goes to the least loaded
-/// broker, and replicas then move until the loads differ by at most one. Internally a broker is identified by its index
-/// in the shuffled or given order.
+/// Does no I/O. A broker's load is its number of replicas of this topic. A partition spans as many racks as possible.
+/// Subject to that, each replica goes to the least loaded broker, and replicas then move until the loads differ by at
+/// most one. Internally a broker is identified by its index in the shuffled or given order.
 /// </remarks>
 public sealed class ReplicaAssignor
 {
@@ -146,7 +146,8 @@ public sealed class ReplicaAssignor
         {
             while (replicas.Count < _replicationFactor)
             {
-                // Break ties differently in each round, so that the load of a failed broker spreads over all others.
+                // A round is as many partitions as there are brokers. Breaking ties differently in each round gives a
+                // leader's partitions different followers, so that its load spreads over all other brokers if it fails.
                 var leader = replicas.Count > 0 ? replicas[0] : 0;
                 var round = partitionIndex / _brokers.Length;
                 var next = ChooseBrokerForReplica(replicas, firstCandidate: leader + round);
@@ -207,29 +208,37 @@ public sealed class ReplicaAssignor
     private bool TryMoveReplicaTo(int to, List<List<int>> partitions, int firstMovablePosition, int maxLoad)
     {
         // The initial load is the threshold that a source broker must exceed.
-        (List<int>? Replicas, int At, int Load) best = (null, 0, _replicaCounts[to] + 1);
+        var sourceLoad = _replicaCounts[to] + 1;
+        List<int>? chosenPartition = null;
+        var chosenPosition = 0;
         foreach (var replicas in partitions)
         {
             // No source can be more loaded than this one, so stop searching.
-            if (best.Load >= maxLoad)
+            if (sourceLoad >= maxLoad)
                 break;
             if (replicas.Contains(to))
                 continue;
-            for (var at = firstMovablePosition; at < replicas.Count; at++)
+            for (var position = firstMovablePosition; position < replicas.Count; position++)
             {
-                var from = replicas[at];
+                var from = replicas[position];
                 var keepsRacks =
                     _rackOf[from] == _rackOf[to] || CountInSameRack(replicas, to) < CountInSameRack(replicas, from);
-                if (keepsRacks && _replicaCounts[from] > best.Load)
-                    best = (replicas, at, _replicaCounts[from]);
+                if (keepsRacks && _replicaCounts[from] > sourceLoad)
+                {
+                    chosenPartition = replicas;
+                    chosenPosition = position;
+                    sourceLoad = _replicaCounts[from];
+                }
             }
         }
 
-        if (best.Replicas is null)
+        if (chosenPartition is null)
             return false;
-        _replicaCounts[best.Replicas[best.At]]--;
+
+        var source = chosenPartition[chosenPosition];
+        _replicaCounts[source]--;
         _replicaCounts[to]++;
-        best.Replicas[best.At] = to;
+        chosenPartition[chosenPosition] = to;
         return true;
     }
 
@@ -294,8 +303,8 @@ public sealed class ReplicaAssignor
 
     private static void MakePreferredLeader(List<int> replicas, int broker)
     {
-        var at = replicas.IndexOf(broker);
-        (replicas[0], replicas[at]) = (broker, replicas[0]);
+        var position = replicas.IndexOf(broker);
+        (replicas[0], replicas[position]) = (broker, replicas[0]);
     }
 
     /// <summary>How many of the replicas are in the broker's rack.</summary>

@@ -105,25 +105,28 @@ public static class Crc32C
     {
         Invariant.That(data.Length >= FoldingBytesMin);
         ref var dataStart = ref MemoryMarshal.GetReference(data);
+
+        // Four accumulators of 64 bytes each. The running state, which is the inverted checksum, is XORed into the
+        // first bytes.
         var a = Load(ref dataStart, 0) ^ Vector512.CreateScalar(~crc).AsUInt64();
         var b = Load(ref dataStart, 64);
         var c = Load(ref dataStart, 128);
         var d = Load(ref dataStart, 192);
         var position = FoldingBytesMin;
-        var by2048 = BroadcastFoldConstants(Fold2048Low, Fold2048High);
+        var foldBy256Bytes = BroadcastFoldConstants(Fold2048Low, Fold2048High);
         for (; position <= data.Length - 256; position += 256)
         {
-            a = Fold(a, by2048, Load(ref dataStart, position));
-            b = Fold(b, by2048, Load(ref dataStart, position + 64));
-            c = Fold(c, by2048, Load(ref dataStart, position + 128));
-            d = Fold(d, by2048, Load(ref dataStart, position + 192));
+            a = Fold(a, foldBy256Bytes, Load(ref dataStart, position));
+            b = Fold(b, foldBy256Bytes, Load(ref dataStart, position + 64));
+            c = Fold(c, foldBy256Bytes, Load(ref dataStart, position + 128));
+            d = Fold(d, foldBy256Bytes, Load(ref dataStart, position + 192));
         }
 
         // Reduce the four accumulators to one, and fold the remaining 64-byte blocks into it.
-        var by512 = BroadcastFoldConstants(Fold512Low, Fold512High);
-        d = Fold(Fold(Fold(a, by512, b), by512, c), by512, d);
+        var foldBy64Bytes = BroadcastFoldConstants(Fold512Low, Fold512High);
+        d = Fold(Fold(Fold(a, foldBy64Bytes, b), foldBy64Bytes, c), foldBy64Bytes, d);
         for (; position <= data.Length - 64; position += 64)
-            d = Fold(d, by512, Load(ref dataStart, position));
+            d = Fold(d, foldBy64Bytes, Load(ref dataStart, position));
 
         // Reduce its four 128-bit lanes to one, and that to 32 bits with the CRC instruction.
         var last =
@@ -172,6 +175,7 @@ public static class Crc32C
             c = TInstructions.Step(c, ReadWord(ref dataStart, i + 2 * (nint)streamBytes));
         }
 
+        // A CRC step from state 0 reduces each 64-bit product to 32 bits.
         return TInstructions.Step(0, TInstructions.Multiply(a, shiftTwo))
             ^ TInstructions.Step(0, TInstructions.Multiply(b, shiftOne))
             ^ c;

@@ -4,7 +4,8 @@ namespace Ottla.Protocol.Primitives;
 
 /// <summary>
 /// Variable-length integers with seven bits per byte, least significant first. Signed values use zigzag encoding to
-/// keep small negative numbers short.
+/// keep small negative numbers short: 0, -1, 1, -2 become 0, 1, 2, 3. The high bit of a byte (0x80) means that another
+/// byte follows.
 /// </summary>
 /// <remarks>
 /// Records use the signed forms, and flexible messages the unsigned form. Reads return false if the input is truncated
@@ -26,8 +27,8 @@ public static class Varint
             return true;
         }
 
-        var read = TryReadUnsigned(bytes, ref position, out var raw);
-        value = (int)(raw >> 1) ^ -(int)(raw & 1);
+        var read = TryReadUnsigned(bytes, ref position, out var zigzag);
+        value = (int)(zigzag >> 1) ^ -(int)(zigzag & 1);
         return read;
     }
 
@@ -65,11 +66,11 @@ public static class Varint
 
     public static int Write(Span<byte> bytes, long value)
     {
-        var raw = (ulong)(value << 1 ^ value >> 63);
+        var zigzag = (ulong)(value << 1 ^ value >> 63);
         var length = 0;
-        for (; raw >= 0x80; raw >>= 7)
-            bytes[length++] = (byte)(raw | 0x80);
-        bytes[length++] = (byte)raw;
+        for (; zigzag >= 0x80; zigzag >>= 7)
+            bytes[length++] = (byte)(zigzag | 0x80);
+        bytes[length++] = (byte)zigzag;
         return length;
     }
 
@@ -86,8 +87,8 @@ public static class Varint
 
     public static int SizeOf(long value)
     {
-        var raw = (ulong)(value << 1 ^ value >> 63);
-        var significantBits = 64 - System.Numerics.BitOperations.LeadingZeroCount(raw | 1);
+        var zigzag = (ulong)(value << 1 ^ value >> 63);
+        var significantBits = 64 - System.Numerics.BitOperations.LeadingZeroCount(zigzag | 1);
         return (significantBits + 6) / 7;
     }
 
@@ -97,16 +98,16 @@ public static class Varint
 
     private static bool TryReadLong(ReadOnlySpan<byte> bytes, ref int position, out long value)
     {
-        ulong raw = 0;
+        ulong zigzag = 0;
         for (var shift = 0; shift < 7 * LongBytesMax; shift += 7)
         {
             if ((uint)position >= (uint)bytes.Length)
                 break;
             var next = bytes[position++];
-            raw |= (ulong)(next & 0x7f) << shift;
+            zigzag |= (ulong)(next & 0x7f) << shift;
             if (next >= 0x80)
                 continue;
-            value = (long)(raw >> 1) ^ -(long)(raw & 1);
+            value = (long)(zigzag >> 1) ^ -(long)(zigzag & 1);
             return true;
         }
 

@@ -63,20 +63,20 @@ public sealed class JsonText
 
     public void Value(string value)
     {
-        Separate();
+        WriteCommaIfNeeded();
         JacksonStrings.Append(_text, value);
     }
 
     /// <summary>Text that is JSON already.</summary>
     public void Raw(string text)
     {
-        Separate();
+        WriteCommaIfNeeded();
         _text.Append(text);
     }
 
     private void Begin(char bracket)
     {
-        Separate();
+        WriteCommaIfNeeded();
         _text.Append(bracket);
         _needsComma = false;
     }
@@ -87,7 +87,7 @@ public sealed class JsonText
         _needsComma = true;
     }
 
-    private void Separate()
+    private void WriteCommaIfNeeded()
     {
         if (_needsComma)
             _text.Append(',');

@@ -17,12 +17,16 @@ public readonly record struct WriterMark(int Length, int Splices);
 
 /// <summary>Writes the fields of messages into one growing buffer.</summary>
 /// <remarks>
+/// <para>
 /// Owned by one connection or event loop. The writer can be reset for reuse, and <see cref="Dispose"/> returns its
 /// buffer to the shared pool. File-backed records are not copied unless they are small: the buffer gets only their
 /// length, and <see cref="Splices"/> records their position. The code that sends or discards the message must dispose
 /// these sources.
+/// </para>
+/// <para>
 /// Sizes are not precomputed. The frame length is patched afterwards, and a tagged field's value is shifted in the rare
 /// case that its length needs more than one byte.
+/// </para>
 /// </remarks>
 public sealed class MessageWriter : IDisposable
 {

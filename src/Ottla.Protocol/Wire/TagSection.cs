@@ -19,8 +19,8 @@ internal ref struct TagSection
     /// The writer's TotalLength at the start of the current value. Unlike the buffer position, it counts records that
     /// are sent directly from files.
     /// </summary>
-    private int _valueTotalStart;
-    private uint _count;
+    private int _totalLengthAtValueStart;
+    private uint _fieldCount;
 
     public TagSection(MessageWriter writer, List<UnknownTag>? unknown)
     {
@@ -45,18 +45,19 @@ internal ref struct TagSection
         _writer.WriteUnsignedVarint((uint)tag);
         _writer.WriteUInt8(0);
         _valueStart = _writer.Length;
-        _valueTotalStart = _writer.TotalLength;
-        _count++;
+        _totalLengthAtValueStart = _writer.TotalLength;
+        _fieldCount++;
     }
 
     /// <summary>Ends the current tagged field, and fills in its length.</summary>
-    public readonly void End() => _writer.InsertVarint(_valueStart, (uint)(_writer.TotalLength - _valueTotalStart));
+    public readonly void End() =>
+        _writer.InsertVarint(_valueStart, (uint)(_writer.TotalLength - _totalLengthAtValueStart));
 
     /// <summary>Ends the section: writes the remaining unknown tags, and fills in the count.</summary>
     public void Complete()
     {
         WriteUnknownBelow(int.MaxValue);
-        _writer.InsertVarint(_fieldsStart, _count);
+        _writer.InsertVarint(_fieldsStart, _fieldCount);
     }
 
     /// <summary>
@@ -75,7 +76,7 @@ internal ref struct TagSection
             _writer.WriteUnsignedVarint((uint)unknown.Tag);
             _writer.WriteUnsignedVarint((uint)unknown.Data.Length);
             _writer.WriteRaw(unknown.Data.Span);
-            _count++;
+            _fieldCount++;
         }
     }
 }
