@@ -58,6 +58,7 @@ public sealed class MessageGenerator : IIncrementalGenerator
     {
         if (files.Length == 0)
             return;
+        // The tables find APIs and metadata records by their numeric keys, which must be unique within each kind.
         var keyedFiles = files
             .Where(file =>
                 file.Schema is { Kind: SchemaKind.Api } or { Kind: SchemaKind.Record, Family: Family.Metadata }

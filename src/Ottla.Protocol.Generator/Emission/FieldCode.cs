@@ -63,6 +63,8 @@ internal static class FieldCode
         var isRecords = field.Type is { Scalar: Scalar.Records, IsArray: false };
         if (field.DefaultsToNull)
             return isRecords ? $"!{name}.IsNull" : $"{name} is not null";
+        // Null differs from an empty default in a nullable field. In other fields, null is only an uninitialized
+        // backing field.
         if (field.Type.IsArray)
             return field.IsNullable ? $"{name} is not {{ Count: 0 }}" : $"{name} is {{ Count: > 0 }}";
         return field.Type.Scalar switch
@@ -82,19 +84,21 @@ internal static class FieldCode
     /// <summary>
     /// Returns an expression that reads the field. If only some versions allow null, the expression tests the version.
     /// </summary>
-    /// <param name="flexibleExpression">A C# expression.</param>
-    /// <param name="present">Versions in which this code runs.</param>
-    public static string ReadExpression(Field field, string flexibleExpression, Versions present)
+    /// <param name="flexibleExpression">
+    /// A C# expression that is true if the version uses compact (flexible) encodings.
+    /// </param>
+    /// <param name="reachableVersions">Versions in which this code runs.</param>
+    public static string ReadExpression(Field field, string flexibleExpression, Versions reachableVersions)
     {
         if (field.Nullable.IsEmpty)
             return ReadAs(field, flexibleExpression, nullable: false);
-        if (field.Nullable.Covers(present))
+        if (field.Nullable.Covers(reachableVersions))
             return ReadAs(field, flexibleExpression, nullable: true);
         var (nullableRead, nonNullableRead) = (
             ReadAs(field, flexibleExpression, nullable: true),
             ReadAs(field, flexibleExpression, nullable: false)
         );
-        return $"{VersionCondition(field.Nullable, present)} ? {nullableRead} : {nonNullableRead}";
+        return $"{VersionCondition(field.Nullable, reachableVersions)} ? {nullableRead} : {nonNullableRead}";
     }
 
     private static string ReadAs(Field field, string flexibleExpression, bool nullable)
@@ -123,7 +127,7 @@ internal static class FieldCode
     /// Returns the end of the name of the method that reads or writes a structure's presence byte. Tagged fields encode
     /// null differently.
     /// </summary>
-    private static string PresenceMethodSuffix(Field field) => field.Tag >= 0 ? "TaggedIsPresent" : "IsPresent";
+    private static string PresenceMethodSuffix(Field field) => field.IsTagged ? "TaggedIsPresent" : "IsPresent";
 
     public static string WriteStatement(Field field, string flexibleExpression)
     {
@@ -131,6 +135,7 @@ internal static class FieldCode
         var nullablePrefix = field.IsNullable ? "Nullable" : "";
         if (field.Type.IsArray)
         {
+            // A non-nullable array is created on first access, so a null backing field means that it is empty.
             var lengthIfNull = field.IsNullable ? "-1" : "0";
             return field.Type.Scalar == Scalar.Structure
                 ? $"{field.Type.Structure}.WriteArray(writer, {name}, version, {flexibleExpression}, {lengthIfNull});"
@@ -149,14 +154,14 @@ internal static class FieldCode
     }
 
     /// <summary>
-    /// A C# condition that selects <paramref name="versions"/> out of <paramref name="present"/>, or null if it would
-    /// always be true.
+    /// A C# condition that selects <paramref name="versions"/> out of <paramref name="reachableVersions"/>, or null if
+    /// it would always be true.
     /// </summary>
-    public static string? VersionCondition(Versions versions, Versions present)
+    public static string? VersionCondition(Versions versions, Versions reachableVersions)
     {
-        var common = versions.Intersect(present);
-        var hasLowerBound = common.Min > present.Min;
-        var hasUpperBound = common.Max < present.Max;
+        var common = versions.Intersect(reachableVersions);
+        var hasLowerBound = common.Min > reachableVersions.Min;
+        var hasUpperBound = common.Max < reachableVersions.Max;
         if (hasLowerBound && hasUpperBound)
             return common.Min == common.Max
                 ? $"version == {common.Min}"

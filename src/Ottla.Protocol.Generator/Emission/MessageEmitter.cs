@@ -81,19 +81,19 @@ internal static class MessageEmitter
     }
 
     /// <summary>
-    /// Returns the top-level error code field of a response, if it has one. A tag of -1 means that a field is untagged.
+    /// Returns the top-level error code field of a response, if it has one.
     /// </summary>
     private static Field? FindTopLevelError(Message message) =>
         message.Section != SectionKind.Response
             ? null
             : message.Root.Fields.FirstOrDefault(field =>
-                field is { Name: "ErrorCode", Tag: -1, Type: { Scalar: Scalar.Error, IsArray: false } }
+                field is { Name: "ErrorCode", IsTagged: false, Type: { Scalar: Scalar.Error, IsArray: false } }
             );
 
     private static bool HasThrottleTime(Message message) =>
         message.Section == SectionKind.Response
         && message.Root.Fields.Any(field =>
-            field is { Name: "ThrottleTimeMs", Tag: -1, Type: { Scalar: Scalar.Int32, IsArray: false } }
+            field is { Name: "ThrottleTimeMs", IsTagged: false, Type: { Scalar: Scalar.Int32, IsArray: false } }
         );
 
     private static string MainInterfaceOf(Schema schema, Message message) =>

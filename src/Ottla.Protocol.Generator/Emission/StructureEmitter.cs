@@ -32,9 +32,9 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
     /// <summary>Whether only some versions are flexible, so that the generated code must decide at run time.</summary>
     private bool NeedsFlexibleVariable => !_flexibleVersions.IsEmpty && !_flexibleVersions.Covers(_presentVersions);
 
-    private IEnumerable<Field> UntaggedFields => structure.Fields.Where(item => item.Tag < 0);
+    private IEnumerable<Field> UntaggedFields => structure.Fields.Where(item => !item.IsTagged);
 
-    private IEnumerable<Field> TaggedFields => structure.Fields.Where(item => item.Tag >= 0).OrderBy(item => item.Tag);
+    private IEnumerable<Field> TaggedFields => structure.Fields.Where(item => item.IsTagged).OrderBy(item => item.Tag);
 
     public void EmitMembers()
     {
@@ -123,9 +123,9 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         foreach (var field in TaggedFields)
         {
             var condition = FieldCode.VersionCondition(field.Versions, _flexibleVersions);
-            var test = condition is null ? $"tag == {field.Tag}" : $"tag == {field.Tag} && {condition}";
+            var guard = condition is null ? $"tag == {field.Tag}" : $"tag == {field.Tag} && {condition}";
             var value = FieldCode.ReadExpression(field, "true", field.Versions.Intersect(_presentVersions));
-            code.Line($"{(isFirstBranch ? "" : "else ")}if ({test}) read.{FieldCode.StorageName(field)} = {value};");
+            code.Line($"{(isFirstBranch ? "" : "else ")}if ({guard}) read.{FieldCode.StorageName(field)} = {value};");
             isFirstBranch = false;
         }
         code.Line(
@@ -150,7 +150,7 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
                 EmitNullCheck(field);
             // Tagged fields are written at the end. Here they are only rejected if they are set in a version that lacks
             // them.
-            if (field.Tag < 0)
+            if (!field.IsTagged)
                 EmitWriteUntagged(field);
             else if (!field.Ignorable && !field.Versions.Covers(_presentVersions))
                 code.Line(
@@ -169,11 +169,11 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         var hasFieldCondition = FieldCode.VersionCondition(present, _presentVersions);
         var isNullableCondition = FieldCode.VersionCondition(field.Nullable, present)!;
         var isNull = field.Type.Scalar == Scalar.Records ? $"{field.Name}.IsNull" : $"{field.Name} is null";
-        var test = hasFieldCondition is null
+        var guard = hasFieldCondition is null
             ? $"!({isNullableCondition})"
             : $"{hasFieldCondition} && !({isNullableCondition})";
         code.Line(
-            $"if ({isNull} && {test}) "
+            $"if ({isNull} && {guard}) "
                 + $"throw UnsupportedVersionException.Null(nameof({message.Name}), nameof({field.Name}), version);"
         );
     }
@@ -214,8 +214,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         {
             var condition = FieldCode.VersionCondition(field.Versions, _flexibleVersions);
             var differs = FieldCode.DiffersFromDefault(field);
-            var test = condition is null ? differs : $"{condition} && {differs}";
-            code.Open($"if ({test})");
+            var guard = condition is null ? differs : $"{condition} && {differs}";
+            code.Open($"if ({guard})");
             code.Line($"tags.Begin({field.Tag});");
             code.Line(FieldCode.WriteStatement(field, "true"));
             code.Line("tags.End();");
@@ -229,6 +229,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         code.Open(
             $"internal static List<{structure.Name}>? ReadArray(ref MessageReader reader, short version, bool flexible)"
         );
+
+        // The reader checks the count against the remaining bytes, using the smallest size of an element.
         code.Line($"var count = reader.ReadArrayLength(flexible, {Math.Max(1, structure.BytesMin)});");
         code.Line("if (count < 0) return null;");
         code.Line($"var items = new List<{structure.Name}>(count);");

@@ -28,8 +28,8 @@ internal enum SectionKind
 }
 
 /// <summary>
-/// What one file describes: an API (request and response), a stored record (key and value, or a body), or a message of
-/// another kind.
+/// What one `.kmsg` schema file describes: an API (request and response), a stored record (key and value, or a body),
+/// or a message of another kind.
 /// </summary>
 /// <remarks>
 /// Everything here compares by value and holds no Roslyn object: that is what makes the generator incremental.
@@ -44,6 +44,9 @@ internal sealed record Schema(
     EquatableArray<Message> Messages
 );
 
+/// <summary>
+/// One generated message class, such as a request. `LatestUnstable` is Kafka's latestVersionUnstable.
+/// </summary>
 internal sealed record Message(
     SectionKind Section,
     string Name,
@@ -90,6 +93,8 @@ internal sealed record Field(
 {
     public bool IsNullable => !Nullable.IsEmpty;
 
+    public bool IsTagged => Tag >= 0;
+
     public bool DefaultsToNull => Default == "null";
 
     /// <summary>
@@ -98,6 +103,7 @@ internal sealed record Field(
     public bool IsLazy => !IsNullable && (Type.IsArray || Type.Scalar == Scalar.Structure);
 }
 
+/// <summary>The type of a field, or of its elements if the field is an array.</summary>
 internal enum Scalar
 {
     Bool,

@@ -9,22 +9,26 @@ internal static class DefaultText
     /// <returns>Null if the field uses its type's default.</returns>
     public static string? Read(Token? token, TypeText type, ProblemList problems)
     {
-        if (token is not { } at)
+        if (token is not { } defaultToken)
             return null;
-        if (at.Text == "null")
+        if (defaultToken.Text == "null")
         {
             if (!type.Nullable.IsEmpty)
                 return "null";
             problems.Add(
                 Diagnostics.BadDefault,
-                at,
+                defaultToken,
                 "null by default, but the field cannot be null; mark its type with '?'"
             );
             return null;
         }
-        var (isValid, text) = type.IsArray ? (false, null) : ParseScalar(type.Scalar, at.Text);
+        var (isValid, text) = type.IsArray ? (false, null) : ParseScalar(type.Scalar, defaultToken.Text);
         if (!isValid)
-            problems.Add(Diagnostics.BadDefault, at, $"'{at.Text}' is no default of {Describe(type)}");
+            problems.Add(
+                Diagnostics.BadDefault,
+                defaultToken,
+                $"'{defaultToken.Text}' is no default of {Describe(type)}"
+            );
         return text;
     }
 
@@ -32,7 +36,7 @@ internal static class DefaultText
     /// Returns whether the text is valid for the type, and its C# literal. The literal is null for the type's own
     /// default.
     /// </summary>
-    private static (bool Fits, string? Text) ParseScalar(Scalar scalar, string text)
+    private static (bool IsValid, string? Text) ParseScalar(Scalar scalar, string text)
     {
         switch (scalar)
         {
@@ -55,7 +59,7 @@ internal static class DefaultText
         }
     }
 
-    private static (bool Fits, string? Text) ParseInteger(string text, long min, long max, string suffix)
+    private static (bool IsValid, string? Text) ParseInteger(string text, long min, long max, string suffix)
     {
         if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value))
             return (false, null);

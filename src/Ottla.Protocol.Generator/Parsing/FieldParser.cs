@@ -14,26 +14,26 @@ internal static class FieldParser
 
     public static RawField? Parse(SchemaLine line, Versions messageVersions, ProblemList problems)
     {
-        var words = new TokenReader(line, problems);
+        var tokens = new TokenReader(line, problems);
 
         // Next takes a description of the expected token, for the error that it reports if the line has ended.
-        var range = words.Next("versions")!.Value;
-        if (!VersionText.TryRead(range.Text, messageVersions, out var versions))
+        var versionsToken = tokens.Next("versions")!.Value;
+        if (!VersionText.TryRead(versionsToken.Text, messageVersions, out var versions))
         {
             problems.Add(
                 Diagnostics.BadVersions,
-                range,
-                $"'{range.Text}' are no versions; a field begins with '3', '0-3', '12+' or '*'"
+                versionsToken,
+                $"'{versionsToken.Text}' are no versions; a field begins with '3', '0-3', '12+' or '*'"
             );
             return null;
         }
         if (versions.Intersect(messageVersions).IsEmpty)
             problems.Add(
                 Diagnostics.BadVersions,
-                range,
-                $"no version of the message ({messageVersions}) has this field ({range.Text})"
+                versionsToken,
+                $"no version of the message ({messageVersions}) has this field ({versionsToken.Text})"
             );
-        if (words.Next("a field's name") is not { } name || words.Next("a type") is not { } type)
+        if (tokens.Next("a field's name") is not { } name || tokens.Next("a type") is not { } type)
             return null;
         if (!SchemaParser.IsValidName(name.Text))
             problems.Add(
@@ -41,9 +41,9 @@ internal static class FieldParser
                 name,
                 $"'{name.Text}' is not a name: a capital letter, then letters and digits"
             );
-        var @default = words.TryConsume("=") ? words.Next("a default") : null;
+        var @default = tokens.TryConsume("=") ? tokens.Next("a default") : null;
         return ParseModifiers(
-            words,
+            tokens,
             new RawField(
                 name,
                 type,
@@ -57,29 +57,29 @@ internal static class FieldParser
         );
     }
 
-    private static RawField ParseModifiers(TokenReader words, RawField field, ProblemList problems)
+    private static RawField ParseModifiers(TokenReader tokens, RawField field, ProblemList problems)
     {
         var tag = -1;
         var tagAt = default(Token);
         var ignorable = false;
-        while (!words.AtEnd)
+        while (!tokens.AtEnd)
         {
-            if (words.Next("'tag' or 'ignorable'") is not { } word)
+            if (tokens.Next("'tag' or 'ignorable'") is not { } token)
                 break;
-            if (word.Text == "ignorable")
+            if (token.Text == "ignorable")
                 ignorable = true;
-            else if (word.Text != "tag")
+            else if (token.Text != "tag")
                 problems.Add(
                     Diagnostics.Syntax,
-                    word,
-                    $"'{word.Text}' says nothing about a field; expected '= DEFAULT', 'tag N' or 'ignorable'"
+                    token,
+                    $"'{token.Text}' says nothing about a field; expected '= DEFAULT', 'tag N' or 'ignorable'"
                 );
-            else if (words.Next("a tag's number") is { } number)
+            else if (tokens.Next("a tag's number") is { } number)
             {
                 tagAt = number;
                 tag = ParseTag(number, problems);
             }
-            if (words.AtEnd || !words.Expect(","))
+            if (tokens.AtEnd || !tokens.Expect(","))
                 break;
         }
         return new RawField(field.Name, field.Type, field.Versions, field.Default, tag, tagAt, ignorable);

@@ -27,6 +27,8 @@ internal sealed class SchemaParser
 
     private SchemaParser(string path) => _problems = new ProblemList(path);
 
+    private RawSection CurrentSection => _sections[_sections.Count - 1];
+
     public static ParsedFile Parse(string path, IReadOnlyList<string> lines)
     {
         var parser = new SchemaParser(path);
@@ -37,12 +39,14 @@ internal sealed class SchemaParser
     private Schema? Read(string path, IReadOnlyList<string> lines)
     {
         ReadLines(lines);
-        var start = new Token("", 0, 0);
+        var startOfFile = new Token("", 0, 0);
+
+        // The family is the file's folder, which selects the namespace of the generated code.
         if (Families.Of(path) is not { } family)
         {
             _problems.Add(
                 Diagnostics.BadDeclaration,
-                start,
+                startOfFile,
                 $"a schema lies in a folder named {Families.Names}; its namespace follows from it"
             );
             return null;
@@ -51,7 +55,7 @@ internal sealed class SchemaParser
         {
             _problems.Add(
                 Diagnostics.BadDeclaration,
-                start,
+                startOfFile,
                 "the schema is empty; it begins with 'api', 'record' or 'message'"
             );
             return null;
@@ -109,6 +113,8 @@ internal sealed class SchemaParser
     private bool ReadDeclaration(SchemaLine line)
     {
         var words = new TokenReader(line, _problems);
+
+        // The argument of Next describes the expected token, for the error that is reported if the line has ended.
         var kind = words.Next("'api', 'record' or 'message'");
         switch (kind?.Text)
         {
@@ -209,13 +215,14 @@ internal sealed class SchemaParser
             }
             if (_sections.Count == 0)
                 continue;
-            // A named structure's fields are at depth 2, below the section's own fields.
+            // `struct Name` declares a structure that fields can use as their type. Its own fields follow at depth 2,
+            // so its list goes second on the stack.
             if (line.Depth == 1 && line.First.Text == "struct")
             {
-                var structure = DeclareStructure(line);
+                var structureFields = DeclareStructure(line);
                 fieldLists.Clear();
-                fieldLists.Push(_sections[_sections.Count - 1].Fields);
-                fieldLists.Push(structure);
+                fieldLists.Push(CurrentSection.Fields);
+                fieldLists.Push(structureFields);
                 previousField = null;
                 continue;
             }
@@ -236,7 +243,7 @@ internal sealed class SchemaParser
                 _problems.Add(Diagnostics.Syntax, line.First, "indented deeper than the line above allows");
                 continue;
             }
-            previousField = FieldParser.Parse(line, _sections[_sections.Count - 1].Versions, _problems);
+            previousField = FieldParser.Parse(line, CurrentSection.Versions, _problems);
             if (previousField is not null)
                 fieldLists.Peek().Add(previousField);
         }
@@ -247,11 +254,11 @@ internal sealed class SchemaParser
     /// </summary>
     private List<RawField> DeclareStructure(SchemaLine line)
     {
-        var structure = new List<RawField>();
+        var structureFields = new List<RawField>();
         var words = new TokenReader(line, _problems);
         words.Next("'struct'");
         if (words.Next("a structure's name") is not { } name)
-            return structure;
+            return structureFields;
         if (!IsValidName(name.Text))
             _problems.Add(
                 Diagnostics.BadName,
@@ -259,8 +266,8 @@ internal sealed class SchemaParser
                 $"'{name.Text}' is not a name: a capital letter, then letters and digits"
             );
         words.ExpectEnd();
-        _sections[_sections.Count - 1].Structures.Add(new RawStructure(name, structure));
-        return structure;
+        CurrentSection.Structures.Add(new RawStructure(name, structureFields));
+        return structureFields;
     }
 
     /// <summary>Parses a line such as `request 0-3, flexible 2+, latest unstable`.</summary>
@@ -289,42 +296,50 @@ internal sealed class SchemaParser
             return null;
         }
         var flexible = Versions.None;
-        var unstable = false;
+        var isLatestUnstable = false;
         while (words.TryConsume(","))
         {
             if (words.Next("'flexible' or 'latest unstable'") is not { } word)
                 break;
             if (word.Text == "latest")
-                unstable = words.Expect("unstable");
+                isLatestUnstable = words.Expect("unstable");
             else if (word.Text != "flexible")
                 _problems.Add(
                     Diagnostics.Syntax,
                     word,
                     $"'{word.Text}' says nothing here; expected 'flexible' or 'latest unstable'"
                 );
-            else if (words.Next("versions such as '2+'") is { } from)
-                ReadFlexible(from, versions, ref flexible);
+            else if (words.Next("versions such as '2+'") is { } flexibleToken)
+                flexible = ReadFlexibleVersions(flexibleToken, versions) ?? flexible;
         }
         words.ExpectEnd();
-        return new RawSection(kind, head, versions, flexible, unstable);
+        return new RawSection(kind, head, versions, flexible, isLatestUnstable);
     }
 
-    private void ReadFlexible(Token from, Versions versions, ref Versions flexible)
+    /// <summary>Parses the range after `flexible`. Reports a problem and returns null if it is invalid.</summary>
+    private Versions? ReadFlexibleVersions(Token token, Versions versions)
     {
-        if (!VersionText.TryRead(from.Text, versions, out var range) || range.Max < versions.Max)
+        if (!VersionText.TryRead(token.Text, versions, out var range) || range.Max < versions.Max)
+        {
             _problems.Add(
                 Diagnostics.BadVersions,
-                from,
-                $"'{from.Text}': flexible versions go on to the last; write '2+' or '*'"
+                token,
+                $"'{token.Text}': flexible versions go on to the last; write '2+' or '*'"
             );
-        else if (range.Intersect(versions).IsEmpty)
+            return null;
+        }
+
+        if (range.Intersect(versions).IsEmpty)
+        {
             _problems.Add(
                 Diagnostics.BadVersions,
-                from,
+                token,
                 $"flexible from version {range.Min}, but the last is {versions.Max}"
             );
-        else
-            flexible = range.Intersect(versions);
+            return null;
+        }
+
+        return range.Intersect(versions);
     }
 
     private void CheckSections()

@@ -199,7 +199,7 @@ internal sealed class SectionResolver
             _problems.Add(Diagnostics.BadStructure, draft.At, $"the structure '{draft.Name}' holds itself");
             return false;
         }
-        // Hull is the smallest range that covers both.
+        // Several fields can use the same structure, so widen its range to cover the versions of all of them.
         draft.Present = draft.Present.Hull(versions);
         ancestors.Add(draft);
         foreach (var (field, structure) in draft.Fields)
@@ -213,8 +213,8 @@ internal sealed class SectionResolver
     }
 
     /// <summary>
-    /// Marks the structures that need an IsDefault property: those in tagged fields, and those in non-ignorable fields
-    /// that some versions lack.
+    /// Marks the structures that need an IsDefault property. The generated writer uses it to omit a tagged field that
+    /// has its default value, and to reject a non-ignorable field that is set in a version that lacks it.
     /// </summary>
     private void MarkStructuresNeedingIsDefault()
     {
@@ -225,17 +225,17 @@ internal sealed class SectionResolver
                 if (structure is null || field.Type.IsArray || field.DefaultsToNull)
                     continue;
                 var isLostInSomeVersions = !field.Ignorable && !field.Versions.Covers(draft.Present);
-                if (field.Tag >= 0 || isLostInSomeVersions)
-                    MarkNeedsIsDefault(structure);
+                if (field.IsTagged || isLostInSomeVersions)
+                    MarkNeedsIsDefaultRecursively(structure);
             }
         }
     }
 
-    private static void MarkNeedsIsDefault(StructureDraft draft)
+    private static void MarkNeedsIsDefaultRecursively(StructureDraft draft)
     {
         draft.NeedsIsDefault = true;
         foreach (var (field, structure) in draft.Fields)
             if (structure is not null && !field.Type.IsArray && !field.DefaultsToNull)
-                MarkNeedsIsDefault(structure);
+                MarkNeedsIsDefaultRecursively(structure);
     }
 }
