@@ -51,7 +51,7 @@ internal static class HealthCheck
             listener.Protocol == SecurityProtocol.Plaintext && !AuthorizerCheck.IsConfigured(settings.Config.Static);
         return isOpenController
             ? await Tool.Run("cluster", ["cluster-id", "--bootstrap-controller", AddressOf(listener)])
-            : await Probe(listener, node, timeout);
+            : await CheckSecuredNode(listener, node, timeout);
     }
 
     /// <summary>
@@ -59,7 +59,11 @@ internal static class HealthCheck
     /// TLS, and otherwise connects to the Kafka listener. The page is preferred, because a TLS listener logs a
     /// plaintext request as a failed login.
     /// </summary>
-    private static async Task<int> Probe(ListenerAddress listener, NodeSettings node, CancellationToken timeout)
+    private static async Task<int> CheckSecuredNode(
+        ListenerAddress listener,
+        NodeSettings node,
+        CancellationToken timeout
+    )
     {
         using var transport = new OsTransport();
         if (node is { HttpListener: { } http, HttpUsesTls: false })
@@ -67,7 +71,7 @@ internal static class HealthCheck
             const int responseBytesMax = 1 << 16;
             var page = await NodePage.Get(
                 transport,
-                new(HostOf(http.Host), http.Port),
+                new(ConnectableHost(http.Host), http.Port),
                 "/health/ready",
                 responseBytesMax,
                 timeout
@@ -76,7 +80,7 @@ internal static class HealthCheck
         }
         var platform = new NetworkPlatform(transport, TimeProvider.System, Machine.NewRandom());
         var opened = await Connection.Open(
-            new(HostOf(listener.Host), listener.Port),
+            new(ConnectableHost(listener.Host), listener.Port),
             new() { ClientId = "ottla-health" },
             platform,
             timeout
@@ -88,8 +92,8 @@ internal static class HealthCheck
             : throw new IOException(opened.Error.Text);
     }
 
-    private static string HostOf(string bound) => bound is "" or "0.0.0.0" or "::" ? "localhost" : bound;
+    private static string ConnectableHost(string bound) => bound is "" or "0.0.0.0" or "::" ? "localhost" : bound;
 
     private static string AddressOf(ListenerAddress listener) =>
-        new HostAndPort(HostOf(listener.Host), listener.Port).ToString();
+        new HostAndPort(ConnectableHost(listener.Host), listener.Port).ToString();
 }

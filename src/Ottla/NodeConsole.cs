@@ -85,10 +85,17 @@ internal sealed class NodeConsole(BrokerSettings settings, BrokerHost host, Func
                 ? []
                 : new Dictionary<int, NodeAddress> { [settings.NodeId.Value] = ownMetricsAddress },
             MetricsToken = NodePages.TokenOf(settings),
-            MetricsTls = _node.HttpUsesTls
-                ? async () => (await host.Status.TlsOf(OwnConfig.HttpListenerName)).TrustingOwnChain()
-                : null,
+            MetricsTls = _node.HttpUsesTls ? GetMetricsTls : null,
         };
+    }
+
+    /// <summary>
+    /// The TLS context for reading the nodes' metrics. It trusts the certificate chain of this node's HTTP listener.
+    /// </summary>
+    private async Task<TlsContext> GetMetricsTls()
+    {
+        var listenerTls = await host.Status.TlsOf(OwnConfig.HttpListenerName);
+        return listenerTls.TrustingOwnChain();
     }
 
     /// <summary>Returns the configured external schema registry, or else the node's built-in one.</summary>

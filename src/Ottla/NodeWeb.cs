@@ -82,6 +82,7 @@ internal static partial class NodeWeb
         }
         catch (IOException refused)
         {
+            // An address that the operator configured must work. The node can run without the default address.
             if (node.NeedsHttpListener)
                 throw new BrokerStartException($"ottla.http.listener={address}: {refused.Message}", refused);
             LogWithout(log, address.ToString());

@@ -132,6 +132,7 @@ internal static partial class Start
     )
     {
         var status = new NodeStatus();
+        // The revocation lists of `ottla.ssl.crl.location`, if it is set, also apply to connections to S3.
         var revokedCertificates = status.RevokedOf(settings);
         return new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, OnFatalError)
         {
@@ -201,7 +202,7 @@ internal static partial class Start
             out var console
         );
 
-        // A node without a properties file (IsEmbedded) formats its own storage. A container's volume is already
+        // A node without a properties file formats its own storage. A container's volume is already
         // formatted.
         var formatIfNeeded = arguments.IsEmbedded && arguments.Container is null;
         await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded, stop);

@@ -96,6 +96,7 @@ internal static class Tool
             return 1;
         }
 
+        // The error is null if the reader has closed the pipe, as `head` does. That ends the tool normally.
         void OnOutputClosed(string? error)
         {
             isOutputLost = error is not null;
