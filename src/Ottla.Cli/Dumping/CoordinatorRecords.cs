@@ -79,20 +79,20 @@ internal static class CoordinatorRecords
             expanded ?? WriteValue<TValue>
         );
 
-    /// <summary>
-    /// Writes a record's value. The value begins with its version where a key has its record type, so ReadRecordKey
-    /// returns the version.
-    /// </summary>
+    /// <summary>Writes a record's value in the version in which it was stored.</summary>
     private static void WriteValue<TValue>(JsonText json, ReadOnlyMemory<byte> bytes)
         where TValue : IStoredRecord<TValue>, IJsonMessage =>
-        StoredRecords.ReadValue<TValue>(bytes).WriteJson(json, StoredRecords.ReadRecordKey(bytes));
+        StoredRecords.ReadValue<TValue>(bytes).WriteJson(json, ReadValueVersion(bytes));
+
+    /// <summary>A value starts with its version, encoded like the record type at the start of a key.</summary>
+    private static short ReadValueVersion(ReadOnlyMemory<byte> value) => StoredRecords.ReadRecordKey(value);
 
     /// <summary>
     /// Writes classic group metadata. For consumer groups, it also decodes each member's subscription and assignment.
     /// </summary>
     private static void WriteGroupMetadata(JsonText json, ReadOnlyMemory<byte> bytes)
     {
-        var version = StoredRecords.ReadRecordKey(bytes);
+        var version = ReadValueVersion(bytes);
         var group = StoredRecords.ReadValue<GroupMetadataValue>(bytes);
         if (group.ProtocolType != "consumer")
         {
@@ -143,6 +143,7 @@ internal static class CoordinatorRecords
         }
 
         var reader = new MessageReader(bytes);
+        // Newer versions of the consumer protocol only append fields, so they can be read as the newest known version.
         var version = Math.Min(reader.ReadInt16(), T.Versions.Max);
         T.Read(ref reader, version).WriteJson(json, version);
     }

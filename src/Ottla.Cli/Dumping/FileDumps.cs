@@ -37,7 +37,7 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
 
     public void PrintOffsetIndex(string path)
     {
-        if (!TryOpenIndex(path, OffsetEntryBytes, out var file))
+        if (!TryOpenForReadingEntries(path, OffsetEntryBytes, out var file))
             return;
         using (file)
         {
@@ -70,7 +70,7 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
 
     public void PrintTimeIndex(string path)
     {
-        if (!TryOpenIndex(path, TimeEntryBytes, out var file))
+        if (!TryOpenForReadingEntries(path, TimeEntryBytes, out var file))
             return;
         using (file)
         {
@@ -156,10 +156,10 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
     /// <summary>
     /// Opens an index for printing. Returns false if it is empty or only a sanity check was requested.
     /// </summary>
-    private bool TryOpenIndex(string path, int entryBytes, out IStorageFile file)
+    private bool TryOpenForReadingEntries(string path, int entryBytes, out IStorageFile file)
     {
         file = Open(context, path);
-        var shouldPrintEntries = !sanityCheck;
+
         if (sanityCheck)
         {
             if (file.Length % entryBytes != 0)
@@ -171,12 +171,14 @@ internal sealed class FileDumps(CliContext context, bool sanityCheck, bool verif
         else if (file.Length == 0)
         {
             _out.WriteLine($"{path} is empty.");
-            shouldPrintEntries = false;
+        }
+        else
+        {
+            return true;
         }
 
-        if (!shouldPrintEntries)
-            file.Dispose();
-        return shouldPrintEntries;
+        file.Dispose();
+        return false;
     }
 
     private static long? LastOffsetOfBatchAt(IStorageFile log, int position)

@@ -34,7 +34,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
         {
             progress?.Report(batches.Position);
             PrintBatch(batches.Header, batches.Bytes, batches.Position);
-            // Deep is --deep-iteration.
+
             if (settings.Deep)
                 PrintRecords(batches.Header, batches.Bytes);
         }

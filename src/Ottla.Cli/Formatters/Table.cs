@@ -10,8 +10,8 @@ namespace Ottla.Cli.Formatters;
 /// Scripts parse this output, so the last column is not padded and missing values are `-`, as in Apache Kafka. With
 /// `--output json`, each row is one object per line. On a narrow terminal the widest columns are truncated.
 /// </remarks>
-/// <param name="columns">Each column's heading, and its minimum width as Least.</param>
-internal sealed class Table(string separator, params (string Name, int Least)[] columns)
+/// <param name="columns">Each column's heading, and its minimum width.</param>
+internal sealed class Table(string separator, params (string Name, int MinWidth)[] columns)
 {
     private const string MissingValue = "-";
 
@@ -40,7 +40,7 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
 
     private readonly List<string[]> _rows = [];
 
-    public Table(params (string Name, int Least)[] columns)
+    public Table(params (string Name, int MinWidth)[] columns)
         : this(" ", columns) { }
 
     /// <summary>Prints one name per line, or a one-column table if `--output` is set.</summary>
@@ -76,7 +76,7 @@ internal sealed class Table(string separator, params (string Name, int Least)[] 
         var separatorsWidth = separator.Length * (columns.Length - 1);
         var widths = ColumnWidths.Compute(
             contentWidths,
-            [.. columns.Select(column => column.Least)],
+            [.. columns.Select(column => column.MinWidth)],
             separatorsWidth,
             context.TerminalColumns
         );

@@ -10,7 +10,7 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class ClusterTool : CommandTool
 {
-    // Options of the same Group are mutually exclusive. A short name of '\0' means that there is none.
+    // A short name of '\0' means that there is none.
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
         'b',
@@ -136,7 +136,7 @@ internal sealed class ClusterTool : CommandTool
         HasOneValue = true,
     };
 
-    private static readonly Command _safeToStop = new(
+    private static readonly Command _safeToStopCommand = new(
         "safe-to-stop",
         "Check that a node can stop without an outage.",
         _requiredServers,
@@ -148,7 +148,7 @@ internal sealed class ClusterTool : CommandTool
         _queue
     );
 
-    private static readonly Command _safeToRemove = new(
+    private static readonly Command _safeToRemoveCommand = new(
         "safe-to-remove",
         "Check before a scale-down that brokers have no replicas and no vote.",
         _requiredServers,
@@ -163,14 +163,13 @@ internal sealed class ClusterTool : CommandTool
             _clusterIdCommand,
             _unregisterCommand,
             _listEndpointsCommand,
-            _safeToStop,
-            _safeToRemove
+            _safeToStopCommand,
+            _safeToRemoveCommand
         );
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {
-        // Only safe-to-stop and safe-to-remove have this variant of --bootstrap-server.
-        if (command.Has(_requiredServers))
+        if (command.Command == _safeToStopCommand || command.Command == _safeToRemoveCommand)
             return await CheckSafety(command, context);
         if (command.Has(_includeFenced) && command.Has(_controllers))
             throw new ToolException(
@@ -235,7 +234,7 @@ internal sealed class ClusterTool : CommandTool
             throw new ToolException("--timeout has no effect without --wait.");
         var (servers, config) = (command.Text(_requiredServers)!, command.Text(_config));
         using var admin = Clients.CreateAdmin(servers, config, context);
-        if (command.Command == _safeToRemove)
+        if (command.Command == _safeToRemoveCommand)
         {
             var connectionArguments =
                 $"--bootstrap-server {servers}{(config is null ? "" : $" --command-config {config}")}";

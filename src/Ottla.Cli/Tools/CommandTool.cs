@@ -38,6 +38,7 @@ internal abstract class CommandTool : IVerb, IHasOptions
                 return 0;
             }
 
+            // The parser returns null after it has printed the help.
             if (Parser.Parse(args, context.Out, context.Error) is not { } parsed)
             {
                 Examples.Write(this, context.Out);

@@ -13,6 +13,7 @@ namespace Ottla.Cli.Tools;
 /// </remarks>
 internal sealed class ConsoleProducer : OptionTool
 {
+    /// <summary>The class names that --line-reader accepts. Only the names matter; the values are unused.</summary>
     private static readonly KafkaClasses<bool> _lineReaders = new(
         "line reader",
         ["org.apache.kafka.tools."],
@@ -42,6 +43,7 @@ internal sealed class ConsoleProducer : OptionTool
         if (!string.IsNullOrWhiteSpace(settings.GetValueOrDefault("transactional.id")))
             throw new ToolException("This tool does not use transactions. Remove the property transactional.id.");
         await using var producer = Clients.CreateProducer(settings, context);
+        // The encoder serializes records with a schema from the registry. It is null unless the options ask for one.
         var encode = await _options.Schemas.CreateEncoder(options, topic, settings, context);
         context.Flush();
         var failures = new SendFailures(context);
@@ -121,8 +123,10 @@ internal sealed class ConsoleProducer : OptionTool
 
                 if (await input.ReadBytes(context.Cancelled) is not { } line)
                     return null;
-                if (input is { LineNumber: 1, ConvertedFrom: { } encoding })
+                // The reader converts input such as UTF-16 to UTF-8. The warning is printed once, at the first line.
+                if (input.LineNumber == 1 && input.ConvertedFrom is { } encoding)
                     InputFile.WarnOfConversion("standard input", encoding, context);
+                // A blank line may yield no record, and is then skipped.
                 if (parseLine(line, input.LineNumber) is { } record)
                     return record;
             }

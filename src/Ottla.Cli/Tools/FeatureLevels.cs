@@ -66,6 +66,7 @@ internal static class FeatureLevels
             var feature = FeatureCatalog.Find(name) ?? throw new ToolException($"Unknown feature: {name}");
             if (level < 0 || level > feature.Max)
                 throw new ToolException($"Feature level {level} is not supported for feature {name}");
+            // The minimum metadata.version level for this feature level, or 0 if there is none.
             var needed = feature.MetadataVersionNeeded[level];
             output.WriteLine(needed == 0 ? $"{name}={level} has no dependencies." : $"{name}={level} requires:");
             if (needed > 0)

@@ -9,7 +9,7 @@ namespace Ottla.Cli.Tools;
 /// <summary>`ottla features` describes, upgrades and downgrades the cluster's feature levels.</summary>
 internal sealed class FeaturesTool : CommandTool
 {
-    // Options of the same Group are mutually exclusive. A short name of '\0' means that there is none.
+    // A short name of '\0' means that there is none.
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
         '\0',
@@ -267,6 +267,7 @@ internal sealed class FeaturesTool : CommandTool
         }
         catch (BrokerException failure) when (failure.Code is not Ottla.Protocol.Primitives.ErrorCode.RequestTimedOut)
         {
+            // A timeout is not reported as a rejection, because the update may have been applied.
             errorMessage = Failures.Message(failure);
         }
 

@@ -12,7 +12,7 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class MetadataQuorum : CommandTool
 {
-    // Options of the same Group are mutually exclusive. A short name of '\0' means that there is none.
+    // A short name of '\0' means that there is none.
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
         '\0',

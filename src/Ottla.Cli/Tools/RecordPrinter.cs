@@ -76,7 +76,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
                 break;
 
             var record = Decoding is null ? records[i] : await Decoding.Decode(records[i]);
-            var formatError = Format(record, buffer);
+            var formatError = AppendFormatted(record, buffer);
             if (formatError is not null && !skipsErrors)
             {
                 FlushBuffer(buffer, pending, outcomes);
@@ -87,8 +87,8 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
                 context.Error.WriteLine($"Error processing message, skipping this message: {formatError}");
             var outcome = formatError is null ? PrintOutcome.Written : PrintOutcome.Skipped;
             pending.Add(new BufferedRecord(i, buffer.Length, outcome));
-            var endsRampStep =
-                CommitsRecords && _recordsPerRampStep < RampRecordsMax && pending.Count == _recordsPerRampStep;
+            var isRampingUp = CommitsRecords && _recordsPerRampStep < RampRecordsMax;
+            var endsRampStep = isRampingUp && pending.Count == _recordsPerRampStep;
             if (endsRampStep || buffer.Length >= FlushThresholdBytes)
                 FlushBuffer(buffer, pending, outcomes);
             if (!endsRampStep)
@@ -103,7 +103,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
     private bool HasReachedMax(int count) => maxRecords >= 0 && count >= maxRecords;
 
     /// <returns>Why the record cannot be formatted; null if it was added to the buffer.</returns>
-    private string? Format(ConsumedRecord record, MemoryStream buffer)
+    private string? AppendFormatted(ConsumedRecord record, MemoryStream buffer)
     {
         var start = buffer.Length;
         try
@@ -121,6 +121,7 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
     /// <summary>Writes the buffer, and sets the outcome of each pending record whose bytes were all accepted.</summary>
     private void FlushBuffer(MemoryStream buffer, List<BufferedRecord> pending, PrintOutcome[] outcomes)
     {
+        // Flush earlier output first, so that its bytes are not counted as part of these records.
         context.Flush();
         var before = context.CountedOutput?.BytesWritten ?? 0;
         buffer.WriteTo(context.Output);

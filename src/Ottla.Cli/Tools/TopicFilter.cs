@@ -33,8 +33,8 @@ internal sealed partial class TopicFilter
     }
 
     /// <summary>
-    /// For the `--include` option of consumers, which Kafka reads as a plain regular expression: `{1,3}` is a
-    /// quantifier.
+    /// Creates a filter in which the comma of a quantifier such as `{1,3}` is kept, as in the `--include` option of
+    /// Kafka's consumers. The constructor turns every comma into "or".
     /// </summary>
     /// <exception cref="ToolException">The expression is invalid.</exception>
     public static TopicFilter ForSubscription(string text) => new(text, keepsQuantifiers: true);

@@ -12,7 +12,7 @@ internal sealed record TopicReader(string Group, string State, int Partitions, l
 /// <summary>Finds the groups that consume each topic, from their committed offsets.</summary>
 internal static class TopicReaders
 {
-    private const long Latest = -1;
+    private const long LatestTimestamp = -1;
 
     /// <summary>Limits concurrent offset fetches, because a cluster may have thousands of groups.</summary>
     private const int ConcurrentGroupsMax = 32;
@@ -30,7 +30,7 @@ internal static class TopicReaders
             .SelectMany(t => t.Partitions.Where(p => p.Leader >= 0).Select(p => new TopicPartition(t.Name, p.Index)))
             .ToHashSet();
         var endOffsets = await admin.ListAvailableOffsets(
-            partitions.ToDictionary(p => p, _ => Latest),
+            partitions.ToDictionary(p => p, _ => LatestTimestamp),
             cancellation: cancellation
         );
         var readers = new List<(string Topic, TopicReader Reader)>();

@@ -161,6 +161,10 @@ internal sealed class TopicsDescription(
         return topics;
     }
 
+    /// <summary>Replicas that a running reassignment is adding do not count yet.</summary>
+    private static int ReplicationFactorOf(PartitionDescription partition, Reassignment? reassignment) =>
+        partition.Replicas.Count - (reassignment?.Adding.Count ?? 0);
+
     private static int? MinIsr(IReadOnlyList<ConfigEntry>? entries)
     {
         var value = entries?.FirstOrDefault(e => e.Name == MinInsyncReplicas)?.Value;
@@ -175,9 +179,7 @@ internal sealed class TopicsDescription(
     )
     {
         var inSync = partition.InSyncReplicas.Count;
-        var replicationFactor = reassignment is null
-            ? partition.Replicas.Count
-            : partition.Replicas.Count - reassignment.Adding.Count;
+        var replicationFactor = ReplicationFactorOf(partition, reassignment);
         var hasNoLeader = partition.Leader < 0;
 
         // If min.insync.replicas is unknown (null), both comparisons with it are false.
@@ -199,7 +201,7 @@ internal sealed class TopicsDescription(
             var reassignment = reassignments.GetValueOrDefault(
                 new TopicPartition(topic.Name, topic.Partitions[0].Index)
             );
-            factor = topic.Partitions[0].Replicas.Count - (reassignment?.Adding.Count ?? 0);
+            factor = ReplicationFactorOf(topic.Partitions[0], reassignment);
         }
 
         context.Out.WriteLine(

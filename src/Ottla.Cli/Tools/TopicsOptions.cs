@@ -120,7 +120,6 @@ internal sealed class TopicsOptions(OptionParser parser)
             options.Require(Partitions);
         }
 
-        // The first option of each call cannot be combined with any of the others.
         options.Exclude(Config, List, Describe, Delete);
         options.Exclude(DeleteConfig, List, Describe, Delete, Create);
         options.Exclude(Partitions, List, Describe, Delete);

@@ -123,7 +123,6 @@ internal sealed class AclsOptions(OptionParser parser)
             throw new UsageException("One of --bootstrap-server or --bootstrap-controller must be specified");
         if (options.Has(Explain))
         {
-            // Exclude rejects the first option in combination with any of the others.
             options.Exclude(
                 Explain,
                 List,

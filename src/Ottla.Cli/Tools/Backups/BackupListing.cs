@@ -93,8 +93,9 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
         }
 
         table.Write(context);
-        return newestCompleteBySeries.Count > 0
-            && newestCompleteBySeries.Values.All(last => last is { } found && Math.Abs(found.Seconds) <= secondsMax);
+        return newestCompleteBySeries.Count > 0 && newestCompleteBySeries.Values.All(IsRecent);
+
+        bool IsRecent(BackupAge? age) => age is not null && Math.Abs(age.Value.Seconds) <= secondsMax;
     }
 
     /// <summary>Returns the newest complete backup that covers each series, or null for a series without one.</summary>

@@ -8,7 +8,13 @@ using Ottla.Schemas.Remote;
 
 namespace Ottla.Cli.Tools.Backups;
 
-/// <summary>`ottla backup`: its options and actions.</summary>
+/// <summary>
+/// `ottla backup` creates a backup (--to), or lists, verifies, prunes or checks the age of existing backups (--from).
+/// </summary>
+/// <remarks>
+/// Backups are kept in a store, which is a directory or an S3 bucket. The exit status is 1 if a new backup is partial
+/// or a check fails.
+/// </remarks>
 internal sealed class BackupTool : OptionTool
 {
     /// <summary>
@@ -102,7 +108,6 @@ internal sealed class BackupTool : OptionTool
         if (actions.Count(options.Has) != 1)
             throw new OptionException("Give exactly one of --to, --list, --verify, --prune and --max-age.");
 
-        // Exclude rejects the first option in combination with any of the others.
         options.Exclude(_to, _from, _backupId);
 
         // The actions with --from use only the store, not a cluster. Of these, only --max-age selects topics.

@@ -39,7 +39,7 @@ internal sealed class BenchRun(
     private readonly CancellationTokenSource _stop = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
 
     /// <summary>Without a rate: one entry for each record that a producer may still send.</summary>
-    private readonly BlockingCollection<Sender> _credits = [];
+    private readonly BlockingCollection<Sender> _freeInFlightSlots = [];
 
     private readonly byte[] _payload = new byte[workload.RecordBytes];
 
@@ -74,7 +74,7 @@ internal sealed class BenchRun(
             await ReportEachSecond(start, work);
 
             var drainStart = _time.GetTimestamp();
-            while ((!generator.IsCompleted || Outstanding > 0) && _time.GetElapsedTime(drainStart) < _drainTimeout)
+            while ((!generator.IsCompleted || OutstandingCount > 0) && _time.GetElapsedTime(drainStart) < _drainTimeout)
                 await Task.Delay(_drainPollInterval, _time, context.Cancelled);
         }
         finally
@@ -85,7 +85,7 @@ internal sealed class BenchRun(
 
         var unsent = workload.Rate == 0 ? 0 : (long)workload.Rate * (warmupSeconds + measuredSeconds) - _sent;
         var recordsPerSecond = (double)_acknowledgedWhileMeasuring / measuredSeconds;
-        var failed = unsent + _failedSends + Outstanding;
+        var failed = unsent + _failedSends + OutstandingCount;
         return new(
             label,
             workload.ToString(),
@@ -99,11 +99,11 @@ internal sealed class BenchRun(
     public void Dispose()
     {
         _stop.Dispose();
-        _credits.Dispose();
+        _freeInFlightSlots.Dispose();
     }
 
     /// <summary>The acknowledgements and the deliveries to consumers that are still missing.</summary>
-    private long Outstanding
+    private long OutstandingCount
     {
         get
         {
@@ -117,7 +117,8 @@ internal sealed class BenchRun(
         start + (long)(elapsedSeconds * _time.TimestampFrequency);
 
     /// <summary>
-    /// Waits for leaders, connections and producer ids, with records that have no value and are not counted.
+    /// Sends one record without a value to each partition, so that the producers have their connections and producer
+    /// IDs before the run starts. Then assigns all partitions to every consumer.
     /// </summary>
     private async Task Connect(IReadOnlyList<Producer> producers, IReadOnlyList<Consumer> consumers)
     {
@@ -153,11 +154,11 @@ internal sealed class BenchRun(
 
     private void GenerateClosedLoop(Sender[] senders)
     {
-        for (var credit = 0; credit < senders.Length * workload.InFlight; credit++)
-            _credits.Add(senders[credit % senders.Length]);
+        for (var slot = 0; slot < senders.Length * workload.InFlight; slot++)
+            _freeInFlightSlots.Add(senders[slot % senders.Length]);
         while (true)
         {
-            var sender = _credits.Take(_stop.Token);
+            var sender = _freeInFlightSlots.Take(_stop.Token);
             var now = _time.GetTimestamp();
             if (now >= _measuredUntil)
                 return;
@@ -197,7 +198,10 @@ internal sealed class BenchRun(
         return now;
     }
 
-    /// <summary>Ends each second and reports it. Throws if a producer or a consumer has failed.</summary>
+    /// <summary>
+    /// Once per second, closes that second's latency statistics and prints the progress. Throws if a producer or a
+    /// consumer has failed.
+    /// </summary>
     private async Task ReportEachSecond(long start, Task[] work)
     {
         for (var second = 1; second <= warmupSeconds + measuredSeconds; second++)
@@ -214,13 +218,20 @@ internal sealed class BenchRun(
             var line = FormattableString.Invariant(
                 $"ottla: {phase}: {published.Records:N0} records/s, p99 {published.P99:F2} ms, end to end {consumed.P99:F2} ms"
             );
-            if (context.IsErrorTerminal)
-                context.Error.Write(
-                    second < warmupSeconds + measuredSeconds ? Progress.ClearLine + line : Progress.ClearLine
-                );
-            else if (second % 10 == 0)
-                context.Error.WriteLine(line);
+            PrintProgress(line, second);
         }
+    }
+
+    /// <summary>
+    /// A terminal shows one line, which is overwritten and finally erased. A log file gets every tenth line.
+    /// </summary>
+    private void PrintProgress(string line, int second)
+    {
+        var isLastSecond = second == warmupSeconds + measuredSeconds;
+        if (context.IsErrorTerminal)
+            context.Error.Write(isLastSecond ? Progress.ClearLine : Progress.ClearLine + line);
+        else if (second % 10 == 0)
+            context.Error.WriteLine(line);
     }
 
     /// <summary>
@@ -254,20 +265,20 @@ internal sealed class BenchRun(
             var now = run.RecordLatency(run._publishLatency, record.Value!.Value.Span);
             if (now >= run._measuredFrom && now < run._measuredUntil)
                 Interlocked.Increment(ref run._acknowledgedWhileMeasuring);
-            ReturnCredit();
+            ReleaseInFlightSlot();
         }
 
         public void Failed(ProducerRecord record, BrokerException why)
         {
             run.Failure ??= why;
             Interlocked.Increment(ref run._failedSends);
-            ReturnCredit();
+            ReleaseInFlightSlot();
         }
 
-        private void ReturnCredit()
+        private void ReleaseInFlightSlot()
         {
             if (run.Workload.Rate == 0)
-                run._credits.Add(this);
+                run._freeInFlightSlots.Add(this);
         }
     }
 

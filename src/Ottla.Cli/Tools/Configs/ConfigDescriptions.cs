@@ -8,8 +8,8 @@ namespace Ottla.Cli.Tools.Configs;
 /// `configs --describe` prints the dynamic configs, or all configs with --all, together with their synonyms.
 /// </summary>
 /// <remarks>
-/// <c>Entity.IsGiven</c> is false if the command line has only an entity type, which selects all entities of that type.
-/// If it is true and the name is null, the command line has --entity-default.
+/// An --entity-type without a name or --entity-default selects all entities of that type. The default entity has a null
+/// name.
 /// </remarks>
 internal sealed class ConfigDescriptions(AdminClient admin, bool includesAllConfigs, CliContext context)
 {

@@ -47,6 +47,7 @@ internal sealed record ConfigEdits(IReadOnlyDictionary<string, string> Added, IR
         if (name is not (TopicRules.PatternName or TopicRules.ExemptName))
             return true;
 
+        // The outer brackets are a pair only if the first one is not closed before the end.
         var depth = 0;
         foreach (var letter in value[..^1])
         {

@@ -91,7 +91,7 @@ internal sealed class ConfigsOptions
     {
         if (new[] { Alter, Describe }.Count(options.Has) != 1)
             throw new UsageException("Command must include exactly one action: --describe, --alter");
-        // Exclude rejects the first option in combination with any of the others.
+
         options.Exclude(Alter, Describe);
         options.Exclude(Describe, Alter, AddConfig, AddConfigFile, DeleteConfig);
         var entities = ParseEntities(options);
@@ -161,7 +161,7 @@ internal sealed class ConfigsOptions
 
         if (names.Count > types.Count)
             throw new ToolException("Each --entity-name or --entity-default needs an --entity-type");
-        // A type with neither a name nor --entity-default has IsGiven = false, and selects all entities of that type.
+        // A type with neither a name nor --entity-default selects all entities of that type.
         var entities = types
             .Select((type, i) => new Entity(type, IsGiven: i < names.Count, Name: names.ElementAtOrDefault(i)))
             .ToList();

@@ -130,7 +130,6 @@ internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
         CheckDeletions(options);
         if (options.Has(ResetOffsets))
             CheckReset(options);
-        // Exclude rejects the first option in combination with any of the others.
         options.Exclude(Group, AllGroups, List);
         foreach (var option in new[] { AllGroups, AllTopics })
             options.Exclude(option, List);

@@ -63,19 +63,10 @@ internal sealed class GroupDescriptions(
             AddOffsetRow(table, group.Id, p, committed, endOffsets[p], ownerByPartition.GetValueOrDefault(p));
         foreach (var member in idleMembers)
         {
-            // A member without partitions has no topic, partition, leader epoch, offsets or lag.
-            string[] leadingColumns = _verbose
-                ? [group.Id, MissingValue, MissingValue, MissingValue]
-                : [group.Id, MissingValue, MissingValue];
-            table.Add([
-                .. leadingColumns,
-                MissingValue,
-                MissingValue,
-                MissingValue,
-                member.Id,
-                member.Host,
-                member.ClientId,
-            ]);
+            // A member without partitions has no topic, partition, current offset, end offset or lag, and no leader
+            // epoch for --verbose.
+            var missingCells = Enumerable.Repeat(MissingValue, _verbose ? 6 : 5);
+            table.Add([group.Id, .. missingCells, member.Id, member.Host, member.ClientId]);
         }
 
         context.Out.WriteLine();

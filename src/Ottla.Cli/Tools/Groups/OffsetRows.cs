@@ -38,6 +38,15 @@ internal static partial class OffsetRows
 
         // The predicate recognizes a correctly split row, which lets the reader detect the file's separator.
         var rows = DescribeOutput.Read(text, SkipTitle) ?? CsvReader.Read(text, IsDataOrHeader);
+        return ParseRows(rows, SkipTitle, onSkipped);
+    }
+
+    private static List<OffsetRow> ParseRows(
+        IReadOnlyList<CsvRow> rows,
+        Action<int> onTitleSkipped,
+        Action<int, string> onSkipped
+    )
+    {
         // The leading rows are those before the first header or data row.
         var leadingRowCount = rows.TakeWhile(row => !IsDataOrHeader(row)).Count();
         var hasHeader = leadingRowCount < rows.Count && ColumnsFromHeader(rows[leadingRowCount]) is not null;
@@ -48,7 +57,7 @@ internal static partial class OffsetRows
             // Every row above a header is a title. Without a header, a leading row could also be damaged data.
             if (index < leadingRowCount && (hasHeader || IsTitle(row)))
             {
-                SkipTitle(row.Line);
+                onTitleSkipped(row.Line);
                 continue;
             }
 
@@ -122,10 +131,10 @@ internal static partial class OffsetRows
         var names = row.Cells.Select(DescribeOutput.ColumnName).ToList();
         var isDescribeOutput = DescribeOutput.IsHeader(names);
         var columns = new Columns(
-            Find("group", "groupid", "groupname", "consumergroup"),
-            Find("topic", "topicname"),
-            Find("partition", "partitionid", "partitionnumber"),
-            isDescribeOutput ? Find(DescribeOutput.OffsetColumn) : Find("offset", "newoffset"),
+            FindColumn("group", "groupid", "groupname", "consumergroup"),
+            FindColumn("topic", "topicname"),
+            FindColumn("partition", "partitionid", "partitionnumber"),
+            isDescribeOutput ? FindColumn(DescribeOutput.OffsetColumn) : FindColumn("offset", "newoffset"),
             names.Count,
             isDescribeOutput
         );
@@ -139,7 +148,7 @@ internal static partial class OffsetRows
             );
         return columns is { Topic: >= 0, Partition: >= 0, Offset: >= 0 } ? columns : null;
 
-        int Find(params string[] synonyms)
+        int FindColumn(params string[] synonyms)
         {
             var first = names.FindIndex(synonyms.Contains);
             return first == names.FindLastIndex(synonyms.Contains)
@@ -215,20 +224,24 @@ internal static partial class OffsetRows
     /// </summary>
     private static long? ParseInteger(string cell)
     {
-        var scientific = Scientific().Match(cell);
-        var isExact = false;
-        if (scientific.Success)
-        {
-            var exponent = int.Parse(scientific.Groups["exponent"].ValueSpan, CultureInfo.InvariantCulture);
-            isExact = exponent <= scientific.Groups["fraction"].Length;
-        }
-
         // If the cell is not a number, the text is empty and parsing fails.
-        var text = isExact ? cell.Replace(',', '.') : WithoutSeparators(Number().Match(cell).Groups["integer"].Value);
+        var text = IsExactScientificNotation(cell)
+            ? cell.Replace(',', '.')
+            : WithoutSeparators(Number().Match(cell).Groups["integer"].Value);
         return long.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) ? value : null;
 
         static string WithoutSeparators(string integer) =>
             string.Concat(integer.Where(c => c == '-' || char.IsAsciiDigit(c)));
+    }
+
+    private static bool IsExactScientificNotation(string cell)
+    {
+        var scientific = Scientific().Match(cell);
+        if (!scientific.Success)
+            return false;
+
+        var exponent = int.Parse(scientific.Groups["exponent"].ValueSpan, CultureInfo.InvariantCulture);
+        return exponent <= scientific.Groups["fraction"].Length;
     }
 
     [GeneratedRegex("^[0-9](?:[.,](?<fraction>[0-9]+))?[eE][+]?(?<exponent>[0-9]{1,2})$")]

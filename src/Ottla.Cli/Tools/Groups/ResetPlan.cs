@@ -76,7 +76,7 @@ internal sealed class ResetPlan(
                     throw new ToolException(
                         $"Cannot shift offset for partition {p} since there is no current committed offset"
                     );
-                return Shifted(current.Offset.Value, shift);
+                return AddSaturating(current.Offset.Value, shift);
             }
         }
 
@@ -89,7 +89,7 @@ internal sealed class ResetPlan(
     }
 
     /// <summary>Adds the shift, saturating instead of overflowing.</summary>
-    private static long Shifted(long offset, long shift) =>
+    private static long AddSaturating(long offset, long shift) =>
         shift > 0 && offset > long.MaxValue - shift ? long.MaxValue : offset + shift;
 
     private async Task<IReadOnlyList<TopicPartition>> SelectPartitions(string group, IReadOnlyList<string>? topics)
@@ -127,6 +127,7 @@ internal sealed class ResetPlan(
         long timestamp
     )
     {
+        // A time before 1970 is raised to 0, because ListOffsets gives negative timestamps special meanings.
         var found = await ListOffsets(partitions, Math.Max(0, timestamp));
         // A negative offset means that no record is at or after the timestamp.
         var latest = await ListOffsets([.. partitions.Where(p => found[p].Value < 0)], LatestTimestamp);

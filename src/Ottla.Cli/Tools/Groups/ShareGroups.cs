@@ -15,7 +15,7 @@ internal sealed class ShareGroups : OptionTool
     private const string MissingValue = "-";
 
     /// <summary>Lists and selects groups of type share, which have these states.</summary>
-    private static readonly GroupsOfType _shareGroups = new("share", "Stable", "Dead", "Empty");
+    private static readonly GroupsOfType _lister = new("share", "Stable", "Dead", "Empty");
 
     private readonly ShareGroupsOptions _groupOptions;
 
@@ -34,7 +34,7 @@ internal sealed class ShareGroups : OptionTool
         _groupOptions.Validate(options);
         // Reject an invalid state before connecting.
         if (options.Has(_groupOptions.List))
-            _shareGroups.ParseStates(options.Text(_groupOptions.State));
+            _lister.ParseStates(options.Text(_groupOptions.State));
         try
         {
             using var admin = Clients.CreateAdmin(
@@ -44,7 +44,7 @@ internal sealed class ShareGroups : OptionTool
                 timeoutMs: options.Long(_groupOptions.Timeout)
             );
             if (options.Has(_groupOptions.List))
-                await _shareGroups.Print(admin, options, _groupOptions.State, context);
+                await _lister.Print(admin, options, _groupOptions.State, context);
             else if (options.Has(_groupOptions.Describe))
                 await Describe(admin, options, context);
             else if (options.Has(_groupOptions.Delete))
@@ -64,7 +64,7 @@ internal sealed class ShareGroups : OptionTool
     }
 
     private Task<IReadOnlyList<string>> SelectedGroups(AdminClient admin, ParsedOptions options, CliContext context) =>
-        _shareGroups.SelectedGroups(admin, options, _groupOptions.AllGroups, _groupOptions.Group, context);
+        _lister.SelectedGroups(admin, options, _groupOptions.AllGroups, _groupOptions.Group, context);
 
     private async Task Describe(AdminClient admin, ParsedOptions options, CliContext context)
     {
@@ -183,7 +183,7 @@ internal sealed class ShareGroups : OptionTool
 
     private static async Task Delete(AdminClient admin, IReadOnlyList<string> groups, CliContext context)
     {
-        var states = (await _shareGroups.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
+        var states = (await _lister.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
         var faults = new List<(string Group, string Fault)>();
         var deleted = new List<string>();
         foreach (var group in groups)
@@ -237,11 +237,10 @@ internal sealed class ShareGroups : OptionTool
     private async Task<int> ResetOffsets(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var id = options.Text(_groupOptions.Group)!;
-        var known = await _shareGroups.List(admin, [], context);
+        var known = await _lister.List(admin, [], context);
         // A group that does not exist yet can be reset too.
-        var isInUse =
-            known.FirstOrDefault(g => g.Id == id) is { Id: not null } group
-            && group.State is not (GroupDescription.Empty or GroupDescription.Dead);
+        var group = known.FirstOrDefault(g => g.Id == id);
+        var isInUse = group is not null && group.State is not (GroupDescription.Empty or GroupDescription.Dead);
         if (isInUse)
         {
             context.Error.WriteLine($"Share group '{id}' is not empty.");
@@ -257,19 +256,7 @@ internal sealed class ShareGroups : OptionTool
         else
             partitions = await ListPartitions(admin, options.All(_groupOptions.Topic), context);
 
-        var time = ResetTimestamp(options);
-        var offsetsAtTime = await LogOffsets.At(admin, partitions, time, context.Cancelled);
-        // Use the end offset for partitions without a record at or after that time.
-        var fallbackEndOffsets = await LogOffsets.At(
-            admin,
-            partitions.Where(p => offsetsAtTime[p].Value < 0),
-            LatestTimestamp,
-            context.Cancelled
-        );
-        var offsets = partitions.ToDictionary(
-            p => p,
-            p => fallbackEndOffsets.TryGetValue(p, out var end) ? end : offsetsAtTime[p]
-        );
+        var offsets = await FindOffsetsAt(admin, partitions, ResetTimestamp(options), context);
         if (options.Has(_groupOptions.Execute))
             await admin.ShareGroups.AlterOffsets(id, offsets, context.Cancelled);
         var table = new Table(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
@@ -278,6 +265,22 @@ internal sealed class ShareGroups : OptionTool
         context.Out.WriteLine();
         table.Write(context);
         return 0;
+    }
+
+    /// <summary>
+    /// Returns each partition's first offset at or after the timestamp, or its end offset if there is none.
+    /// </summary>
+    private static async Task<Dictionary<TopicPartition, Offset>> FindOffsetsAt(
+        AdminClient admin,
+        List<TopicPartition> partitions,
+        long timestamp,
+        CliContext context
+    )
+    {
+        var offsetsAtTime = await LogOffsets.At(admin, partitions, timestamp, context.Cancelled);
+        var withoutLaterRecord = partitions.Where(p => offsetsAtTime[p].Value < 0);
+        var endOffsets = await LogOffsets.At(admin, withoutLaterRecord, LatestTimestamp, context.Cancelled);
+        return partitions.ToDictionary(p => p, p => endOffsets.TryGetValue(p, out var end) ? end : offsetsAtTime[p]);
     }
 
     /// <summary>The ListOffsets timestamp of the reset scenario.</summary>

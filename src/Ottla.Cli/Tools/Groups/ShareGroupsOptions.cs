@@ -90,7 +90,6 @@ internal sealed class ShareGroupsOptions(OptionParser parser)
             throw new UsageException($"Option {DeleteOffsets} takes the following options: {Group}, {Topic}");
         if (options.Has(ResetOffsets))
             CheckReset(options);
-        // Exclude rejects the first option in combination with any of the others.
         options.Exclude(Group, AllGroups, List);
         options.Exclude(Topic, Describe, List);
         options.Exclude(DryRun, Delete, DeleteOffsets);

@@ -95,8 +95,8 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
 
     public Option FromFile { get; }
 
-    // This tool uses only ResetPlan, which reads none of the next four options. They are placeholders for the
-    // interface.
+    // This tool uses only the offset calculator, which reads none of the next four options. They are placeholders for
+    // the interface.
     Option IResetOptions.AllGroups => _applicationId;
 
     Option IResetOptions.Topic => _inputTopics;

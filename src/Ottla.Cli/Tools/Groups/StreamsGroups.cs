@@ -15,7 +15,7 @@ internal sealed class StreamsGroups : OptionTool
     private const string MissingValue = "-";
 
     /// <summary>Lists and selects groups of type streams, which have these states.</summary>
-    private static readonly GroupsOfType _streamsGroups = new(
+    private static readonly GroupsOfType _lister = new(
         "streams",
         "Assigning",
         "Dead",
@@ -41,7 +41,7 @@ internal sealed class StreamsGroups : OptionTool
         _groupOptions.Validate(options);
         // Reject an invalid state before connecting.
         if (options.Has(_groupOptions.List))
-            _streamsGroups.ParseStates(options.Text(_groupOptions.State));
+            _lister.ParseStates(options.Text(_groupOptions.State));
         try
         {
             using var admin = Clients.CreateAdmin(
@@ -51,7 +51,7 @@ internal sealed class StreamsGroups : OptionTool
                 timeoutMs: options.Long(_groupOptions.Timeout)
             );
             if (options.Has(_groupOptions.List))
-                await _streamsGroups.Print(admin, options, _groupOptions.State, context);
+                await _lister.Print(admin, options, _groupOptions.State, context);
             else if (options.Has(_groupOptions.Describe))
                 await Describe(admin, options, context);
             else if (options.Has(_groupOptions.Delete))
@@ -71,7 +71,7 @@ internal sealed class StreamsGroups : OptionTool
     }
 
     private Task<IReadOnlyList<string>> SelectedGroups(AdminClient admin, ParsedOptions options, CliContext context) =>
-        _streamsGroups.SelectedGroups(admin, options, _groupOptions.AllGroups, _groupOptions.Group, context);
+        _lister.SelectedGroups(admin, options, _groupOptions.AllGroups, _groupOptions.Group, context);
 
     private async Task Describe(AdminClient admin, ParsedOptions options, CliContext context)
     {
@@ -180,7 +180,7 @@ internal sealed class StreamsGroups : OptionTool
 
     private async Task Delete(AdminClient admin, ParsedOptions options, CliContext context)
     {
-        var states = (await _streamsGroups.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
+        var states = (await _lister.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
         var faults = new List<(string Group, string Fault)>();
         var deleted = new List<string>();
         foreach (var id in await SelectedGroups(admin, options, context))
@@ -265,7 +265,7 @@ internal sealed class StreamsGroups : OptionTool
     private async Task ResetOffsets(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var groups = await SelectedGroups(admin, options, context);
-        // OffsetResets.Run first gets a group's state from the callback below, and then calls IsInputTopic. The
+        // The reset action first gets a group's state from the callback below, and then calls IsInputTopic. The
         // callback stores the group's description, from which IsInputTopic reads the source topics.
         var described = new Dictionary<string, StreamsGroupDescription>();
         var resets = new OffsetResets(_groupOptions, admin, options, context)

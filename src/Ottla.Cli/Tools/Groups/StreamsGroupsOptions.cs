@@ -136,7 +136,6 @@ internal sealed class StreamsGroupsOptions(OptionParser parser) : IResetOptions
             throw new UsageException(
                 $"Option {DeleteOffsets} takes the {Group} option and one of these options: {AllInputTopics}, {Topic}"
             );
-        // Exclude rejects the first option in combination with any of the others.
         options.Exclude(Group, AllGroups, List);
         options.Exclude(Topic, AllInputTopics, Describe, List);
         options.Exclude(Delete, Topic, AllInputTopics, DeleteInternalTopic);

@@ -135,7 +135,7 @@ internal sealed class MirrorTool : OptionTool
         var client = new MirrorClient(quietAdmin);
         var response = await Send(client, request, context);
 
-        // A promotion is pending until everything is copied.
+        // A promotion is pending until everything is copied. The same request is repeated until then.
         while (response.IsPending)
         {
             if (deadline.Passed)
@@ -207,7 +207,6 @@ internal sealed class MirrorTool : OptionTool
         var actionFlag = actionFlags[0];
         var action = _actions[actionFlag];
 
-        // _topics.Both are the options --topic and --topics.
         Option[] settings =
         [
             _source,

@@ -74,6 +74,7 @@ internal sealed class DirectoryMoves(AdminClient admin, CliContext context)
         var rollbacks = locations
             .Where(location => location.Value is { Current: not null, Future: not null })
             .ToDictionary(location => location.Key, location => location.Value.Current!);
+        // These replicas already exist, so one attempt is enough.
         await Start(rollbacks, timeoutMs: 0);
         return rollbacks.Count;
     }

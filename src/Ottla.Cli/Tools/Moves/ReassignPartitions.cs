@@ -46,6 +46,7 @@ internal sealed class ReassignPartitions : OptionTool
         }
         catch (ToolException invalid)
         {
+            // Apache Kafka's tool prints this one message without the prefix.
             context.Out.WriteLine(
                 invalid is ExistingReassignmentException ? invalid.Message : $"Error: {invalid.Message}"
             );

@@ -22,6 +22,8 @@ internal sealed class ConsumerPerfReport(string dateFormat, long intervalMs, boo
     private DateTimeOffset? _rebalanceStart = context.Time.GetUtcNow();
     private double _rebalanceMs;
     private long _bytes;
+
+    /// <summary>The time of the last progress line, and the running totals at that time.</summary>
     private (DateTimeOffset At, long Records, long Bytes, double RebalanceMs) _lastReport = (
         context.Time.GetUtcNow(),
         0,

@@ -14,15 +14,17 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
     private const double MiB = 1 << 20;
 
     private readonly Lock _lock = new();
-    private readonly Latencies _all = new();
+    private readonly Latencies _allLatencies = new();
     private readonly SendFailures _failures = new(context);
 
     /// <summary>The latencies after the warm-up, or null if there is no warm-up.</summary>
-    private readonly Latencies? _steady = warmupRecords > 0 ? new() : null;
+    private readonly Latencies? _steadyLatencies = warmupRecords > 0 ? new() : null;
     private readonly long _startTimestamp = context.Time.GetTimestamp();
     private long _steadyStartTimestamp;
     private long _bytes;
     private long _steadyBytes;
+
+    /// <summary>The records delivered since the last progress line. SumMs and MaxMs are their latencies.</summary>
     private (long Count, long Bytes, long SumMs, long MaxMs, long BegunMs) _window = (0, 0, 0, 0, NowMs(context));
 
     public long FailedCount => _failures.Count;
@@ -30,17 +32,18 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
     public void Delivered(ProducerRecord record, in Delivery delivery)
     {
         var now = NowMs(context);
+        // The test sets each record's timestamp to its send time.
         var ms = now - record.TimestampMs!.Value;
         var bytes = record.Value?.Length ?? 0;
         lock (_lock)
         {
-            _all.Add(ms);
+            _allLatencies.Add(ms);
             _bytes += bytes;
-            if (_steady is not null && _all.Count > warmupRecords)
+            if (_steadyLatencies is not null && _allLatencies.Count > warmupRecords)
             {
-                if (_steady.Count == 0)
+                if (_steadyLatencies.Count == 0)
                     _steadyStartTimestamp = context.Time.GetTimestamp();
-                _steady.Add(ms);
+                _steadyLatencies.Add(ms);
                 _steadyBytes += bytes;
             }
 
@@ -60,9 +63,9 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
         _failures.PrintCounts();
         lock (_lock)
         {
-            PrintTotal(_all, "", _bytes, _startTimestamp);
-            if (_steady is { Count: > 0 })
-                PrintTotal(_steady, " steady state", _steadyBytes, _steadyStartTimestamp);
+            PrintTotal(_allLatencies, "", _bytes, _startTimestamp);
+            if (_steadyLatencies is { Count: > 0 })
+                PrintTotal(_steadyLatencies, " steady state", _steadyBytes, _steadyStartTimestamp);
         }
     }
 

@@ -25,12 +25,12 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         foreach (var id in settings.Drained)
         {
             if (!snapshot.Knows(id))
-                throw Refusal(
+                throw PlanRejected(
                     $"There is no broker {id}. The online brokers are {string.Join(", ", snapshot.Metadata.Brokers.Keys.Order())}."
                 );
         }
         if (settings.Topics.WhyInvalid(snapshot) is { } reason)
-            throw Refusal(reason);
+            throw PlanRejected(reason);
     }
 
     /// <summary>
@@ -58,18 +58,18 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         var onlineDrainedEarlier = drainedEarlier.Except(settings.Drained).Where(snapshot.Metadata.Brokers.ContainsKey);
         var plan = ComputePlan(layout, [.. onlineDrainedEarlier]);
         CheckUnmovablePartitions(plan, snapshot);
-        CheckCopiesHaveLeaders(plan, snapshot);
+        CheckMovedPartitionsHaveLeaders(plan, snapshot);
         CheckDiskSpace(plan, snapshot);
         return plan;
     }
 
-    private static void CheckCopiesHaveLeaders(BalancePlan plan, ClusterSnapshot snapshot)
+    private static void CheckMovedPartitionsHaveLeaders(BalancePlan plan, ClusterSnapshot snapshot)
     {
         var copying = plan.Moves.Concat(snapshot.Active.Select(active => active.Move)).Where(move => move.Adding.Any());
         foreach (var move in copying)
         {
             if (snapshot.Metadata.Partition(move.Partition) is { HasLeader: false })
-                throw Refusal(
+                throw PlanRejected(
                     $"{move.Partition} has no leader, so it cannot be copied. "
                         + $"Start one of its brokers ({string.Join(", ", move.From)}), or delete the topic."
                 );
@@ -82,7 +82,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         {
             var addedBytes = after.Bytes - before.Bytes;
             if (snapshot.UsableBytes(broker.Id) is { } usable && addedBytes > usable)
-                throw Refusal(
+                throw PlanRejected(
                     $"Broker {broker.Id} would receive {Amounts.Size(addedBytes)} and has {Amounts.Size(usable)} free."
                 );
         }
@@ -113,19 +113,17 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         var missingBrokers = replicasAfterCancel
             .Values.SelectMany(replicas => replicas)
             .Except(layout.Brokers.Select(broker => broker.Id));
-        return layout with
-        {
-            Brokers = [.. layout.Brokers, .. missingBrokers.Select(id => new BrokerLayout(id, IsDraining: true))],
-            Partitions =
-            [
-                .. from partition in layout.Partitions
-                where topics.Contains(partition.Partition.Topic)
-                select partition with
-                {
-                    Replicas = replicasAfterCancel.GetValueOrDefault(partition.Partition, partition.Replicas),
-                },
-            ],
-        };
+        var drainingBrokers = missingBrokers.Select(id => new BrokerLayout(id, IsDraining: true));
+        var partitions = layout
+            .Partitions.Where(partition => topics.Contains(partition.Partition.Topic))
+            .Select(RevertIfStuck);
+        return layout with { Brokers = [.. layout.Brokers, .. drainingBrokers], Partitions = [.. partitions] };
+
+        PartitionLayout RevertIfStuck(PartitionLayout partition) =>
+            partition with
+            {
+                Replicas = replicasAfterCancel.GetValueOrDefault(partition.Partition, partition.Replicas),
+            };
     }
 
     private BalancePlan ComputePlan(ClusterLayout layout, List<int> drainedEarlier)
@@ -154,6 +152,10 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         return BalancePlanner.Plan(layout, settings.ByteTolerance);
     }
 
+    /// <summary>
+    /// The plan cannot move topics that the user may not describe. That is an error on a broker that must become empty,
+    /// and otherwise a warning.
+    /// </summary>
     private void CheckHiddenTopics(ClusterSnapshot snapshot)
     {
         foreach (var id in settings.Drained)
@@ -161,7 +163,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
             var topics = snapshot.HiddenTopicsOn(id).FindAll(settings.Topics.Contains);
             if (topics.Count == 0)
                 continue;
-            throw Refusal(
+            throw PlanRejected(
                 $"Broker {id} has replicas of topics that this user may not describe: {NameList.Of(topics)}. "
                     + "Drain it as a user with rights on all topics."
             );
@@ -186,7 +188,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         foreach (var id in undrainedBrokersWithReplicas)
         {
             if (!snapshot.Metadata.Brokers.ContainsKey(id))
-                throw Refusal(
+                throw PlanRejected(
                     $"Broker {id} has replicas and is offline. Start it, or replace its replicas with --drain {id}."
                 );
         }
@@ -195,7 +197,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         foreach (var failedOnBroker in failedByBroker)
         {
             if (undrainedBrokersWithReplicas.Contains(failedOnBroker.Key))
-                throw Refusal(
+                throw PlanRejected(
                     $"A log directory of broker {failedOnBroker.Key} has failed, and its replicas are offline: {NameList.Of(failedOnBroker)}. "
                         + $"Replace the disk and restart the broker, or replace its replicas with --drain {failedOnBroker.Key}."
                 );
@@ -205,7 +207,7 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
         {
             var blockingBrokers = OfflineBrokersBlocking(move, snapshot).ToList();
             if (blockingBrokers.Count > 0)
-                throw Refusal(
+                throw PlanRejected(
                     $"The move of {move.Partition} waits for an offline replica on broker {blockingBrokers[0]}. Cancel that move first."
                 );
         }
@@ -230,9 +232,9 @@ internal sealed class CheckedPlanner(RebalanceSettings settings, CliContext cont
                 ? $"{reported[0].Partition} has more replicas than brokers would remain. Add a broker, or lower its replication factor."
                 : $"{reported[0].Partition} would be in fewer racks than now. Add a broker to the drained rack, or use --disable-rack-aware.";
         if (blockedOnDrainedBrokers.Count > 0)
-            throw Refusal($"Cannot drain {Amounts.Count(reported.Count, "partition")}. {reason}");
+            throw PlanRejected($"Cannot drain {Amounts.Count(reported.Count, "partition")}. {reason}");
         context.Warn($"Cordoned brokers keep {Amounts.Count(reported.Count, "partition")}. {reason}");
     }
 
-    private static ToolException Refusal(string reason) => new($"{reason} No moves were started.");
+    private static ToolException PlanRejected(string reason) => new($"{reason} No moves were started.");
 }

@@ -13,6 +13,7 @@ namespace Ottla.Cli.Tools.Rebalancing;
 /// </remarks>
 internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings settings, CliContext context)
 {
+    /// <summary>Each partition with its assigned replicas.</summary>
     private readonly IReadOnlyList<PartitionLayout> _partitions = snapshot.Layout(drained: []).Partitions;
 
     /// <exception cref="ToolException">Replicas are offline, or a drained broker is not known to be empty.</exception>
@@ -30,7 +31,7 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
         var failures = new List<string>();
         foreach (var broker in settings.Drained)
         {
-            if (WhyNotEmpty(broker) is { } why)
+            if (DescribeRemainingReplicas(broker) is { } why)
                 failures.Add(why);
             else if (AreAllReplicasKnown(broker))
                 context.Out.WriteLine($"Broker {broker} has no replicas.");
@@ -77,7 +78,10 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
             );
     }
 
-    private string? WhyNotEmpty(int broker)
+    /// <summary>
+    /// Returns an error message if the broker has, or may have, replicas left. Otherwise returns null.
+    /// </summary>
+    private string? DescribeRemainingReplicas(int broker)
     {
         var assignedTopics = _partitions
             .Where(layout => layout.Replicas.Contains(broker))

@@ -165,13 +165,27 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             plan = _planner.Plan(snapshot, drainedEarlier);
         }
 
+        return await ExecuteAndReplan(executor, plan, drainedEarlier);
+    }
+
+    /// <summary>
+    /// Executes the plan. It plans again if moves were skipped because their partitions had changed, or if a broker to
+    /// drain has received new replicas.
+    /// </summary>
+    /// <returns>The cluster after the last move.</returns>
+    private async Task<ClusterSnapshot> ExecuteAndReplan(
+        PlanExecutor executor,
+        BalancePlan plan,
+        IReadOnlyList<int> drainedEarlier
+    )
+    {
         for (var planCount = 1; ; planCount++)
         {
             _report.Write(plan, settings.ListsMoves);
             context.Flush();
             var skippedMoveCount = await executor.Execute(plan.Moves, context.Cancelled);
             await executor.RemoveThrottles(context.Cancelled);
-            snapshot = await ReadSnapshot();
+            var snapshot = await ReadSnapshot();
             var topicsOnDrainedBrokers = settings.Drained.SelectMany(broker => TopicsOn(broker, snapshot));
             var isDrained = !topicsOnDrainedBrokers.Any(settings.Topics.Contains);
             if (skippedMoveCount == 0 && isDrained)
@@ -205,6 +219,9 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         new OutcomeReport(snapshot, settings, context).Write(areThrottlesRemoved: !executor.HasLeftRates);
     }
 
+    /// <summary>
+    /// Finds the selected internal topics that still have min.insync.replicas=1, although their target value is higher.
+    /// </summary>
     private async Task<List<InternalTopicTarget>> FindInternalTopicsWithLowMinIsr(ClusterSnapshot snapshot)
     {
         if (settings.IsLeadersOnly)

@@ -83,7 +83,6 @@ internal sealed class RebalanceTool : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
-        // The first option of each call cannot be combined with any of the others.
         options.Exclude(
             _cancel,
             _execute,

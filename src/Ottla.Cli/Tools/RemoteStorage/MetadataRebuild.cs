@@ -55,18 +55,20 @@ internal sealed class MetadataRebuild(
         if (!writesMetadata && recoverable.Count > 0)
             context.Out.WriteLine("Nothing was changed. Add --rebuild to write the missing metadata.");
         if (results.Values.Any(static result => result.Gaps.Count > 0))
-        {
-            context.Out.WriteLine(
-                "Check that this is the brokers' store and key.prefix, restore the missing objects, and run this again."
-            );
-            context.Out.WriteLine(
-                _hasFoundObjects
-                    ? "If they are lost, consumers can seek past the gap. ottla delete-records removes it and all earlier records."
-                    : "This store has no object of any checked partition, so it is probably the wrong one."
-            );
-        }
-
+            PrintGapAdvice();
         return confirmed.Count == partitions.Count;
+    }
+
+    private void PrintGapAdvice()
+    {
+        context.Out.WriteLine(
+            "Check that this is the brokers' store and key.prefix, restore the missing objects, and run this again."
+        );
+        context.Out.WriteLine(
+            _hasFoundObjects
+                ? "If they are lost, consumers can seek past the gap. ottla delete-records removes it and all earlier records."
+                : "This store has no object of any checked partition, so it is probably the wrong one."
+        );
     }
 
     /// <remarks>
@@ -97,6 +99,8 @@ internal sealed class MetadataRebuild(
         var results = new OrderedDictionary<TopicPartition, ScanResult>();
         foreach (var ((name, key), scan) in partitions.Zip(scans))
         {
+            // The offsets from the log start to the local log start exist only in the store, so segments must cover
+            // them.
             if (logStartOffsets.TryGetValue(name, out var start))
                 results[name] = await scan.Run(
                     catalog.Of(key),

@@ -14,14 +14,14 @@ namespace Ottla.Cli.Tools.RemoteStorage;
 /// <summary>Reads and writes `__remote_log_metadata` as an ordinary client.</summary>
 internal sealed class MetadataTopicClient(
     AdminClient admin,
-    int partitions,
+    int partitionCount,
     Dictionary<string, string> properties,
     CliContext context
 )
 {
-    private const string Name = TieringHost.MetadataTopicName;
-    private const long Latest = -1;
-    private const long Earliest = -2;
+    private const string TopicName = TieringHost.MetadataTopicName;
+    private const long LatestTimestamp = -1;
+    private const long EarliestTimestamp = -2;
     private const int PollMs = 500;
     private const int IdleMsMax = 60_000;
 
@@ -31,17 +31,17 @@ internal sealed class MetadataTopicClient(
         CliContext context
     )
     {
-        var topic = (await admin.DescribeTopics([Name], cancellation: context.Cancelled))[0];
+        var topic = (await admin.DescribeTopics([TopicName], cancellation: context.Cancelled))[0];
         if (topic.Error == ErrorCode.UnknownTopicOrPartition)
             throw new ToolException(
-                $"{Name} does not exist. A broker creates it within remote.log.manager.task.interval.ms; retry then."
+                $"{TopicName} does not exist. A broker creates it within remote.log.manager.task.interval.ms; retry then."
             );
         if (topic.Error != ErrorCode.None)
-            throw new ToolException($"Cannot describe {Name}: {topic.Error.ProtocolName()}.");
+            throw new ToolException($"Cannot describe {TopicName}: {topic.Error.ProtocolName()}.");
         if (topic.Partitions.FirstOrDefault(static partition => partition.Leader < 0) is { } offline)
         {
             throw new ToolException(
-                $"{Name}-{offline.Index} has no leader. "
+                $"{TopicName}-{offline.Index} has no leader. "
                     + $"Start one of its brokers ({string.Join(", ", offline.Replicas)}), with an empty disk if the old one is lost. "
                     + "If it still has no leader then, run "
                     + "ottla leader-election --bootstrap-server HOST:PORT --election-type unclean for it."
@@ -51,11 +51,13 @@ internal sealed class MetadataTopicClient(
         return new(admin, topic.Partitions.Count, properties, context);
     }
 
-    /// <summary>Replays everything that is committed.</summary>
+    /// <summary>
+    /// Reads the topic up to its current end offsets, and returns the remote segments that its records describe.
+    /// </summary>
     public async Task<SegmentCatalog> Read()
     {
-        var starts = await ListOffsets(Earliest);
-        var ends = await ListOffsets(Latest);
+        var starts = await ListOffsets(EarliestTimestamp);
+        var ends = await ListOffsets(LatestTimestamp);
         var unread = ends.Keys.Where(partition => starts[partition].Offset < ends[partition].Offset).ToList();
         var settings = new Dictionary<string, string>(properties)
         {
@@ -70,7 +72,7 @@ internal sealed class MetadataTopicClient(
             )
         );
         var catalog = new SegmentCatalog();
-        var progressMs = context.Time.MonotonicMs();
+        var lastRecordAtMs = context.Time.MonotonicMs();
         while (unread.Count > 0)
         {
             var records = await consumer.Poll(PollMs, context.Cancelled);
@@ -78,9 +80,9 @@ internal sealed class MetadataTopicClient(
                 Replay(catalog, record);
             unread.RemoveAll(partition => consumer.Position(partition) >= ends[partition].Offset);
             if (records.Count > 0)
-                progressMs = context.Time.MonotonicMs();
-            if (context.Time.MonotonicMs() - progressMs > IdleMsMax)
-                throw new ToolException($"Timed out while reading {Name}.");
+                lastRecordAtMs = context.Time.MonotonicMs();
+            if (context.Time.MonotonicMs() - lastRecordAtMs > IdleMsMax)
+                throw new ToolException($"Timed out while reading {TopicName}.");
         }
 
         return catalog;
@@ -99,7 +101,7 @@ internal sealed class MetadataTopicClient(
         catch (BrokerException failed) when (failed.Code.IsDenial())
         {
             throw new ToolException(
-                $"Cannot write to {Name}: {failed.Code.ProtocolName()}. Run this as a user with Write on that topic."
+                $"Cannot write to {TopicName}: {failed.Code.ProtocolName()}. Run this as a user with Write on that topic."
             );
         }
     }
@@ -113,7 +115,7 @@ internal sealed class MetadataTopicClient(
         var deliveries = new List<Task>();
         foreach (var segment in segments)
         {
-            var partition = SegmentRecords.MetadataPartition(segment.Partition, partitions);
+            var partition = SegmentRecords.MetadataPartition(segment.Partition, partitionCount);
             var finished = SegmentRecords.EncodeStateChange(
                 segment,
                 SegmentState.CopyFinished,
@@ -123,7 +125,7 @@ internal sealed class MetadataTopicClient(
             foreach (var value in (byte[][])[SegmentRecords.EncodeSegment(segment), finished])
                 deliveries.Add(
                     await producer.Enqueue(
-                        new ProducerRecord(Name) { Partition = partition, Value = value },
+                        new ProducerRecord(TopicName) { Partition = partition, Value = value },
                         context.Cancelled
                     )
                 );
@@ -142,19 +144,19 @@ internal sealed class MetadataTopicClient(
         }
         catch (MalformedMessageException)
         {
-            context.Warn($"{Name} has invalid records, which brokers ignore too");
+            context.Warn($"{TopicName} has invalid records, which brokers ignore too");
         }
         catch (UnsupportedVersionException unsupported)
         {
-            throw new ToolException($"{Name} has a record of a later Kafka version: {unsupported.Message}");
+            throw new ToolException($"{TopicName} has a record of a later Kafka version: {unsupported.Message}");
         }
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsets(long timestamp)
     {
         var requested = Enumerable
-            .Range(0, partitions)
-            .ToDictionary(static index => new TopicPartition(Name, index), _ => timestamp);
+            .Range(0, partitionCount)
+            .ToDictionary(static index => new TopicPartition(TopicName, index), _ => timestamp);
         var offsets = await admin.ListOffsets(requested, cancellation: context.Cancelled);
         foreach (var (partition, found) in offsets)
         {

@@ -18,8 +18,12 @@ internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<st
     /// </summary>
     private const int FailuresMax = 3;
 
+    /// <summary>
+    /// Scrubbing has no Kafka API. The envelope carries its requests over the broker's Kafka listener.
+    /// </summary>
     private static readonly ServiceEnvelope _envelope = new(ScrubRequest.Service);
 
+    /// <summary>A status repeats earlier events, so those that were already returned are remembered.</summary>
     private readonly HashSet<string> _reportedEvents = [];
     private int _consecutiveFailures;
 
@@ -50,7 +54,8 @@ internal sealed class BrokerScrub(AdminClient admin, int broker, IReadOnlySet<st
             Status = ScrubStatus.Parse(await _envelope.Send(connection, request.Format(), cancellation));
             _consecutiveFailures = 0;
 
-            // A broker that does not recognize a start request returns its status without starting a pass.
+            // An older broker does not recognize a start request with --accept-loss, and returns its status without
+            // starting a pass.
             if (request.Starts && !Status.HasStarted)
                 Problem = "it runs an older Ottla, which has no --accept-loss";
             if (IsFinished && Status.Progress.Skipped > 0)

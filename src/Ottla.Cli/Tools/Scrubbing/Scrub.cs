@@ -3,7 +3,10 @@ using Ottla.Log.Scrubbing;
 
 namespace Ottla.Cli.Tools.Scrubbing;
 
-/// <summary>`ottla scrub`: has every broker check its logs now, and waits for the repairs.</summary>
+/// <summary>
+/// `ottla scrub` asks every broker to read its logs from disk now and to repair damaged data from other replicas. It
+/// polls the brokers until they have finished.
+/// </summary>
 internal sealed class Scrub : OptionTool
 {
     private const int PollsPerProgressLine = 10;
@@ -44,6 +47,7 @@ internal sealed class Scrub : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
+        // In `--topics a b`, the word b would be ignored, and the user would believe that topic b was checked.
         if (options.Has(_topics.Topics) && options.StrayWords is [var stray, ..])
             throw new ToolException($"'{stray}' belongs to no option. Separate the names in --topics with commas.");
         var patterns = _topics.Pattern(options);
@@ -76,7 +80,7 @@ internal sealed class Scrub : OptionTool
             .Select(broker => new BrokerScrub(admin, broker, topics, acceptsLoss))
             .ToList();
         await PollUntilFinished(scrubs, context);
-        var isIntact = Summarize(scrubs, offline: [.. brokersToCheck.Except(online).Order()], context);
+        var isIntact = PrintSummary(scrubs, offline: [.. brokersToCheck.Except(online).Order()], context);
         return isIntact ? 0 : 1;
     }
 
@@ -122,7 +126,7 @@ internal sealed class Scrub : OptionTool
     }
 
     /// <summary>Returns true if everything was checked and is intact.</summary>
-    private static bool Summarize(List<BrokerScrub> scrubs, int[] offline, CliContext context)
+    private static bool PrintSummary(List<BrokerScrub> scrubs, int[] offline, CliContext context)
     {
         var damage = scrubs
             .SelectMany(scrub => (scrub.Status?.Damage ?? []).Select(line => $"Broker {scrub.Broker}: {line}"))

@@ -81,30 +81,35 @@ public sealed class SecuritySetup(string directory, CliContext context)
         context.Files.Replace(AuthorityFile, Encoding.ASCII.GetBytes(authority.CertificatePem));
         context.Files.Replace(RevocationFile, Encoding.ASCII.GetBytes(authority.CreateRevocationList([])));
         context.Files.RestrictToOwner(RevocationFile);
+        // The username and password are the node's own login. Each user_NAME entry is a login that the node accepts.
+        var plainJaasConfig = JaasModule.Format(
+            JaasModule.Plain,
+            ("username", NodeUser),
+            ("password", nodePassword),
+            ($"user_{NodeUser}", nodePassword),
+            ($"user_{admin}", adminPassword)
+        );
         for (var node = 1; node <= hosts.Count; node++)
         {
-            context.Files.CreateDirectory(DirectoryOf(node));
-            var (keyStore, trustStore) = (KeyStoreOf(node), TrustStoreOf(node));
-            WriteSecret(
-                keyStore,
-                authority.Issue(NodeUser, SubjectAlternativeNames([hosts[node - 1]]), TimeSpan.FromDays(ValidDays))
-            );
-            context.Files.Replace(trustStore, Encoding.ASCII.GetBytes(authority.CertificatePem));
-            var plainJaasConfig = JaasModule.Format(
-                JaasModule.Plain,
-                ("username", NodeUser),
-                ("password", nodePassword),
-                ($"user_{NodeUser}", nodePassword),
-                ($"user_{admin}", adminPassword)
-            );
+            WriteKeyAndTrustStores(node, hosts[node - 1], authority);
             WriteSecret(
                 SettingsFile(node),
-                FormatNodeSettings(keyStore, trustStore, plainJaasConfig, admin, metricsToken)
+                FormatNodeSettings(KeyStoreOf(node), TrustStoreOf(node), plainJaasConfig, admin, metricsToken)
             );
         }
 
         WriteClientFiles(bootstrapServers, admin, adminPassword);
         WriteSecret(AuthorityKeyFile, authority.KeyPem);
+    }
+
+    private void WriteKeyAndTrustStores(int node, string host, CertificateAuthority authority)
+    {
+        context.Files.CreateDirectory(DirectoryOf(node));
+        WriteSecret(
+            KeyStoreOf(node),
+            authority.Issue(NodeUser, SubjectAlternativeNames([host]), TimeSpan.FromDays(ValidDays))
+        );
+        context.Files.Replace(TrustStoreOf(node), Encoding.ASCII.GetBytes(authority.CertificatePem));
     }
 
     /// <summary>Writes the files of one more node, with the credentials that node 1 has.</summary>

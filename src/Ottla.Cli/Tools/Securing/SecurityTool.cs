@@ -161,6 +161,11 @@ internal sealed class SecurityTool : CommandTool
         foreach (var node in nodes)
             setup.WriteSecret(PropertiesFile(setup, node), FormatServerProperties(node, nodes, setup));
 
+        PrintNextSteps(setup, nodes, admin, context);
+    }
+
+    private static void PrintNextSteps(SecuritySetup setup, List<Node> nodes, string admin, CliContext context)
+    {
         var clusterId = Uuid.Random(context.Random);
         context.Out.WriteLine(
             $"""

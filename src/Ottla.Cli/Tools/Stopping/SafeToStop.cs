@@ -20,7 +20,7 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
     private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A check that begins just before the end of the wait has this long to finish.</summary>
-    private static readonly TimeSpan _grace = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _lastCheckGracePeriod = TimeSpan.FromSeconds(15);
 
     /// <summary>
     /// The node's ticket in the <see cref="Queue"/> is renewed between checks, so a check must end well within
@@ -34,12 +34,12 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
     /// </summary>
     private static readonly TimeSpan _outageTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly StopRisk _noResponse = new(
+    private static readonly StopRisk _noResponseRisk = new(
         RiskKind.Blocking,
         "The cluster did not respond in time. Check it with ottla doctor."
     );
 
-    private long _lastCheckedAt = context.Time.GetTimestamp();
+    private long _lastCompletedCheckAt = context.Time.GetTimestamp();
 
     /// <summary>
     /// With `--queue`, nodes that want to stop at the same time take numbered tickets, and each counts the nodes ahead
@@ -61,7 +61,8 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
             var limit = maxWait == TimeSpan.Zero ? Timeout.InfiniteTimeSpan : CheckTimeout(remaining);
             var risks = Queue is null ? await FindRisks(limit, countedAsDown: []) : await FindRisksInQueue(Queue);
             var blocking = risks.Find(risk => risk.Kind == RiskKind.Blocking);
-            var isClusterDown = Queue is not null && context.Time.GetElapsedTime(_lastCheckedAt) >= _outageTimeout;
+            var isClusterDown =
+                Queue is not null && context.Time.GetElapsedTime(_lastCompletedCheckAt) >= _outageTimeout;
             if (blocking is null || isClusterDown || context.Time.GetElapsedTime(started) >= maxWait)
                 return Report(risks);
             if (blocking != lastPrintedRisk)
@@ -73,12 +74,12 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
 
     /// <summary>The timeout of one check: the remaining wait, capped at one day, plus the grace period.</summary>
     private static TimeSpan CheckTimeout(TimeSpan remaining) =>
-        _grace + TimeSpan.FromTicks(Math.Clamp(remaining.Ticks, 0, TimeSpan.TicksPerDay));
+        _lastCheckGracePeriod + TimeSpan.FromTicks(Math.Clamp(remaining.Ticks, 0, TimeSpan.TicksPerDay));
 
     private async Task<List<StopRisk>> FindRisksInQueue(StopQueueClient queue)
     {
         if (await queue.Renew() is not { } position)
-            return [_noResponse];
+            return [_noResponseRisk];
         if (position.IsFullShutdown)
             return [new(RiskKind.Unavoidable, "All nodes of its role are stopping, so the cluster will be down.")];
         var risks = await FindRisks(_queuedCheckTimeout, [.. position.Ahead, .. position.Unreachable]);
@@ -95,12 +96,12 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
             var risks = await new StopCheck(admin, node, countedAsDown, context)
                 .FindRisks()
                 .WaitAsync(limit, context.Time);
-            _lastCheckedAt = context.Time.GetTimestamp();
+            _lastCompletedCheckAt = context.Time.GetTimestamp();
             return risks;
         }
         catch (TimeoutException)
         {
-            return [_noResponse];
+            return [_noResponseRisk];
         }
         catch (BrokerException failed) when (ShouldRetry(failed))
         {

@@ -26,7 +26,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     public async Task<List<StopRisk>> FindRisks()
     {
         var quorum = await admin.Quorum.Describe(context.Cancelled);
-        var quorumRisk = await QuorumRisk(quorum);
+        var quorumRisk = await FindQuorumRisk(quorum);
         var brokers = (await admin.DescribeCluster(context.Cancelled)).Brokers.Keys.ToList();
         var responses = await Task.WhenAll(brokers.Select(FetchBrokerReport));
         var reports = responses.OfType<BrokerReport>().ToList();
@@ -40,8 +40,8 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         if (!isBroker && !quorum.Voters.Concat(quorum.Observers).Any(replica => replica.Id == node))
             throw new ToolException($"Node {node} is neither a running broker nor a member of the quorum. Check --id.");
         var storedTopics = reports.Find(report => report.Broker == node)?.StoredTopics;
-        var hiddenTopicRisk = await HiddenTopicRisk(cluster, storedTopics, isBroker);
-        var partitionRisks = await PartitionRisks(topics, reports);
+        var hiddenTopicRisk = await FindHiddenTopicRisk(cluster, storedTopics, isBroker);
+        var partitionRisks = await FindPartitionRisks(topics, reports);
 
         StopRisk?[] risks = [quorumRisk, hiddenTopicRisk, .. partitionRisks];
         return [.. risks.OfType<StopRisk>()];
@@ -51,16 +51,15 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     /// Checks that a majority of the voters would remain. A voter counts only if it fetches during the check, because a
     /// voter that has just died shows no lag yet.
     /// </summary>
-    private async Task<StopRisk?> QuorumRisk(QuorumDescription initialQuorum)
+    private async Task<StopRisk?> FindQuorumRisk(QuorumDescription initialQuorum)
     {
         var started = context.Time.GetTimestamp();
         var latestFetchAtStartMs = initialQuorum.Voters.Max(voter => voter.LastFetchMs);
         for (var current = initialQuorum; ; current = await admin.Quorum.Describe(context.Cancelled))
         {
+            // The leader does not fetch, and always counts as caught up.
             var caughtUp = current
-                .Voters.Where(voter =>
-                    voter.LastFetchMs > latestFetchAtStartMs && voter.EndOffset.Value >= initialQuorum.HighWatermark
-                )
+                .Voters.Where(HasCaughtUpDuringCheck)
                 .Select(voter => voter.Id)
                 .Append(current.LeaderId)
                 .Except(countedAsDown);
@@ -69,9 +68,14 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
                 return risk;
             await Task.Delay(_pollInterval, context.Time, context.Cancelled);
         }
+
+        bool HasCaughtUpDuringCheck(QuorumReplica voter) =>
+            voter.LastFetchMs > latestFetchAtStartMs && voter.EndOffset.Value >= initialQuorum.HighWatermark;
     }
 
-    /// <summary>Null if the broker does not respond.</summary>
+    /// <summary>
+    /// Asks a broker for the topics in its log directories and for its health. Returns null if it does not respond.
+    /// </summary>
     private async Task<BrokerReport?> FetchBrokerReport(int broker)
     {
         using var timeout = new CancellationTokenSource(_timeout, context.Time);
@@ -101,7 +105,11 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     /// Blocks the stop if the node may have replicas of hidden topics. <paramref name="storedTopics"/> holds the topics
     /// in its log directories, and is null if the node did not report them.
     /// </summary>
-    private async Task<StopRisk?> HiddenTopicRisk(ClusterMetadata cluster, HashSet<string>? storedTopics, bool isBroker)
+    private async Task<StopRisk?> FindHiddenTopicRisk(
+        ClusterMetadata cluster,
+        HashSet<string>? storedTopics,
+        bool isBroker
+    )
     {
         var hidden = await HiddenTopics.Find(admin, cluster.Topics.Keys, storedTopics ?? [], context.Cancelled);
         var names = hidden.Names.Where(name => storedTopics is null || storedTopics.Contains(name)).ToList();
@@ -119,7 +127,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         );
     }
 
-    private async Task<List<StopRisk?>> PartitionRisks(List<TopicMetadata> topics, List<BrokerReport> reports)
+    private async Task<List<StopRisk?>> FindPartitionRisks(List<TopicMetadata> topics, List<BrokerReport> reports)
     {
         if (topics.Count == 0)
             return [];
@@ -134,7 +142,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
                 health.Add(report.Broker, entry.Name, entry.Value);
         }
 
-        List<StopRisk?> risks = [UnknownHealthRisk(reports)];
+        List<StopRisk?> risks = [FindUnknownHealthRisk(reports)];
         foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var config = configs[topic.Name];
@@ -168,7 +176,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     /// Reports other brokers whose health could not be read. An authorization error is only noted; any other error
     /// blocks the stop.
     /// </summary>
-    private StopRisk? UnknownHealthRisk(List<BrokerReport> reports)
+    private StopRisk? FindUnknownHealthRisk(List<BrokerReport> reports)
     {
         var reportsWithoutHealth = reports.FindAll(report =>
             report.Broker != node && report.Health.Error != ErrorCode.None

@@ -21,7 +21,7 @@ internal sealed record QueuePosition(List<int> Ahead, List<int> Unreachable, boo
 /// </remarks>
 internal sealed class StopQueueClient(AdminClient admin, int node, CliContext context)
 {
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>The time for the other nodes of a full shutdown to announce themselves.</summary>
     private static readonly TimeSpan _joinDelay = TimeSpan.FromSeconds(1);
@@ -30,8 +30,8 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
     private List<BrokerNode> _brokers = [];
 
     /// <summary>
-    /// While other nodes restart, even a failure that is not retriable can pass. For example, TLS fails if a stale
-    /// address now belongs to another server.
+    /// While other nodes restart, even a failure that is not retriable can be temporary. For example, TLS fails if a
+    /// stale address now belongs to another server.
     /// </summary>
     public static bool MayBeTemporary(BrokerException failure) =>
         !failure.Code.IsDenial() && failure.Code != ErrorCode.SaslAuthenticationFailed;
@@ -44,31 +44,31 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
             _brokers = [.. cluster.Brokers.Values];
         if (_brokers.Count == 0)
             return null;
-        var states = await Announce();
+        var brokerQueues = await BroadcastTicket();
 
         // Number 0 means that this node is still choosing its number. Take one above all that the brokers have.
-        if (_ticket.Number == 0 && states.Count > 0)
+        if (_ticket.Number == 0 && brokerQueues.Count > 0)
         {
-            var highest = states.SelectMany(state => state.Tickets).Append(_ticket).Max(ticket => ticket.Number);
+            var highest = brokerQueues.SelectMany(state => state.Tickets).Append(_ticket).Max(ticket => ticket.Number);
             _ticket = new(node, highest + 1);
             await Task.Delay(_joinDelay, context.Time, context.Cancelled);
-            states.AddRange(await Announce());
+            brokerQueues.AddRange(await BroadcastTicket());
         }
 
-        return PositionIn(states);
+        return PositionIn(brokerQueues);
     }
 
     /// <summary>Merges the brokers' copies of the queue and finds this node's place in it.</summary>
-    private QueuePosition PositionIn(List<StopQueueState> states)
+    private QueuePosition PositionIn(List<StopQueueState> brokerQueues)
     {
         // Use each node's highest number, because a broker that has missed a renewal can still have its number 0.
-        var tickets = states
+        var tickets = brokerQueues
             .SelectMany(state => state.Tickets)
             .OrderByDescending(ticket => ticket.Number)
             .DistinctBy(ticket => ticket.Node)
             .ToList();
         var ahead = tickets.Where(ticket => ticket.Node != node && ticket.IsAheadOf(_ticket));
-        var sameRole = states.SelectMany(state => state.SameRole).ToHashSet();
+        var sameRole = brokerQueues.SelectMany(state => state.SameRole).ToHashSet();
 
         // In a full shutdown, every node with this node's role has a ticket. That requires more than two nodes: two
         // overlapping rolling restarts also queue two nodes, and must not be mistaken for a shutdown.
@@ -76,23 +76,24 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
             sameRole.Count > 2 && sameRole.Contains(node) && sameRole.IsSubsetOf(tickets.Select(ticket => ticket.Node));
         return new(
             [.. ahead.Select(ticket => ticket.Node).Order()],
-            [.. states.SelectMany(state => state.Unreachable)],
+            [.. brokerQueues.SelectMany(state => state.Unreachable)],
             isFullShutdown
         );
     }
 
     /// <summary>Sends this node's ticket to all brokers, and returns the queue of each broker that responds.</summary>
-    private async Task<List<StopQueueState>> Announce()
+    private async Task<List<StopQueueState>> BroadcastTicket()
     {
-        var states = await Task.WhenAll(
+        var brokerQueues = await Task.WhenAll(
             _brokers.Select(broker => TryRequest(cancellation => Send(broker, cancellation)))
         );
-        return [.. states.OfType<StopQueueState>()];
+        return [.. brokerQueues.OfType<StopQueueState>()];
     }
 
     private async Task<StopQueueState> Send(BrokerNode broker, CancellationToken cancellation)
     {
-        // The check does not use this connection, so the ticket never waits behind a request that needs the quorum.
+        // The safety check sends its admin requests over a different connection, so the ticket never waits behind a
+        // request that needs the quorum.
         var connection = await admin.Calls.Cluster.ConnectToNode(broker, Purpose.Data, cancellation);
         var response = await StopTicket.Envelope.Send(connection, _ticket.Encode(), cancellation);
         return JsonSerializer.Deserialize(response.Span, StopQueueJson.Default.StopQueueState)!;
@@ -102,7 +103,7 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
     private async Task<T?> TryRequest<T>(Func<CancellationToken, Task<T>> request)
         where T : class
     {
-        using var timeout = new CancellationTokenSource(_timeout, context.Time);
+        using var timeout = new CancellationTokenSource(_requestTimeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Cancelled);
         try
         {

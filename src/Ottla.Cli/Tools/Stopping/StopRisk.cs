@@ -63,6 +63,8 @@ internal sealed record StopRisk(RiskKind Kind, string Text)
             return new(RiskKind.Unreplicated, $"{name} has no other replica, and would be offline.");
         var inSync = partition.HasLeader ? partition.InSyncReplicas.Intersect(responding) : [];
         var behind = partition.Replicas.Except(inSync).Where(replica => replica != node).Order().ToList();
+        // A replica in the ISR is still not relied on if it is damaged, or if its broker has a fault or was demoted
+        // from leading partitions.
         var unhealthy = inSync.Where(replica => replica != node && !health.IsHealthy(replica, name)).Order().ToList();
         var remaining = partition.Replicas.Count - 1 - behind.Count - unhealthy.Count;
         if (remaining >= minInSync)
@@ -79,6 +81,9 @@ internal sealed record StopRisk(RiskKind Kind, string Text)
         );
     }
 
+    /// <summary>
+    /// Too few replicas or voters would remain. Waiting can help only if some of them are down or lagging.
+    /// </summary>
     private static StopRisk Shortage(string text, List<int> behind) =>
         behind.Count == 0
             ? new(RiskKind.Unavoidable, text)

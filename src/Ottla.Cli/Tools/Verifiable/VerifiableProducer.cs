@@ -137,9 +137,9 @@ internal sealed class VerifiableProducer : CommandTool
     )
     {
         var max = command.Int(_max);
-        var firstTime = command.Long(_createTime);
+        var firstTimestampMs = command.Long(_createTime);
         var startedAt = context.Time.GetTimestamp();
-        var pace = new ThroughputThrottler(command.Int(_throughput), context.Time);
+        var throttler = new ThroughputThrottler(command.Int(_throughput), context.Time);
         try
         {
             for (long i = 0; max < 0 || i < max; i++)
@@ -155,9 +155,9 @@ internal sealed class VerifiableProducer : CommandTool
                     Key = key is not null ? (ReadOnlyMemory<byte>?)Encoding.UTF8.GetBytes(key) : null,
                     Value = Encoding.UTF8.GetBytes(value),
                     TimestampMs =
-                        firstTime < 0
+                        firstTimestampMs < 0
                             ? null
-                            : firstTime + (long)context.Time.GetElapsedTime(startedAt).TotalMilliseconds,
+                            : firstTimestampMs + (long)context.Time.GetElapsedTime(startedAt).TotalMilliseconds,
                 };
                 reporter.Sent++;
                 try
@@ -169,7 +169,7 @@ internal sealed class VerifiableProducer : CommandTool
                     reporter.Failed(record, refused);
                 }
 
-                await pace.Throttle(i + 1, context.Cancelled);
+                await throttler.Throttle(i + 1, context.Cancelled);
             }
         }
         catch (OperationCanceledException)
@@ -203,7 +203,8 @@ internal sealed class VerifiableProducer : CommandTool
         public void Failed(ProducerRecord record, BrokerException why) => events.Write("producer_send_error", json =>
             {
                 WriteKeyAndValue(record, json);
-                json.WriteString("exception", $"class {Failures.Of(why).Split(':')[0]}");
+                var javaExceptionName = Failures.Of(why).Split(':')[0];
+                json.WriteString("exception", $"class {javaExceptionName}");
                 json.WriteString("message", why.Message);
                 json.WriteString("topic", record.Topic);
             });
