@@ -6,8 +6,8 @@ using Ottla.Runtime.Text;
 namespace Ottla.Configuration.Sources;
 
 /// <summary>
-/// Merges the sources of a static config. Precedence depends on the kind of source, not on call order; see
-/// <see cref="StaticConfig"/>.
+/// Merges the sources of a node's static config. Whatever the order of the calls, `--override` wins over environment
+/// variables, these over the properties file, and the file over built-in defaults.
 /// </summary>
 public sealed class StaticConfigBuilder
 {
@@ -42,6 +42,7 @@ public sealed class StaticConfigBuilder
         foreach (var (variable, value) in configs.OrderBy(static variable => variable.Key, StringComparer.Ordinal))
         {
             var name = EnvironmentNames.ToConfig(variable)!;
+            // Two variables can set the same config, such as KAFKA_NODE_ID and KAFKA_CFG_NODE_ID.
             if (
                 _values.TryGetValue(name, out var other)
                 && other.Origin.Kind == OriginKind.Environment

@@ -41,40 +41,54 @@ public static class BrokerChanges
             changes,
             ValidateListOperation,
             name => BrokerConfigs.Catalog[ListenerConfigs.BaseNameOf(name)].DefaultText,
-            out var rejection
+            out var refusal
         );
-        // The first failed check decides the error. Checks that need `config` run only on a broker.
-        if (config is not null)
-            rejection ??= ValidateReferences(changes, config);
-        rejection ??= ValidateUpdateModes(merged.Keys, isClusterDefault) ?? ValidateValues(merged);
-        rejection ??= ValidateOttlaConfigs(changes, isClusterDefault)
-            ?? ValidateStateConfigs(changes, isClusterDefault);
-        if (config is not null)
-            rejection ??= ValidateJavaClasses(changes);
-        if (rejection is null && isElrEnabled)
-            rejection = ValidateMinInsyncReplicas(changes, isClusterDefault);
-        if (config is not null)
-            rejection ??= ValidateEffectOnBroker(config, merged, isClusterDefault);
+        refusal ??= Validate(config, isClusterDefault, merged, changes, isElrEnabled);
+        return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
+    }
 
-        return rejection is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, rejection);
+    /// <summary>
+    /// Returns the error of the first check that fails, or null. The controller has no broker config, and skips the
+    /// checks that need it.
+    /// </summary>
+    private static ConfigRefusal? Validate(
+        EffectiveConfig? brokerConfig,
+        bool isClusterDefault,
+        IReadOnlyDictionary<string, string> merged,
+        IReadOnlyList<ConfigChange> changes,
+        bool isElrEnabled
+    )
+    {
+        var refusal = brokerConfig is null ? null : ValidateReferences(changes, brokerConfig);
+        refusal ??= ValidateUpdateModes(merged.Keys, isClusterDefault);
+        refusal ??= ValidateValues(merged);
+        refusal ??= ValidateOttlaConfigs(changes, isClusterDefault);
+        refusal ??= ValidateStateConfigs(changes, isClusterDefault);
+        if (brokerConfig is not null)
+            refusal ??= ValidateJavaClasses(changes);
+        if (isElrEnabled)
+            refusal ??= ValidateMinInsyncReplicas(changes, isClusterDefault);
+        if (brokerConfig is not null)
+            refusal ??= ValidateEffectOnBroker(brokerConfig, merged, isClusterDefault);
+        return refusal;
     }
 
     /// <summary>
     /// Replaces an error message that mentions a config whose value comes from a config provider (KIP-297), because the
     /// message may quote the resolved secret.
     /// </summary>
-    internal static ConfigRefusal RedactResolvedValues(ConfigRefusal rejection, EffectiveConfig config)
+    internal static ConfigRefusal RedactResolvedValues(ConfigRefusal refusal, EffectiveConfig config)
     {
         foreach (var (name, text) in config.Broker.Concat(config.Cluster))
         {
-            if (DynamicReferences.IsReference(text) && rejection.Message.Contains(name, StringComparison.Ordinal))
-                return rejection with
+            if (DynamicReferences.IsReference(text) && refusal.Message.Contains(name, StringComparison.Ordinal))
+                return refusal with
                 {
                     Message = $"The config provider's value for {Quote.Of(name)} makes the change invalid.",
                 };
         }
 
-        return rejection;
+        return refusal;
     }
 
     /// <summary>Computes and validates the effective config that this broker would have after the change.</summary>
@@ -87,18 +101,18 @@ public static class BrokerChanges
         var after = isClusterDefault
             ? before.WithResolvedReferences(cluster: merged, broker: before.Broker)
             : before.WithResolvedReferences(cluster: before.Cluster, broker: merged);
-        var rejection = ValidateResultingConfig(before, after, merged);
+        var refusal = ValidateResultingConfig(before, after, merged);
 
         // The new default must also be valid for brokers that have no override.
         if (isClusterDefault)
-            rejection ??= ValidateCrossConfigRules(before.WithResolvedReferences(merged, EffectiveConfig.None));
+            refusal ??= ValidateCrossConfigRules(before.WithResolvedReferences(merged, EffectiveConfig.None));
 
-        if (rejection is null)
+        if (refusal is null)
             return null;
 
         // The message may quote a secret from either the old or the new config.
-        rejection = RedactResolvedValues(rejection, before);
-        return RedactResolvedValues(rejection, after);
+        refusal = RedactResolvedValues(refusal, before);
+        return RedactResolvedValues(refusal, after);
     }
 
     private static ConfigRefusal? ValidateReferences(IReadOnlyList<ConfigChange> changes, EffectiveConfig config)
@@ -234,7 +248,10 @@ public static class BrokerChanges
             ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);
     }
 
-    /// <summary>Validates changes to the configs in which Ottla stores its own state rather than settings.</summary>
+    /// <summary>
+    /// Validates changes to the cluster-wide configs in which Ottla stores state rather than settings, such as the
+    /// progress of its replica balancer.
+    /// </summary>
     private static ConfigRefusal? ValidateStateConfigs(IReadOnlyList<ConfigChange> changes, bool isClusterDefault)
     {
         foreach (var (name, _, _) in changes.Where(change => change.Operation != ConfigOperation.Delete))

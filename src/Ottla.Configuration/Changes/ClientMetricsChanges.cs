@@ -11,6 +11,7 @@ public static class ClientMetricsChanges
 {
     public static ChangeOutcome Apply(IReadOnlyDictionary<string, string> current, IReadOnlyList<ConfigChange> changes)
     {
+        // APPEND and SUBTRACT are always rejected, so no default list is needed.
         var merged = ChangeMerger.Merge(current, changes, ChangeMerger.NotAListError, _ => null, out var refusal);
         refusal ??= Validate(merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
@@ -36,7 +37,7 @@ public static class ClientMetricsChanges
                 continue;
             foreach (var pattern in value.AsList())
             {
-                if (!IsPattern(pattern))
+                if (!IsValidMatchItem(pattern))
                     return ConfigRefusal.InvalidConfig($"Illegal client matching pattern: {Quote.Of(pattern)}");
             }
         }
@@ -44,7 +45,8 @@ public static class ClientMetricsChanges
         return null;
     }
 
-    private static bool IsPattern(string text)
+    /// <summary>Whether an item of `match` has the form SELECTOR=REGEX, such as `client_id=billing-.*`.</summary>
+    private static bool IsValidMatchItem(string text)
     {
         var split = text.IndexOf('=');
         if (split < 0 || !IsSelector(text[..split].Trim()))

@@ -29,6 +29,7 @@ public static class TopicChanges
             out var refusal
         );
         refusal ??= Validate(config, merged) ?? TieredTopicRules.CheckDisabling(config, current, merged);
+        // Check changes to the `ottla.import` configs, which mark a topic that a mirror or a restore is filling.
         refusal ??= ImportRules.Check(current, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }

@@ -13,11 +13,11 @@ namespace Ottla.Configuration.Containers;
 internal static class ContainerEnvironment
 {
     private const string FileSuffix = "_FILE";
-    private const string Options = "KAFKA_OPTS";
+    private const string KafkaOptsVariable = "KAFKA_OPTS";
     private const string JaasOption = "-Djava.security.auth.login.config=";
     private const int SecretBytesMax = 1 << 20;
 
-    private static readonly (string Old, string Current)[] _renamed =
+    private static readonly (string Old, string Current)[] _renamedVariables =
     [
         ("KAFKA_BROKER_USER", "KAFKA_CLIENT_USERS"),
         ("KAFKA_BROKER_PASSWORD", "KAFKA_CLIENT_PASSWORDS"),
@@ -36,7 +36,7 @@ internal static class ContainerEnvironment
                 variables[name[..^FileSuffix.Length]] = ReadSecret(name, path.Trim(), files);
         }
 
-        foreach (var (old, current) in _renamed)
+        foreach (var (old, current) in _renamedVariables)
         {
             if (!variables.ContainsKey(current) && variables.Remove(old, out var value))
                 variables[current] = value;
@@ -48,9 +48,9 @@ internal static class ContainerEnvironment
             .Find("kafka_jaas.conf", files, variables)
             .Take(1)
             .Select(path => $"\"{JaasOption}{path}\"");
-        variables[Options] = string.Join(
+        variables[KafkaOptsVariable] = string.Join(
             ' ',
-            [.. jaas, variables.GetValueOrDefault("EXTRA_ARGS"), variables.GetValueOrDefault(Options)]
+            [.. jaas, variables.GetValueOrDefault("EXTRA_ARGS"), variables.GetValueOrDefault(KafkaOptsVariable)]
         );
         return variables;
     }

@@ -58,13 +58,17 @@ internal static class ContainerNotes
     public static bool Covers(string variable) =>
         Array.Exists(_groups, variableGroup => variableGroup.Covers(variable));
 
-    public static IEnumerable<string> For(IReadOnlyDictionary<string, string> variables) =>
-        from variableGroup in _groups
-        let set = variables
-            .Keys.Where(name => variableGroup.Covers(name) && ContainerVariables.Value(variables, name) is not null)
-            .ToList()
-        where set.Count > 0
-        select NoEffect(set, variableGroup.Advice);
+    public static IEnumerable<string> For(IReadOnlyDictionary<string, string> variables)
+    {
+        foreach (var variableGroup in _groups)
+        {
+            var setNames = variables
+                .Keys.Where(name => variableGroup.Covers(name) && ContainerVariables.Value(variables, name) is not null)
+                .ToList();
+            if (setNames.Count > 0)
+                yield return NoEffect(setNames, variableGroup.Advice);
+        }
+    }
 
     public static string NoEffect(IReadOnlyCollection<string> variables, string reason) =>
         $"{string.Join(", ", variables.Order(StringComparer.Ordinal))} {(variables.Count == 1 ? "has" : "have")} no effect. {reason}";

@@ -40,7 +40,7 @@ internal sealed class ContainerSecurity(
 
     public void AddConfigs()
     {
-        FillStoresFromSecretsDirectory();
+        ConfigureStoresFromSecretsDirectory();
 
         var listeners = Listeners();
         // Report security variables that no listener's protocol uses.
@@ -50,21 +50,21 @@ internal sealed class ContainerSecurity(
             listener.Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl
         );
         if (withTls.Count > 0)
-            FillBitnamiStores();
+            ConfigureBitnamiStores();
         foreach (var (name, _) in withTls)
-            FillClientAuth(name);
+            ConfigureClientAuth(name);
         var userCount = VariableItems(variables, "KAFKA_CLIENT_USERS").Length;
         if (userCount > 0 && userCount != VariableItems(variables, "KAFKA_CLIENT_PASSWORDS").Length)
             errors.Add("KAFKA_CLIENT_PASSWORDS must have one password for each user in KAFKA_CLIENT_USERS.");
         foreach (var (name, protocol) in listeners)
         {
             if (protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl)
-                FillBitnamiUsers(name);
+                ConfigureBitnamiUsers(name);
         }
     }
 
     /// <summary>Applies the variables of apache/kafka and cp-kafka, such as KAFKA_SSL_KEYSTORE_FILENAME.</summary>
-    private void FillStoresFromSecretsDirectory()
+    private void ConfigureStoresFromSecretsDirectory()
     {
         foreach (var store in (ReadOnlySpan<string>)["keystore", "truststore", "key"])
         {
@@ -84,7 +84,7 @@ internal sealed class ContainerSecurity(
     /// <summary>
     /// Configures the keystore and the truststore from Bitnami's files, such as certs/kafka.keystore.jks.
     /// </summary>
-    private void FillBitnamiStores()
+    private void ConfigureBitnamiStores()
     {
         const string typeVariable = "KAFKA_TLS_TYPE",
             passwordVariable = "KAFKA_CERTIFICATE_PASSWORD",
@@ -125,7 +125,7 @@ internal sealed class ContainerSecurity(
     /// Sets a listener's own `ssl.client.auth` from Bitnami's variables. The listener prefix is needed, because without
     /// it a SASL_SSL listener requests no client certificates.
     /// </summary>
-    private void FillClientAuth(string listener)
+    private void ConfigureClientAuth(string listener)
     {
         var listenerVariable = $"KAFKA_TLS_{listener}_CLIENT_AUTH";
         var name = $"listener.name.{listener.ToLowerInvariant()}.ssl.client.auth";
@@ -155,14 +155,14 @@ internal sealed class ContainerSecurity(
     }
 
     /// <summary>Builds a SASL listener's JAAS configs from Bitnami's lists of users and passwords.</summary>
-    private void FillBitnamiUsers(string listener)
+    private void ConfigureBitnamiUsers(string listener)
     {
-        var isControllerListener = ControllerNames().Contains(listener);
+        var isControllerListener = ControllerListenerNames().Contains(listener);
         var interBrokerListener = ConfigValueOf("inter.broker.listener.name")
             ?? ConfigValueOf("security.inter.broker.protocol");
         var isInterBrokerListener = listener == interBrokerListener?.ToUpperInvariant();
 
-        // The account, if any, with which this node logs in to other nodes on this listener.
+        // An array with at most one element: the account with which this node logs in to other nodes on this listener.
         (string Name, string Password)[] nodeAccount = [];
         if (isControllerListener)
             nodeAccount = RoleAccount(variables, "CONTROLLER", "controller_user");
@@ -180,6 +180,16 @@ internal sealed class ContainerSecurity(
         SetDefault("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", originVariable);
         if (isInterBrokerListener)
             nodeAccount = ConfigureInterBrokerLogin(prefix, nodeAccount, users[0]);
+        SetDefaultJaasConfigs(prefix, nodeAccount, users, originVariable);
+    }
+
+    private void SetDefaultJaasConfigs(
+        string prefix,
+        (string Name, string Password)[] nodeAccount,
+        List<(string Name, string Password)> users,
+        string originVariable
+    )
+    {
         // In JAAS, username and password are this node's own login, and each user_NAME is an account that PLAIN
         // accepts.
         var login = string.Concat(
@@ -254,14 +264,14 @@ internal sealed class ContainerSecurity(
         var ownNames = (ConfigValueOf("listeners") ?? "")
             .Split(',')
             .Select(item => ListenerParser.ParseEndpoint(item.Trim())?.Name);
-        var names = ownNames.Concat(ControllerNames()).Distinct().OfType<string>();
+        var names = ownNames.Concat(ControllerListenerNames()).Distinct().OfType<string>();
         return [.. names.Select(name => (name, ProtocolOf(name)))];
 
         SecurityProtocol ProtocolOf(string name) =>
             map?.Find(name) ?? ListenerParser.ProtocolOf(name) ?? SecurityProtocol.Plaintext;
     }
 
-    private string[] ControllerNames() =>
+    private string[] ControllerListenerNames() =>
         (ConfigValueOf("controller.listener.names") ?? "")
             .ToUpperInvariant()
             .Split(',', StringSplitOptions.TrimEntries);

@@ -82,7 +82,7 @@ internal sealed class NumberRange(
 }
 
 /// <summary>Restricts a string, or each item of a list, to a fixed set of values.</summary>
-internal sealed class AllowedStrings(string[] choices, bool ignoreCase, bool needsItems = false) : AllowedValues
+internal sealed class AllowedStrings(string[] choices, bool ignoreCase, bool rejectsEmptyList = false) : AllowedValues
 {
     private readonly StringComparison _comparison = ignoreCase
         ? StringComparison.OrdinalIgnoreCase
@@ -100,7 +100,7 @@ internal sealed class AllowedStrings(string[] choices, bool ignoreCase, bool nee
     internal override string? FirstInvalidItem(IReadOnlyList<string> items) =>
         items.FirstOrDefault(item => !IsAllowed(item));
 
-    internal override string? EmptyListHint => needsItems ? $"[{string.Join(", ", choices)}]" : null;
+    internal override string? EmptyListHint => rejectsEmptyList ? $"[{string.Join(", ", choices)}]" : null;
 
     private string CaseHint => ignoreCase ? " (case insensitive)" : "";
 
@@ -214,6 +214,7 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
                 continue;
             }
 
+            // Each part is a number and a unit letter, such as 30M.
             var from = at;
             while (at < text.Length && (char.IsAsciiDigit(text[at]) || text[at] == '.'))
                 at++;

@@ -81,6 +81,7 @@ public sealed class ConfigDefinition
         }
         else if (isList && Allowed.Check(value) is { } problem)
         {
+            // This is a list of throttled replicas. Kafka's error quotes the whole list and repeats the config's name.
             text = $"[{string.Join(", ", value.AsList())}]";
             reason = $"{Name} {problem}";
         }

@@ -24,6 +24,7 @@ public sealed partial class EffectiveConfig
                 availableNames.Add(definition.Name);
         }
 
+        // Add all other static configs, except Ottla's own, which a full listing omits.
         foreach (var name in _static.Values.Keys)
         {
             if (!name.StartsWith("ottla.", StringComparison.Ordinal) || BrokerConfigs.Catalog.Knows(name))
@@ -55,7 +56,7 @@ public sealed partial class EffectiveConfig
     )
     {
         var availableNames = DescribableNames(TopicConfigs.Catalog, ofTopic)
-            .Where(name => names is not null || !IsDescribedOnlyByName(name));
+            .Where(name => names is not null || !IsTopicConfigDescribedOnlyByName(name));
         // Tools copy a full listing to topics of Apache Kafka, which does not know this config of Ottla's. So a topic
         // that only inherits it shows it only when it is requested by name.
         if (names is not null)
@@ -71,6 +72,7 @@ public sealed partial class EffectiveConfig
             synonyms.Add(new(name, value, ConfigSource.DynamicTopic));
         if (TopicConfigs.BrokerSynonymOf(name) is { } synonym)
             AddBrokerSynonyms(synonym, synonyms, isSensitive: false, includesAllSources: true);
+        // Ottla keeps some internal state in topic configs, such as which mirror fills the topic.
         var isReadOnly = StateConfigs.IsTopicState(name);
         return new ConfigEntry(
             name,
@@ -133,7 +135,7 @@ public sealed partial class EffectiveConfig
         });
 
     /// <summary>Whether a topic config holds internal state that is described only when requested by name.</summary>
-    private static bool IsDescribedOnlyByName(string name) =>
+    private static bool IsTopicConfigDescribedOnlyByName(string name) =>
         StateConfigs.Find(ConfigResourceType.Topic, name) is { Visibility: StateVisibility.OnRequest };
 
     /// <summary>
@@ -316,7 +318,7 @@ public sealed partial class EffectiveConfig
         {
             foreach (var synonym in names)
             {
-                if (TextAt(source, synonym) is not { } text)
+                if (TextFromSource(source, synonym) is not { } text)
                     continue;
                 hasReachedRequestedName |= synonym == name;
                 if (hasReachedRequestedName)
@@ -325,7 +327,7 @@ public sealed partial class EffectiveConfig
         }
     }
 
-    private string? TextAt(ConfigSource source, string name) =>
+    private string? TextFromSource(ConfigSource source, string name) =>
         source switch
         {
             ConfigSource.DynamicBroker => _brokerOverrides.GetValueOrDefault(name),

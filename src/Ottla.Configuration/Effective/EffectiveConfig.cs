@@ -127,18 +127,7 @@ public sealed partial class EffectiveConfig
     public ConfigValue BrokerValueForTopics(string name) =>
         name switch
         {
-            "log.retention.ms" => OfMs(
-                Math.Max(
-                    -1,
-                    FirstSetValueMs(
-                        "log.retention.ms",
-                        "log.retention.minutes",
-                        MinuteMs,
-                        "log.retention.hours",
-                        HourMs
-                    )
-                )
-            ),
+            "log.retention.ms" => OfMs(RetentionMs()),
             "log.roll.ms" => OfMs(FirstSetValueMs("log.roll.ms", "log.roll.hours", HourMs)),
             "log.roll.jitter.ms" => OfMs(FirstSetValueMs("log.roll.jitter.ms", "log.roll.jitter.hours", HourMs)),
             "log.flush.interval.ms" => OfMs(
@@ -185,6 +174,15 @@ public sealed partial class EffectiveConfig
         }
 
         return resolved;
+    }
+
+    /// <summary>
+    /// Any negative value means unlimited retention and becomes -1, also if it was given in minutes or hours.
+    /// </summary>
+    private long RetentionMs()
+    {
+        var ms = FirstSetValueMs("log.retention.ms", "log.retention.minutes", MinuteMs, "log.retention.hours", HourMs);
+        return Math.Max(-1, ms);
     }
 
     private static ConfigValue OfMs(long value) => ConfigValue.Of(ConfigType.Long, value);

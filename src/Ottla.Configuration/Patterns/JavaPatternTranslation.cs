@@ -25,7 +25,7 @@ internal sealed class JavaPatternTranslation(string text)
         ['v'] = @"\n\x0B\f\r\u0085\u2028\u2029",
     };
 
-    private static readonly Dictionary<string, string> _properties = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> _membersByPropertyName = new(StringComparer.Ordinal)
     {
         ["Lower"] = "a-z",
         ["Upper"] = "A-Z",
@@ -64,7 +64,7 @@ internal sealed class JavaPatternTranslation(string text)
     /// <summary>
     /// The nesting depths of the open named groups. Each is wrapped in an extra group that must be closed with it.
     /// </summary>
-    private readonly HashSet<int> _namedDepths = [];
+    private readonly HashSet<int> _namedGroupDepths = [];
     private int _position;
 
     /// <summary>The output position of the atom to which a quantifier would apply, or -1 if there is none.</summary>
@@ -81,7 +81,7 @@ internal sealed class JavaPatternTranslation(string text)
                     TranslateEscape();
                     break;
                 case '[':
-                    AppendAtom(ReadClass(0));
+                    AppendAtom(ReadCharacterClass(0));
                     break;
                 case '(':
                     OpenGroup();
@@ -199,7 +199,7 @@ internal sealed class JavaPatternTranslation(string text)
 
         // .NET numbers named groups after all unnamed groups, whereas Java numbers all groups from left to right. Wrap
         // the named group in an unnamed group, so that a backreference such as \1 means the same as in Java.
-        _namedDepths.Add(_groupStarts.Count);
+        _namedGroupDepths.Add(_groupStarts.Count);
         _output.Append("((?<").Append(name).Append('>');
         _position = end + 1;
     }
@@ -233,7 +233,7 @@ internal sealed class JavaPatternTranslation(string text)
 
     private void CloseGroup()
     {
-        if (_namedDepths.Remove(_groupStarts.Count))
+        if (_namedGroupDepths.Remove(_groupStarts.Count))
             _output.Append(')');
         if (!_groupStarts.TryPop(out var groupStart))
             throw new ArgumentException("Unmatched closing ')'");
@@ -255,10 +255,12 @@ internal sealed class JavaPatternTranslation(string text)
                 AppendAtom(text.Substring(_position, 2));
                 _position += 2;
                 break;
+            // \R is any line break, which .NET lacks.
             case 'R':
                 _position += 2;
                 AppendAtom(@"(?:\r\n|[\n\x0B\f\r\u0085\u2028\u2029])");
                 break;
+            // Backreferences, by number and by name, are the same in .NET.
             case >= '1' and <= '9':
                 AppendAtom(text.Substring(_position, 2));
                 _position += 2;
@@ -323,7 +325,7 @@ internal sealed class JavaPatternTranslation(string text)
             name = text[(_position + 3)..(end - 1)];
         }
         _position = end;
-        if (_properties.TryGetValue(name, out var known))
+        if (_membersByPropertyName.TryGetValue(name, out var known))
             return known;
         // Unicode general categories have the same names in Java and .NET.
         var category = name.StartsWith("Is", StringComparison.Ordinal) ? name[2..] : name;
@@ -398,7 +400,7 @@ internal sealed class JavaPatternTranslation(string text)
     /// Translates a bracketed class to an expression that matches one character. An intersection such as
     /// `[a-z&amp;&amp;[^b]]` needs a lookahead in .NET.
     /// </summary>
-    private string ReadClass(int depth)
+    private string ReadCharacterClass(int depth)
     {
         if (depth > DepthMax)
             throw new ArgumentException("Character classes are nested too deeply");
@@ -416,7 +418,7 @@ internal sealed class JavaPatternTranslation(string text)
             if (text[_position] == ']' && !isFirst)
                 break;
             if (text[_position] == '[')
-                nestedClasses.Add(ReadClass(depth + 1));
+                nestedClasses.Add(ReadCharacterClass(depth + 1));
             else if (text.AsSpan(_position).StartsWith("&&"))
             {
                 _position += 2;

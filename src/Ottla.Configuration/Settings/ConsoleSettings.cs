@@ -29,27 +29,27 @@ public sealed record ConsoleSettings
     /// </summary>
     public bool IsForAnybody { get; init; }
 
-    internal static ConsoleSettings Load(StaticConfig config, ConfigDiagnostics findings)
+    internal static ConsoleSettings Load(StaticConfig config, ConfigDiagnostics diagnostics)
     {
         var allowsAllUsers = config[UsersName]?.Trim() == AllowAllUsers;
         return new()
         {
-            IsReadOnly = LoadReadOnly(config, findings),
+            IsReadOnly = LoadReadOnly(config, diagnostics),
             IsForAnybody = allowsAllUsers,
-            Users = allowsAllUsers ? [] : LoadUsers(config, findings),
+            Users = allowsAllUsers ? [] : LoadUsers(config, diagnostics),
         };
     }
 
-    private static bool LoadReadOnly(StaticConfig config, ConfigDiagnostics findings)
+    private static bool LoadReadOnly(StaticConfig config, ConfigDiagnostics diagnostics)
     {
         if (config[ReadOnlyName]?.Trim() is not { Length: > 0 } text)
             return false;
         if (!bool.TryParse(text, out var isReadOnly))
-            findings.AddError(ReadOnlyName, "it must be true or false");
+            diagnostics.AddError(ReadOnlyName, "it must be true or false");
         return isReadOnly;
     }
 
-    private static List<ConsoleUser> LoadUsers(StaticConfig config, ConfigDiagnostics findings)
+    private static List<ConsoleUser> LoadUsers(StaticConfig config, ConfigDiagnostics diagnostics)
     {
         var users = new List<ConsoleUser>();
         foreach (
@@ -60,12 +60,12 @@ public sealed record ConsoleSettings
         )
         {
             if (ConsoleUser.Parse(item) is not { } user)
-                findings.AddRedactedError(
+                diagnostics.AddRedactedError(
                     UsersName,
                     $"user {users.Count + 1} in the list has no hashed password; generate the entry with ottla console password"
                 );
             else if (users.Exists(known => known.Name == user.Name))
-                findings.AddRedactedError(UsersName, $"{user.Name} is there twice");
+                diagnostics.AddRedactedError(UsersName, $"{user.Name} is there twice");
             else
                 users.Add(user);
         }

@@ -12,7 +12,7 @@ namespace Ottla.Configuration.Settings;
 /// </summary>
 internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagnostics)
 {
-    private const string Https = "https://";
+    private const string HttpsPrefix = "https://";
 
     private readonly ConfigReader _reader = new(config);
 
@@ -30,6 +30,9 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
         var servers = LoadBootstrapServers();
         ValidateQuorumConfigs(isController, knowsControllers: voters.Count > 0 || servers.Count > 0);
         var directories = LoadDirectories();
+
+        // The rest are Ottla's own configs: the HTTP listener for the console and metrics, and the built-in features.
+        // Each loader adds its errors to the diagnostics, so that all are reported together.
         var usedPorts = listeners?.All.Select(listener => ($"listener {listener.Name}", listener.Port)).ToList() ?? [];
         var http = LoadHttpListener(OwnConfig.HttpListenerName, usedPorts);
         var registry = isBroker && listeners is not null ? LoadRegistry(listeners, usedPorts, http) : new();
@@ -76,7 +79,7 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
     /// <summary>Loads the settings of the broker's built-in schema registry.</summary>
     private RegistrySettings LoadRegistry(
         LoadedListeners listeners,
-        List<(string User, int Port)> usedPorts,
+        List<(string Owner, int Port)> usedPorts,
         HostAndPort? http
     )
     {
@@ -187,11 +190,11 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
     /// Parses the address of an HTTP listener. Returns null if it is disabled or invalid, or if it is only a default
     /// and its port is taken.
     /// </summary>
-    private HostAndPort? LoadHttpListener(string name, List<(string User, int Port)> usedPorts)
+    private HostAndPort? LoadHttpListener(string name, List<(string Owner, int Port)> usedPorts)
     {
         if (config.Static[name]?.Trim() is not { Length: > 0 } text)
             return null;
-        if (ParseAddress(IsHttps(name) ? text[Https.Length..] : text) is not { } address)
+        if (ParseAddress(IsHttps(name) ? text[HttpsPrefix.Length..] : text) is not { } address)
         {
             diagnostics.AddError(name, "it must be HOST:PORT, https://HOST:PORT, or empty to disable it");
             return null;
@@ -212,7 +215,7 @@ internal sealed class NodeLoader(EffectiveConfig config, ConfigDiagnostics diagn
     }
 
     private bool IsHttps(string name) =>
-        config.Static[name]!.TrimStart().StartsWith(Https, StringComparison.OrdinalIgnoreCase);
+        config.Static[name]!.TrimStart().StartsWith(HttpsPrefix, StringComparison.OrdinalIgnoreCase);
 
     private bool IsExplicitlySet(string name) => config.Static.OriginOf(name)!.Kind != OriginKind.BuiltIn;
 

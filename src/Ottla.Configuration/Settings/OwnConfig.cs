@@ -187,6 +187,7 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "false",
             "Whether an OAUTHBEARER listener without a JWKS URL accepts unsigned tokens, which anyone can forge. For development only."
         ),
+        // One limit for each kind of state that clients can make a node hold in memory.
         .. StateKind.All.Select(kind => new OwnConfig(
             kind.ConfigName,
             null,
@@ -241,6 +242,10 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
         || IsSslOverride(name, HttpSslPrefix)
         || IsSslOverride(name, RegistrySettings.SslPrefix);
 
+    /// <summary>
+    /// Whether the name is the prefix followed by an `ssl.*` config that Ottla applies, such as
+    /// `ottla.http.ssl.keystore.location`.
+    /// </summary>
     private static bool IsSslOverride(string name, string prefix) =>
         name.StartsWith(prefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[prefix.Length..]);
 

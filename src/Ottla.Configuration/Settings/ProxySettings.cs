@@ -11,8 +11,8 @@ internal static class ProxySettings
     private const string UrlName = OwnConfig.PublicUrlName;
     private const string TrustedName = OwnConfig.TrustedProxiesName;
 
-    /// <summary>Null if neither is set.</summary>
-    public static ReverseProxy? Load(StaticConfig config, bool hasListener, ConfigDiagnostics findings)
+    /// <summary>Returns null if neither a public URL nor trusted proxies are configured.</summary>
+    public static ReverseProxy? Load(StaticConfig config, bool hasListener, ConfigDiagnostics diagnostics)
     {
         var url = config[UrlName]?.Trim() is { Length: > 0 } text ? text : null;
         var trusted = (config[TrustedName] ?? "").Split(
@@ -22,25 +22,25 @@ internal static class ProxySettings
         if (url is null && trusted.Length == 0)
             return null;
         if (!hasListener)
-            findings.Warn(
+            diagnostics.Warn(
                 $"{(url is null ? TrustedName : UrlName)} has no effect, because {OwnConfig.HttpListenerName} is not set."
             );
         else if (trusted.Length == 0)
-            findings.Warn(
+            diagnostics.Warn(
                 $"{TrustedName} is not set, so all users of {UrlName} share the proxy's address and its limit on failed logins."
             );
         return new(
-            url is null ? null : ParseUrl(url, findings),
-            [.. trusted.Select(item => ParseNetwork(item, findings))]
+            url is null ? null : ParseUrl(url, diagnostics),
+            [.. trusted.Select(item => ParseNetwork(item, diagnostics))]
         );
     }
 
-    private static Uri? ParseUrl(string text, ConfigDiagnostics findings)
+    private static Uri? ParseUrl(string text, ConfigDiagnostics diagnostics)
     {
         if (Uri.TryCreate(text, UriKind.Absolute, out var url) && IsPlainHttpUrl(url))
             return url;
 
-        findings.AddRedactedError(
+        diagnostics.AddRedactedError(
             UrlName,
             "it must be an http or https URL with at most a plain path, such as https://example.com/ottla"
         );
@@ -62,12 +62,12 @@ internal static class ProxySettings
         return hasSafeCharacters && !url.AbsolutePath.Contains("//", StringComparison.Ordinal);
     }
 
-    private static IPNetwork ParseNetwork(string text, ConfigDiagnostics findings)
+    private static IPNetwork ParseNetwork(string text, ConfigDiagnostics diagnostics)
     {
         if (IPAddress.TryParse(text, out var address))
             return new(address, address.GetAddressBytes().Length * 8);
         if (!IPNetwork.TryParse(text, out var network))
-            findings.AddError(TrustedName, $"{text} is neither an IP address nor a range such as 10.0.0.0/8");
+            diagnostics.AddError(TrustedName, $"{text} is neither an IP address nor a range such as 10.0.0.0/8");
         return network;
     }
 }

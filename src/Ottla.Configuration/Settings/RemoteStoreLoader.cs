@@ -58,6 +58,15 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             MetadataMinIsr = (int?)ReadNumber(topicPrefix + "min.isr", 1, short.MaxValue),
             MetadataRetentionMs = ReadNumber(topicPrefix + "retention.ms", -1, long.MaxValue) ?? -1,
         };
+        ReportProblems(settings, topicPrefix);
+        return settings;
+    }
+
+    /// <summary>
+    /// Reports an unsafe key prefix and configs without effect. Call it last, when all used configs have been read.
+    /// </summary>
+    private void ReportProblems(RemoteStoreSettings settings, string topicPrefix)
+    {
         if (settings.MetadataRetentionMs >= 0)
             diagnostics.WithoutEffect.Add(
                 $"{topicPrefix}retention.ms has no effect: remote segments cannot be found once their metadata expire."
@@ -75,8 +84,6 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
                     $"{name} has no effect: the built-in tiered storage does not use it. ({value.Origin})"
                 );
         }
-
-        return settings;
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ namespace Ottla.Configuration.Settings;
 /// </remarks>
 internal static class SecurityNameCheck
 {
-    private static readonly string[] _prefixes =
+    private static readonly string[] _securityPrefixes =
     [
         "ssl.",
         "sasl.",
@@ -24,7 +24,7 @@ internal static class SecurityNameCheck
         "ottla.ssl.",
     ];
 
-    public static void Validate(EffectiveConfig config, NodeSettings node, ConfigDiagnostics findings)
+    public static void Validate(EffectiveConfig config, NodeSettings node, ConfigDiagnostics diagnostics)
     {
         var isSecured =
             AuthorizerCheck.IsConfigured(config.Static)
@@ -44,7 +44,7 @@ internal static class SecurityNameCheck
                 // A known security config has no effect either if the listener in its prefix is misspelled.
                 var hasListenerPrefix = baseName != name;
                 if (isSecured && hasListenerPrefix && IsSecurityConfig(baseName))
-                    CheckListener(name, config, node, findings);
+                    CheckListener(name, config, node, diagnostics);
                 continue;
             }
 
@@ -55,7 +55,7 @@ internal static class SecurityNameCheck
                 || name.EndsWith("jaas.config", StringComparison.Ordinal);
             var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
             if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
-                findings.AddRedactedError(
+                diagnostics.AddRedactedError(
                     name,
                     "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}")
                 );
@@ -63,7 +63,7 @@ internal static class SecurityNameCheck
     }
 
     private static bool IsSecurityConfig(string name) =>
-        _prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        _securityPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static bool IsHttpSecurityConfig(string name) =>
         name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal)
@@ -79,19 +79,19 @@ internal static class SecurityNameCheck
         string name,
         EffectiveConfig config,
         NodeSettings node,
-        ConfigDiagnostics findings
+        ConfigDiagnostics diagnostics
     )
     {
         var listener = name[ListenerConfigs.Prefix.Length..name.IndexOf('.', ListenerConfigs.Prefix.Length)];
         var upper = listener.ToUpperInvariant();
         if (listener.Any(char.IsUpper))
         {
-            findings.AddRedactedError(name, "the listener's name must be written in lower case");
+            diagnostics.AddRedactedError(name, "the listener's name must be written in lower case");
             return;
         }
 
         var protocols = ListenerParser.ParseMap(config.ValueOf("listener.security.protocol.map").AsText()!, out _);
         if (protocols?.Find(upper) is null && !node.IsControllerListener(upper))
-            findings.AddRedactedError(name, $"there is no listener {upper} in listener.security.protocol.map");
+            diagnostics.AddRedactedError(name, $"there is no listener {upper} in listener.security.protocol.map");
     }
 }

@@ -109,8 +109,10 @@ internal static class SettingsLoader
     {
         if (JavaClasses.WhyRefused(baseName, value.Text) is { } reason)
             diagnostics.AddError(name, reason);
+        // The class is ignored, and the warning says what to use instead.
         else if (JavaClasses.Instead(name, value.Text) is { } advice)
             diagnostics.Warn($"{name}={value.Text}: {advice}. ({value.Origin})");
+        // Obeyed lists the Kafka configs that Ottla applies.
         else if (!Obeyed.ByBrokerOrListener(name))
             diagnostics.WithoutEffect.Add(NoEffectMessage(name, value));
     }

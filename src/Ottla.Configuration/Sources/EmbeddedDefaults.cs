@@ -41,11 +41,12 @@ public static class EmbeddedDefaults
         AddControllerListener(values);
         if (!values.ContainsKey("log.dir"))
             SetDefault(values, "log.dirs", DataDirectory);
-        var isMultiNode = IsMultiNode(values);
+        var hasOtherNodes = IsMultiNode(values);
         if (!values.ContainsKey("controller.quorum.bootstrap.servers"))
-            SetDefault(values, "controller.quorum.voters", VoterOf(values));
-        if (!isMultiNode)
-            SizeInternalTopics(values, Math.Max(brokersMin, BrokersExpected(values)));
+            SetDefault(values, "controller.quorum.voters", LocalVoterEntry(values));
+        // A cluster with several nodes keeps Kafka's defaults for the internal topics.
+        if (!hasOtherNodes)
+            LowerInternalTopicReplication(values, Math.Max(brokersMin, BrokersExpected(values)));
         SetDefault(values, "group.initial.rebalance.delay.ms", "0");
         SetDefault(values, "ottla.http.listener", $"{Host}:{HttpPort}");
         SetDefault(values, "ottla.registry.listener", $"{Host}:{RegistryPort}");
@@ -84,7 +85,7 @@ public static class EmbeddedDefaults
     /// Lowers the default replication factor and minimum ISR of the internal topics, so that fewer than three brokers
     /// can create and write them.
     /// </summary>
-    private static void SizeInternalTopics(Dictionary<string, StaticValue> values, int brokers)
+    private static void LowerInternalTopicReplication(Dictionary<string, StaticValue> values, int brokers)
     {
         if (brokers >= KafkaReplicationFactor)
             return;
@@ -170,7 +171,7 @@ public static class EmbeddedDefaults
     /// Returns this node's entry for `controller.quorum.voters`, with the address of its first controller listener
     /// name.
     /// </summary>
-    private static string VoterOf(Dictionary<string, StaticValue> values)
+    private static string LocalVoterEntry(Dictionary<string, StaticValue> values)
     {
         var name = values["controller.listener.names"].Text.Split(',')[0].Trim() + "://";
         var host = Host;

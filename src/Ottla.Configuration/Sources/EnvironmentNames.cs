@@ -15,10 +15,12 @@ public static class EnvironmentNames
     /// <summary>Null when the variable sets no config.</summary>
     public static string? ToConfig(string variable)
     {
+        // Compose files for ZooKeeper mode set this variable. Ottla does not use ZooKeeper, and ignores it.
+        if (variable == "KAFKA_CFG_ZOOKEEPER_CONNECT")
+            return null;
+
         if (variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal) && variable.Length > BitnamiPrefix.Length)
-            return variable == "KAFKA_CFG_ZOOKEEPER_CONNECT"
-                ? null
-                : RestoreListenerName(Translate(variable.AsSpan(BitnamiPrefix.Length)));
+            return RestoreListenerName(Translate(variable.AsSpan(BitnamiPrefix.Length)));
         if (variable.StartsWith(KafkaPrefix, StringComparison.Ordinal))
             return variable.Length == KafkaPrefix.Length || IsScriptVariable(variable)
                 ? null

@@ -21,7 +21,7 @@ internal static class PropertyWarnings
     /// <summary>The warning for an entry; null if there is none.</summary>
     public static string? For(PropertyEntry entry, bool isUtf8)
     {
-        if (Cause(entry, isUtf8) is not { } cause)
+        if (FindLikelyMistake(entry, isUtf8) is not { } cause)
             return null;
         var shown = entry
             .Value.Trim(' ', '\t')
@@ -32,7 +32,7 @@ internal static class PropertyWarnings
         return IsSecret(entry.Name) ? $"{entry.Name}: {cause}." : $"{entry.Name} is read as '{shown}': {cause}.";
     }
 
-    private static string? Cause(PropertyEntry entry, bool isUtf8)
+    private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8)
     {
         var raw = entry.RawValue.TrimEnd(' ', '\t');
         var isPath = HasEnding(entry.Name, ".dir", ".dirs", ".location", ".path", ".file");
@@ -50,13 +50,13 @@ internal static class PropertyWarnings
             return "the value contains a non-breaking space or an invisible character. Type it again";
         if (raw.Length > 1 && raw[^1] == ';' && !HasEnding(entry.Name, "jaas.config"))
             return "the semicolon is part of the value. Remove it";
-        return isPath ? PathCause(raw, isUtf8) : null;
+        return isPath ? FindPathMistake(raw, isUtf8) : null;
     }
 
     /// <summary>Matches ~, %NAME% and $NAME, but not ${...}, which is a config provider reference.</summary>
     private static bool NeedsShellExpansion(string path) => path is ['~' or '%', ..] or ['$', not '{', ..];
 
-    private static string? PathCause(string raw, bool isUtf8)
+    private static string? FindPathMistake(string raw, bool isUtf8)
     {
         var paths = raw.Split(',', StringSplitOptions.TrimEntries);
         if (Array.Exists(paths, NeedsShellExpansion))
