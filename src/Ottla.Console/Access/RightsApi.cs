@@ -21,7 +21,7 @@ internal sealed record RightsResponse(string[] Operations, string[] Groups, stri
 /// </summary>
 internal sealed class RightsApi(ConsoleCluster cluster)
 {
-    private readonly DeniedNames _hiddenTopics = new(cluster.Time);
+    private readonly DeniedNames _deniedTopics = new(cluster.Time);
 
     public async Task<RightsResponse> Describe(HttpRequest request, CancellationToken cancellation)
     {
@@ -42,12 +42,13 @@ internal sealed class RightsApi(ConsoleCluster cluster)
         if (cluster.Rights is not { } rights)
             return Rights.Unknown;
         if (query["topic"] is [{ } topic])
-            return await OfTopic(rights, topic).ConfigureAwait(false);
+            return await ReadTopicRights(rights, topic).ConfigureAwait(false);
         if (query["kind"] == "subject")
-            return await OfSubject(rights, $"{query["subject"]}").ConfigureAwait(false);
-        return await (
-            query["group"] is [{ } group] ? rights.GetGroupRights(group) : rights.GetClusterRights()
-        ).ConfigureAwait(false);
+            return await ReadSubjectRights(rights, $"{query["subject"]}").ConfigureAwait(false);
+        if (query["group"] is [{ } group])
+            return await rights.GetGroupRights(group).ConfigureAwait(false);
+
+        return await rights.GetClusterRights().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -55,13 +56,13 @@ internal sealed class RightsApi(ConsoleCluster cluster)
     /// these are the rights on the topic that the subject belongs to.
     /// </summary>
     /// <param name="subject">Empty for a subject that the user has yet to name.</param>
-    private async Task<Rights> OfSubject(UserRights rights, string subject)
+    private async Task<Rights> ReadSubjectRights(UserRights rights, string subject)
     {
         if (cluster.Registry is { IsReadOnly: true })
             return Rights.None;
         if (cluster.Registry is not { ActsAsUser: true } || subject.Length == 0)
             return Rights.Unknown;
-        return await OfTopic(rights, SubjectTopic.Of(subject)).ConfigureAwait(false);
+        return await ReadTopicRights(rights, SubjectTopic.Of(subject)).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -69,9 +70,9 @@ internal sealed class RightsApi(ConsoleCluster cluster)
     /// the broker's audit log. After a denial, the request is therefore not repeated until the topic appears in the
     /// user's metadata, which shows that access has been granted.
     /// </summary>
-    private async Task<Rights> OfTopic(UserRights rights, string name)
+    private async Task<Rights> ReadTopicRights(UserRights rights, string name)
     {
-        if (_hiddenTopics.Contains(name))
+        if (_deniedTopics.Contains(name))
         {
             var metadata = await cluster.GetMetadata(CancellationToken.None).ConfigureAwait(false);
             if (!metadata.Topics.ContainsKey(name))
@@ -80,7 +81,7 @@ internal sealed class RightsApi(ConsoleCluster cluster)
 
         var rightsByTopic = await rights.GetTopicRights([name]).ConfigureAwait(false);
         var granted = rightsByTopic[name];
-        _hiddenTopics.Record(name, granted == Rights.None);
+        _deniedTopics.Record(name, isDenied: granted == Rights.None);
         return granted;
     }
 }

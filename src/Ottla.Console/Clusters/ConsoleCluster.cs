@@ -55,6 +55,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
 
     public TimeProvider Time => options.Platform.Time;
 
+    /// <summary>The results of the `ottla doctor` checks, which several pages show.</summary>
     public SharedDiagnosis Diagnosis => LazyInitializer.EnsureInitialized(ref field, () => new(CreateDiagnosis, Time));
 
     /// <summary>Raised for each new metadata response, in their order.</summary>
@@ -95,6 +96,9 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     }
 
     /// <summary>Creates a consumer without a group, which neither commits offsets nor creates topics.</summary>
+    /// <param name="admitsResponse">
+    /// Receives the size of a response, and returns whether there is memory to buffer it.
+    /// </param>
     public Consumer CreateConsumer(
         IsolationLevel isolation,
         bool showsAborted,
@@ -229,7 +233,12 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
 
     private ClusterDiagnosis CreateDiagnosis()
     {
+        // The diagnosis runs in the background, so its requests must not be recorded as an HTTP request's last Kafka
+        // request.
         var connection = Admin.Calls.Options with { Asking = null };
+
+        // Findings suggest command lines. On a secured cluster, these name a placeholder for the user's properties
+        // file.
         var configFile = connection.Security is null ? null : "client.properties";
         var commands = new Commands(string.Join(',', connection.BootstrapServers), configFile);
         return new ClusterDiagnosis(

@@ -30,8 +30,9 @@ internal sealed class DeniedReadFilter(
     /// </summary>
     public async Task<IMessage> Filter(IMessage request, Func<IMessage, Task<IMessage>> send)
     {
-        // UserRights sends ProbeRequest to find out whether the user may describe configs. That request must always
-        // reach the broker, because filtering it would need the very rights that it is meant to determine.
+        // The lookup of the user's rights sends ProbeRequest to find out whether the user may describe configs. That
+        // request must always reach the broker, because filtering it would need the very rights that it is meant to
+        // determine.
         if (request is DescribeConfigsRequest configs && !ReferenceEquals(request, rights.ProbeRequest))
             return await DescribeAllowedConfigs(configs, send).ConfigureAwait(false);
         if (request is DescribeTopicPartitionsRequest topics)

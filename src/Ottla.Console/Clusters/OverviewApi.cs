@@ -60,14 +60,18 @@ internal sealed record OverviewResponse(
     /// <summary>The latest log corruptions that the brokers have found, and their repairs or data losses.</summary>
     public string[] DamageHistory { get; init; } = [];
 
-    /// <summary>The problems in full, the failures first.</summary>
+    /// <summary>
+    /// The warnings and failures of the `ottla doctor` checks, failures first. `Problems` has the same entries in a
+    /// short form.
+    /// </summary>
     public FindingRow[] Findings { get; init; } = [];
 
+    /// <summary>The checks that were skipped, for example because the user lacks the rights.</summary>
     public string[] NotChecked { get; init; } = [];
 }
 
 /// <summary>Builds the overview page from Metadata, DescribeCluster (for fenced brokers) and DescribeQuorum.</summary>
-internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic, QuorumWatch quorumWatch)
+internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic, QuorumWatch outageMonitor)
 {
     /// <summary>Every page polls the overview, so its size is bounded. `ottla doctor` lists all findings.</summary>
     private const int FindingsMax = 200;
@@ -78,7 +82,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
     {
         // During a quorum outage, skip requests that need the controller: the broker holds them, which blocks the whole
         // connection.
-        var outage = quorumWatch.Outage;
+        var outage = outageMonitor.Outage;
         var quorumTask = outage is null
             ? DescribeQuorum(cancellation)
             : Task.FromResult<(VoterRow[]?, string?)>((null, outage.Summary));
@@ -93,15 +97,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var throughput = traffic.GetLatest(metadata);
         var registeredBrokers = await nodesTask.ConfigureAwait(false);
         var brokerRows = BuildBrokerRows(metadata, registeredBrokers, partitions.Select(entry => entry.Partition));
-        var brokers = brokerRows
-            .Select(broker =>
-                broker with
-                {
-                    IsFenced = broker.IsFenced || downNodeIds.Contains(broker.Id),
-                    Traffic = throughput.Brokers.GetValueOrDefault(broker.Id),
-                }
-            )
-            .ToArray();
+        var brokers = WithOutageAndTraffic(brokerRows, downNodeIds, throughput);
 
         var (quorum, quorumProblem) = await quorumTask.ConfigureAwait(false);
         var controller = outage is null
@@ -184,6 +180,24 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
 
         return Array.Find(quorum, voter => voter.Leads)?.Id ?? NoLeader;
     }
+
+    /// <summary>
+    /// Adds each broker's throughput, and shows as fenced the brokers that are down while no controller can fence them.
+    /// </summary>
+    private static BrokerRow[] WithOutageAndTraffic(
+        BrokerRow[] brokers,
+        IReadOnlyList<int> downNodeIds,
+        TrafficSnapshot throughput
+    ) =>
+        [
+            .. brokers.Select(broker =>
+                broker with
+                {
+                    IsFenced = broker.IsFenced || downNodeIds.Contains(broker.Id),
+                    Traffic = throughput.Brokers.GetValueOrDefault(broker.Id),
+                }
+            ),
+        ];
 
     private static bool IsOfflineOrUnderReplicated(PartitionMetadata partition) =>
         !partition.HasLeader || partition.InSyncReplicas.Count < partition.Replicas.Count;

@@ -73,7 +73,8 @@ internal sealed class SharedDiagnosis(Func<ClusterDiagnosis> create, TimeProvide
         using var locked = _lock.EnterScope();
         _idleTimer ??= time.CreateTimer(_ => Dispose(), state: null, _idleTimeout, Timeout.InfiniteTimeSpan);
         _idleTimer.Change(_idleTimeout, Timeout.InfiniteTimeSpan);
-        if (_run is null || (_run.IsCompleted && time.GetElapsedTime(_finishedAt) >= PauseAfter(_latest)))
+        var isPauseOver = _run is { IsCompleted: true } && time.GetElapsedTime(_finishedAt) >= PauseAfter(_latest);
+        if (_run is null || isPauseOver)
         {
             _diagnosis ??= create();
             _run = Run(_diagnosis);

@@ -32,7 +32,7 @@ internal sealed record TrafficSnapshot(
 /// It is thread-safe. It scrapes only on demand, at most once a second for all viewers. A rate covers the time since
 /// the previous scrape.
 /// </remarks>
-internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp nodes, LogGrowth growth)
+internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp brokerHttp, LogGrowth logSizes)
 {
     private const string BytesInMetric = "kafka_server_brokertopicmetrics_bytesin_total";
     private const string BytesOutMetric = "kafka_server_brokertopicmetrics_bytesout_total";
@@ -128,7 +128,7 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp nodes, Log
             : null;
 
         // If a broker's metrics cannot be read, fall back to the growth of the logs.
-        var growthByTopic = scrapeProblem is null ? null : await growth.MeasureRates(metadata).ConfigureAwait(false);
+        var growthByTopic = scrapeProblem is null ? null : await logSizes.MeasureRates(metadata).ConfigureAwait(false);
         var missingReason = scrapeProblem ?? (hasAllRates ? null : "Measuring throughput…");
         _previousReadings = readings;
         Volatile.Write(ref _latest, new TrafficSnapshot(rows, total, growthByTopic?.Values.Sum(), missingReason));
@@ -138,7 +138,7 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp nodes, Log
     {
         try
         {
-            var text = await nodes
+            var text = await brokerHttp
                 .Get((broker, host), ScrapePath, clusterId, CancellationToken.None)
                 .ConfigureAwait(false);
             return (Reading.Parse(text, cluster.Time.GetTimestamp()), null);

@@ -38,6 +38,8 @@ internal sealed class UserRights(Func<AdminClient> getAdmin, TimeProvider time)
     private static readonly Api<DescribeGroupsRequest, DescribeGroupsResponse> _describeGroups = new(max: 5, min: 3);
 
     private readonly CachedRequest<Rights> _clusterRightsCache = new(time, ageSeconds: 2);
+
+    /// <summary>The probe's result is kept for an hour, because the broker logs each denied probe.</summary>
     private readonly CachedRequest<bool> _canDescribeConfigs = new(time, ageSeconds: 3_600);
     private volatile Task<Rights>? _lastClusterRights;
 

@@ -65,6 +65,7 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogs? backlog
         }
         catch (BrokerException)
         {
+            // It may be a group of another type. If it is not, the original error is reported.
             var other = await NullOnError(DescribeShareGroup(id, cancellation)).ConfigureAwait(false);
             other ??= await NullOnError(DescribeStreamsGroup(id, cancellation)).ConfigureAwait(false);
             if (other is not null)

@@ -55,8 +55,8 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
 
     private const int ConcurrentRequestsMax = 16;
 
-    private readonly LagHistory _history = new(cluster.Time);
-    private readonly OffsetReset _reset = new(cluster);
+    private readonly LagHistory _lagHistory = new(cluster.Time);
+    private readonly OffsetReset _offsetResetter = new(cluster);
     private readonly GroupLookup _groupLookup = new(cluster, backlogs);
 
     /// <summary>All groups, or with `topic=` those that read it.</summary>
@@ -105,7 +105,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         LagRow[] rows = [.. partitions.Select(partition => BuildLagRow(group, partition, endOffsets))];
         var isLagUnknown =
             group.Positions.Count == 0 || Array.Exists(rows, row => row is { Committed: not null, End: null });
-        var history = _history.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
+        var history = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
         // The oldest waiting record and the member events come from the latest run of the `ottla doctor` checks, if
         // there is one.
         var status = GroupStatus.Of(id, cluster.Diagnosis.Peek());
@@ -132,21 +132,24 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         const int chartedGroupsMax = 50;
         var snapshot = result.Snapshot;
         // Only groups whose lag is known in every partition count, because a partial sum would be too low.
-        var complete =
-            from known in snapshot.Groups.Values
-            let lags = PartitionLag.Of(known, snapshot)
-            where lags.Count > 0 && lags.Count == snapshot.Offsets.Groups[known.Id].Committed.Count
-            select (known.Id, Lag: lags.Sum(lag => Math.Max(0, lag.Range.End - lag.Committed)));
+        var complete = new List<(string Id, long Lag)>();
+        foreach (var group in snapshot.Groups.Values)
+        {
+            var lags = PartitionLag.Of(group, snapshot);
+            var isLagKnown = lags.Count > 0 && lags.Count == snapshot.Offsets.Groups[group.Id].Committed.Count;
+            if (isLagKnown)
+                complete.Add((group.Id, lags.Sum(partition => Math.Max(0, partition.Range.End - partition.Committed))));
+        }
         foreach (var (id, lag) in complete.OrderByDescending(entry => entry.Lag).Take(chartedGroupsMax))
-            _history.Add(id, lag);
+            _lagHistory.Add(id, lag);
     }
 
     public Task<ResetRow[]> PreviewReset(ResetRequest request, CancellationToken cancellation) =>
-        _reset.Preview(request, cancellation);
+        _offsetResetter.Preview(request, cancellation);
 
     public async Task<string> Reset(ResetRequest request, CancellationToken cancellation)
     {
-        var resetCount = await _reset.Apply(request, cancellation).ConfigureAwait(false);
+        var resetCount = await _offsetResetter.Apply(request, cancellation).ConfigureAwait(false);
         return $"The offsets of group {request.Id} were reset for {(resetCount == 1 ? "1 partition" : $"{resetCount} partitions")}.";
     }
 

@@ -16,7 +16,7 @@ internal sealed class ClusterEvents(TimeProvider time)
     /// <summary>
     /// Responses that are further apart are not compared, because the time of a change would be unknown.
     /// </summary>
-    private const int PauseMsMax = 60_000;
+    private const int ObservationGapMsMax = 60_000;
 
     private readonly List<ClusterEvent> _events = [];
     private ClusterMetadata? _previous;
@@ -34,7 +34,7 @@ internal sealed class ClusterEvents(TimeProvider time)
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         lock (_events)
         {
-            if (_previous is not null && nowMs - _previousAtMs <= PauseMsMax)
+            if (_previous is not null && nowMs - _previousAtMs <= ObservationGapMsMax)
                 _events.InsertRange(
                     0,
                     Compare(_previous, metadata).Select(change => new ClusterEvent(nowMs, change.Text, change.IsBad))

@@ -46,7 +46,7 @@ internal sealed record LiveResponse(
 /// All viewers share one sampler, which reads the metadata, end offsets and group offsets once a second and stops when
 /// the last viewer leaves. A lock guards the viewers and the sampler's state.
 /// </remarks>
-internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch quorumWatch, ClusterEvents events)
+internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch outageMonitor, ClusterEvents events)
 {
     private const int PartitionsMax = 200;
     private const int GroupsMax = 20;
@@ -244,6 +244,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch quorumWatch, 
     /// </summary>
     private IOrderedEnumerable<TopicMetadata> TopicsInDisplayOrder(ClusterMetadata metadata)
     {
+        // The latest run of the `ottla doctor` checks, if any, has measured how fast each partition grows.
         var snapshot = cluster.Diagnosis.Peek()?.Snapshot;
         string[] topicFilters;
         lock (_lock)
@@ -327,7 +328,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch quorumWatch, 
     /// <summary>Returns the quorum leader, or -1 while it is unknown.</summary>
     private async Task<int> FindActiveController(ClusterMetadata metadata)
     {
-        if (quorumWatch.Outage is not null)
+        if (outageMonitor.Outage is not null)
             return -1;
         // A slow request keeps running across samples, and a new one starts only after it has ended.
         if (_controllerRequest.IsCompleted)

@@ -26,8 +26,8 @@ internal sealed record LoginMethods(bool Password, bool SingleSignOn);
 /// </remarks>
 internal sealed partial class LoginApi(
     ConsoleOptions options,
-    ApiTable consoleApi,
-    Func<ConsoleOptions, ApiTable> createApi,
+    ApiTable sharedRoutes,
+    Func<ConsoleOptions, ApiTable> createUserRoutes,
     ILogger log
 )
 {
@@ -40,6 +40,8 @@ internal sealed partial class LoginApi(
 
     private readonly Sessions _sessions = new(options.Platform.Time);
     private readonly LoginRateLimiter _rateLimiter = new(options.Platform.Time);
+
+    /// <summary>Checks one password at a time. A holder is a client address, and the addresses take turns.</summary>
     private readonly FairQueue _passwordCheckQueue = new(runningMax: 1, perHolderMax: 1);
     private readonly SparseLog _failureLogThrottle = new(options.Platform.Time, TimeSpan.FromSeconds(1));
     private readonly ConsoleAudit _audit = new(options.Audit);
@@ -50,7 +52,7 @@ internal sealed partial class LoginApi(
 
     /// <summary>Serves a route to logged-in users only, each with the Kafka identity of the session.</summary>
     public RequestDelegate RequireSession(ApiRoute route) =>
-        IsLoginRequired ? Api.WithErrorHandling(context => ServeInSession(route, context)) : consoleApi[route];
+        IsLoginRequired ? Api.WithErrorHandling(context => ServeInSession(route, context)) : sharedRoutes[route];
 
     private async Task ServeInSession(ApiRoute route, HttpContext context)
     {
@@ -115,8 +117,9 @@ internal sealed partial class LoginApi(
     public static bool IsHttps(HttpRequest request) =>
         request.IsHttps || request.Headers.Origin.ToString().StartsWith("https://", StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Creates a session with its own routes, whose Kafka clients use the user's credentials.</summary>
     public Session CreateSession(string user, KafkaIdentity identity) =>
-        new(user, createApi(identity.ApplyTo(options)), identity);
+        new(user, createUserRoutes(identity.ApplyTo(options)), identity);
 
     /// <summary>Gives the browser the cookie of a verified user's session.</summary>
     public void BeginSession(Session session, HttpContext context, string method, bool isHttps)
@@ -248,7 +251,7 @@ internal sealed partial class LoginApi(
         if (!passwordMatches || user is null)
             return null;
         if (options.HasOwnIdentity)
-            return new Session(login.User, consoleApi, Identity: null);
+            return new Session(login.User, sharedRoutes, Identity: null);
         throw new RefusedException(
             $"{login.User} is a console user, but the console has no Kafka identity for such users. Set {ConsoleSettings.ClientConfigName}, or log in as a Kafka user.",
             StatusCodes.Status403Forbidden

@@ -38,9 +38,9 @@ internal sealed class OidcApi(OidcLogin settings, NetworkPlatform platform, Logi
         var attempt = new OidcAttempt(Machine.NewToken(), LoginApi.IsHttps(context.Request));
         var url = await _provider.BuildAuthorizationUrl(attempt, context.Request).ConfigureAwait(false);
         context.Response.Cookies.Append(
-            CookieOf(attempt.State),
+            CookieNameOf(attempt.State),
             attempt.ToCookie(),
-            OptionsOf(attempt, context.Request)
+            CookieOptionsOf(attempt, context.Request)
         );
         await Api.WriteJson(context, LoginJson.Default.OidcStart, new OidcStart(url)).ConfigureAwait(false);
     }
@@ -81,10 +81,10 @@ internal sealed class OidcApi(OidcLogin settings, NetworkPlatform platform, Logi
     private static OidcAttempt TakeAttempt(HttpContext context)
     {
         var state = context.Request.Query["state"].ToString();
-        var attempt = OidcAttempt.FromCookie(context.Request.Cookies[CookieOf(state)]);
+        var attempt = OidcAttempt.FromCookie(context.Request.Cookies[CookieNameOf(state)]);
         if (attempt is null || attempt.State != state)
             throw Refused("This login has expired, or it began in another browser.");
-        context.Response.Cookies.Delete(CookieOf(state), OptionsOf(attempt, context.Request));
+        context.Response.Cookies.Delete(CookieNameOf(state), CookieOptionsOf(attempt, context.Request));
         return attempt;
     }
 
@@ -106,13 +106,13 @@ internal sealed class OidcApi(OidcLogin settings, NetworkPlatform platform, Logi
     }
 
     /// <summary>Each attempt has its own cookie, so that several tabs can log in at once.</summary>
-    private static string CookieOf(string state) => $"ottla-sso-{state[..Math.Min(8, state.Length)]}";
+    private static string CookieNameOf(string state) => $"ottla-sso-{state[..Math.Min(8, state.Length)]}";
 
     /// <summary>
     /// The cookie is SameSite=Lax, because the browser would not send a Strict cookie when the provider's site
     /// redirects it to the callback.
     /// </summary>
-    private static CookieOptions OptionsOf(OidcAttempt attempt, HttpRequest request) =>
+    private static CookieOptions CookieOptionsOf(OidcAttempt attempt, HttpRequest request) =>
         new()
         {
             HttpOnly = true,

@@ -81,6 +81,7 @@ internal sealed class Sessions(TimeProvider time)
             if (!_sessions.Remove(token, out var ended))
                 return;
             ended.Session.Ended.TrySetResult();
+            // Close the user's own Kafka clients. Those of the console's identity are shared and stay open.
             if (ended.Session.Identity is not null)
                 ended.Session.Api.Close();
         }

@@ -39,13 +39,14 @@ internal sealed class RecordSearch(
     /// <summary>After this long without progress, the report names the unfinished partitions.</summary>
     private static readonly TimeSpan _stallThreshold = TimeSpan.FromSeconds(3);
 
+    /// <summary>The number of offsets to scan, for the progress reports. Null while following new records.</summary>
     private long? _totalOffsets = range.Partitions.Values.Sum(partitionRange =>
         partitionRange.To.Value - partitionRange.From.Value
     );
     private readonly HashSet<TopicPartition> _partitionsFinishedEarly = [];
     private string? _topicRecreatedNotice;
-    private long _scanned;
-    private long _skipped;
+    private long _scannedRecords;
+    private long _droppedLiveMatches;
     private int _matchesSinceReport;
     private long _lastReportAt = time.GetTimestamp();
 
@@ -126,14 +127,7 @@ internal sealed class RecordSearch(
             );
             await ScanWindow(window, newest, limit, cancellation).ConfigureAwait(false);
 
-            // A partition is finished at its start, or when enough matches are newer than all its unscanned records.
-            remaining = remaining
-                .Where(partitionRange => window[partitionRange.Key].From > partitionRange.Value.From)
-                .Where(partitionRange => newest.MayHaveNewerMatches(partitionRange.Key.Partition))
-                .ToDictionary(
-                    partitionRange => partitionRange.Key,
-                    partitionRange => (partitionRange.Value.From, To: window[partitionRange.Key].From)
-                );
+            remaining = RangesBeforeWindow(remaining, window, newest);
         }
 
         await ReportProgress(isDone: true).ConfigureAwait(false);
@@ -153,7 +147,7 @@ internal sealed class RecordSearch(
                     if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
                         return true;
                     if (++_matchesSinceReport > MatchesPerReportMax)
-                        _skipped++;
+                        _droppedLiveMatches++;
                     else
                         await writer.Write(match).ConfigureAwait(false);
                     return true;
@@ -201,6 +195,27 @@ internal sealed class RecordSearch(
         }
     }
 
+    /// <summary>
+    /// Returns the offsets that remain to be scanned. A partition is finished when the window has reached its start, or
+    /// when enough matches are newer than all its unscanned records.
+    /// </summary>
+    private static Dictionary<TopicPartition, (Offset From, Offset To)> RangesBeforeWindow(
+        Dictionary<TopicPartition, (Offset From, Offset To)> ranges,
+        Dictionary<TopicPartition, (Offset From, Offset To)> window,
+        NewestMatches newest
+    )
+    {
+        var remaining = new Dictionary<TopicPartition, (Offset From, Offset To)>();
+        foreach (var (partition, offsets) in ranges)
+        {
+            var windowStart = window[partition].From;
+            if (windowStart > offsets.From && newest.MayHaveNewerMatches(partition.Partition))
+                remaining.Add(partition, (offsets.From, windowStart));
+        }
+
+        return remaining;
+    }
+
     private static (Offset From, Offset To) LastOffsetsOf((Offset From, Offset To) offsets, long count)
     {
         var start = Math.Max(offsets.From.Value, offsets.To.Value - count);
@@ -246,11 +261,12 @@ internal sealed class RecordSearch(
                     continue;
                 if (!isLive && record.Offset >= partitionRange.To)
                     continue;
-                _scanned++;
+                _scannedRecords++;
                 if (!await handleRecord(record).ConfigureAwait(false))
                     return;
             }
 
+            // If a fetch response was rejected for lack of memory, the consumer would keep retrying, so end the search.
             memoryGuard.ThrowIfRefused();
 
             // Detect the end by position, because transaction markers and gaps may follow the last record.
@@ -317,19 +333,23 @@ internal sealed class RecordSearch(
             new RecordLine
             {
                 // Null leaves a property out of the JSON.
-                Read = _scanned,
+                Read = _scannedRecords,
                 Total = _totalOffsets,
-                Passed = _skipped == 0 ? null : _skipped,
+                Passed = _droppedLiveMatches == 0 ? null : _droppedLiveMatches,
                 IsDone = isDone ? true : null,
                 Cursor = isDone ? range.Cursor : null,
-                Problem = stalled is { Count: > 0 }
-                    ? $"No Fetch response for {string.Join(", ", stalled.Take(10))}. Retrying."
-                    : _topicRecreatedNotice
-                        ?? range.UnavailableReason
-                        ?? decoder.BatchProblem
-                        ?? decoder.RegistryProblem,
+                Problem = DescribeProblem(stalled),
             }
         );
+    }
+
+    /// <summary>Returns the most urgent reason why the results are incomplete, or null if there is none.</summary>
+    private string? DescribeProblem(IReadOnlyCollection<TopicPartition>? stalled)
+    {
+        if (stalled is { Count: > 0 })
+            return $"No Fetch response for {string.Join(", ", stalled.Take(10))}. Retrying.";
+
+        return _topicRecreatedNotice ?? range.UnavailableReason ?? decoder.BatchProblem ?? decoder.RegistryProblem;
     }
 
     /// <summary>What a backward search remembers from one window to the next.</summary>

@@ -28,7 +28,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     private const int ProduceRecordsMax = 1_000;
 
     /// <summary>Counts across requests, so that records which are produced one at a time are spread too.</summary>
-    private uint _keylessRecords;
+    private uint _keylessRecordCount;
 
     /// <summary>Searches a topic.</summary>
     /// <remarks>
@@ -53,6 +53,8 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         var range = await SearchRange.Resolve(cluster, request, isolation, cancellation).ConfigureAwait(false);
         if (form.TryGetValue("cursor", out var cursor))
             range = range.NarrowToPage(cursor.ToString(), isBackward: request.Query["from"] == "latest");
+
+        // Only a limited number of searches may buffer large fetch responses at the same time.
         using var memoryGuard = new SearchMemoryGuard(limits.LargeSearches, context.User.Identity?.Name);
         var writer = RecordWriter.For(context, request.RequiredQueryText("topic"));
         // The page skips an unreadable batch and says so. An export has no place for that, so it fails.
@@ -69,6 +71,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             {
                 "end" => search.Follow(cancellation),
                 "latest" => search.FindNewest(limit, cancellation),
+                // Paging needs the records in time order across partitions. Without it, the fetch order is enough.
                 _ when range.Cursor is not null && writer.IsForPage => search.FindOldest(limit, cancellation),
                 _ => search.FindFirst(limit, cancellation),
             };
@@ -154,7 +157,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         {
             var chosenPartition = request.Partition;
             if (chosenPartition is null && record.Key is null)
-                chosenPartition = NextInTurn(online);
+                chosenPartition = NextRoundRobinPartition(online);
 
             var headers = (record.Headers ?? []).Select(header => new RecordHeader(
                 header.Key,
@@ -222,9 +225,9 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     /// Chooses the partition of a record without a key, or returns null if there is none to choose. The producer's
     /// sticky partitioner would put the few records that a person types into a single partition.
     /// </summary>
-    private int? NextInTurn(List<int> partitions)
+    private int? NextRoundRobinPartition(List<int> partitions)
     {
-        var turn = Interlocked.Increment(ref _keylessRecords) - 1;
+        var turn = Interlocked.Increment(ref _keylessRecordCount) - 1;
         return partitions.Count == 0 ? null : partitions[(int)(turn % partitions.Count)];
     }
 

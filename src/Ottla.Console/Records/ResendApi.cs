@@ -53,6 +53,8 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
     {
         if (request.Records.Length is 0 or > RecordsMax)
             throw new RefusedException($"Select between 1 and {RecordsMax} messages.");
+
+        // Concurrent resends are limited for all users together, so no user name is passed.
         using var slot = limits.Resends.Acquire(null);
         var target = await DescribeTopic(request.Target, cancellation).ConfigureAwait(false);
         var keepsPartitions = request.KeepsPartitions
@@ -92,9 +94,8 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
 
     private async Task<TopicDescription> DescribeTopic(string topic, CancellationToken cancellation)
     {
-        var described = (await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[
-            0
-        ];
+        var topics = await cluster.Admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false);
+        var described = topics[0];
         return described.Error switch
         {
             ErrorCode.None => described,

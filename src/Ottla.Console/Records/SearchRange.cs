@@ -114,6 +114,7 @@ internal sealed record SearchRange(
                 "end" => Math.Max(atTime, end - LimitMax / selected.Count),
                 "offset" => value,
                 "time" => atTime,
+                // A search for the latest records reads backward, and may also need the whole log.
                 _ => start,
             };
             ranges.Add(partition, (new Offset(Math.Clamp(startOffset, start, end)), logEndOffset));
@@ -204,13 +205,13 @@ internal sealed record SearchRange(
             .GroupBy(partition => partition.Leader)
             .Select(partitions =>
                 partitions.Key < 0
-                    ? $"{FormatSubject(partitions)} no leader"
-                    : $"{FormatSubject(partitions)} a leader (broker {partitions.Key}) that did not respond to ListOffsets"
+                    ? $"{FormatPartitionsHave(partitions)} no leader"
+                    : $"{FormatPartitionsHave(partitions)} a leader (broker {partitions.Key}) that did not respond to ListOffsets"
             )
             .ToList();
         return reasons.Count == 0 ? null : $"Some messages cannot be read: {string.Join("; ", reasons)}.";
 
-        static string FormatSubject(IEnumerable<PartitionDescription> partitions)
+        static string FormatPartitionsHave(IEnumerable<PartitionDescription> partitions)
         {
             var indexes = partitions.Select(partition => partition.Index).ToList();
             var first = $"{string.Join(", ", indexes.Take(10))}{(indexes.Count > 10 ? " …" : "")}";

@@ -35,9 +35,10 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
     public async Task<ConfigRow[]> Describe(HttpRequest request, CancellationToken cancellation)
     {
         var resource = ParseResource(request.RequiredQueryText("kind"), request.RequiredQueryText("of"));
-        var described = (
-            await cluster.Admin.DescribeConfigs([resource], documentation: true, cancellation).ConfigureAwait(false)
-        )[0];
+        var results = await cluster
+            .Admin.DescribeConfigs([resource], documentation: true, cancellation)
+            .ConfigureAwait(false);
+        var described = results[0];
         BrokerException.ThrowIf(described.Error, described.Message);
         return
         [
@@ -69,7 +70,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
             result.ThrowIfFailed();
 
         // The returned message is also logged, so it must not quote a secret.
-        var mayShowValue = await WaitUntilVisible(resource, request, cancellation).ConfigureAwait(false);
+        var mayShowValue = await WaitUntilApplied(resource, request, cancellation).ConfigureAwait(false);
         if (request.Value is null)
             return $"{request.Of}: reset {request.Name} to its default.";
         return mayShowValue
@@ -84,7 +85,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
     /// <returns>
     /// Whether the broker itself shows the value. Any other value may be a secret, and must not reach the log.
     /// </returns>
-    private async Task<bool> WaitUntilVisible(
+    private async Task<bool> WaitUntilApplied(
         ConfigResource resource,
         ConfigRequest request,
         CancellationToken cancellation

@@ -24,7 +24,7 @@ public sealed record SegmentRow(int Partition, long First, long Next, long? Byte
 /// Lists a topic's segments and when they expire. Ottla leaders report them over HTTP. For other brokers they are
 /// estimated from the earliest record and `retention.ms`.
 /// </summary>
-internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp nodes)
+internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp brokerHttp)
 {
     /// <summary>The path at which a node lists its segments of `topic=NAME`.</summary>
     public const string Path = "/segments";
@@ -68,7 +68,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp nodes)
     {
         try
         {
-            var body = await nodes
+            var body = await brokerHttp
                 .Get(node, $"{Path}?topic={Uri.EscapeDataString(topic)}", clusterId, cancellation)
                 .ConfigureAwait(false);
             return JsonSerializer.Deserialize(body.Span, SegmentJson.Default.SegmentRowArray) ?? [];

@@ -54,15 +54,15 @@ internal sealed record GrowTopicRequest(string Name, int Partitions);
 /// <summary>
 /// Topics and their partitions: Metadata, DescribeTopicPartitions, ListOffsets; sizes by DescribeLogDirs.
 /// </summary>
-internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logGrowth)
+internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logSizes)
 {
     private readonly ReassignmentsApi _reassignments = new(cluster);
 
     public async Task<TopicRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
         var metadata = await cluster.GetMetadata(cancellation).ConfigureAwait(false);
-        var sizes = await logGrowth.SizesByTopic(metadata, cancellation).ConfigureAwait(false);
-        var growth = sizes is null ? null : logGrowth.UpdateRates(sizes);
+        var sizes = await logSizes.SizesByTopic(metadata, cancellation).ConfigureAwait(false);
+        var growth = sizes is null ? null : logSizes.UpdateRates(sizes);
         var topics = metadata.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal);
         var rows = topics.Select(topic =>
         {
@@ -106,18 +106,13 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logGrowth)
             cancellation
         );
         var readingEnds = cluster.ListOffsetsByLeader(partitionsByLeader, ListOffsetsTimestamp.Latest, cancellation);
-        var readingOwner = cluster.AwaitOrNull(
-            cluster.Admin.DescribeConfigs([new(ConfigResourceType.Topic, name)], [ImportState.OwnerName], cancellation)
-        );
-        var sizes = await logGrowth.SizesByPartition(partitionsByLeader).ConfigureAwait(false);
+        var readingMirror = ReadMirrorName(name, cancellation);
+        var sizes = await logSizes.SizesByPartition(partitionsByLeader).ConfigureAwait(false);
         var moves = await _reassignments.ListInProgress(name, cancellation).ConfigureAwait(false);
         var startOffsets = await readingStarts.ConfigureAwait(false);
         var endOffsets = await readingEnds.ConfigureAwait(false);
 
-        // If a mirror copies this topic from another cluster, the import owner config names that mirror.
-        var ownerConfigs = await readingOwner.ConfigureAwait(false);
-        var owner = ownerConfigs?.SelectMany(topic => topic.Entries).FirstOrDefault()?.Value;
-        var mirror = new ImportState(owner, IsSealed: false).Mirror;
+        var mirror = await readingMirror.ConfigureAwait(false);
 
         var rows = described
             .Partitions.OrderBy(partition => partition.Index)
@@ -197,6 +192,22 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logGrowth)
         }
 
         return $"Deleted all messages of {topic.Name}.";
+    }
+
+    /// <summary>
+    /// Returns the name of the mirror that copies this topic from another cluster, or null. Such a topic has the config
+    /// `ottla.import=mirror:NAME`.
+    /// </summary>
+    private async Task<string?> ReadMirrorName(string topic, CancellationToken cancellation)
+    {
+        var describing = cluster.Admin.DescribeConfigs(
+            [new(ConfigResourceType.Topic, topic)],
+            [ImportState.OwnerName],
+            cancellation
+        );
+        var described = await cluster.AwaitOrNull(describing).ConfigureAwait(false);
+        var owner = described?.SelectMany(resource => resource.Entries).FirstOrDefault()?.Value;
+        return new ImportState(owner, IsSealed: false).Mirror;
     }
 
     private static long? OffsetOrNull(Dictionary<TopicPartition, Offset> offsets, TopicPartition partition) =>

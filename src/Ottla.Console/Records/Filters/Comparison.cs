@@ -65,40 +65,40 @@ internal sealed class Comparison(string field, string[] path, string op, string 
         var isNegated = op[0] == '!';
         var matches = field switch
         {
-            "offset" => TestText(record.Offset.Value.ToString(CultureInfo.InvariantCulture)),
-            "partition" => TestText(record.Partition.ToString(CultureInfo.InvariantCulture)),
-            "timestamp" => TestText(record.TimestampMs.ToString(CultureInfo.InvariantCulture)),
-            "headers" => TestHeaders(record),
-            "key" => TestBytes(record.Key),
-            _ => TestBytes(record.Value),
+            "offset" => MatchesText(record.Offset.Value.ToString(CultureInfo.InvariantCulture)),
+            "partition" => MatchesText(record.Partition.ToString(CultureInfo.InvariantCulture)),
+            "timestamp" => MatchesText(record.TimestampMs.ToString(CultureInfo.InvariantCulture)),
+            "headers" => MatchesHeaders(record),
+            "key" => MatchesKeyOrValue(record.Key),
+            _ => MatchesKeyOrValue(record.Value),
         };
         return isNegated ? !matches : matches;
     }
 
-    private bool TestBytes(ReadOnlyMemory<byte>? bytes) =>
-        path.Length == 0 && IsSubstringTest ? Contains(bytes, _operandBytes) : TestText(FindJsonValue(bytes));
+    private bool MatchesKeyOrValue(ReadOnlyMemory<byte>? bytes) =>
+        path.Length == 0 && IsSubstringTest ? Contains(bytes, _operandBytes) : MatchesText(FindJsonValue(bytes));
 
     /// <summary>
     /// Tests the headers with the filter's name. It may occur several times, and one match is enough. An absent header
     /// is tested as a missing field.
     /// </summary>
-    private bool TestHeaders(ConsumedRecord record)
+    private bool MatchesHeaders(ConsumedRecord record)
     {
         var isPresent = false;
         foreach (var header in record.Headers)
         {
             if (header.Key != _headerName)
                 continue;
-            if (TestText(header.Value is null ? null : DecodeUtf8(header.Value)))
+            if (MatchesText(header.Value is null ? null : DecodeUtf8(header.Value)))
                 return true;
             isPresent = true;
         }
 
-        return !isPresent && TestText(null);
+        return !isPresent && MatchesText(null);
     }
 
     /// <summary>Applies the operator without its negation.</summary>
-    private bool TestText(string? actual)
+    private bool MatchesText(string? actual)
     {
         // A missing field equals only the unquoted operand null.
         if (actual is null)

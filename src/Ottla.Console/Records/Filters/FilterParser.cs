@@ -64,7 +64,7 @@ internal sealed class FilterParser(string text)
         var start = _position;
         if (depth > DepthMax)
             throw Error(start, $"conditions can be nested at most {DepthMax} levels deep");
-        if (EndsCondition(start))
+        if (IsConditionEndAt(start))
             throw Error(start, "expected a condition, such as key = paris");
         var negationLength = NegationLength(start);
         if (negationLength > 0)
@@ -116,7 +116,7 @@ internal sealed class FilterParser(string text)
         if (field.Path.Length == 0)
             return IsWordAt(field.End, "like")
                 || (IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + 2)) == '(');
-        if (!EndsCondition(field.End))
+        if (!IsConditionEndAt(field.End))
             return true;
 
         // Names may contain spaces, so `value.city is Paris` has been read as one field.
@@ -173,24 +173,35 @@ internal sealed class FilterParser(string text)
         var start = _position;
         ValidateOperandStart(field, op, start);
         var (operand, isQuoted) = ParseLiteral(isOperand: true);
-        var hasNumberWithComma =
-            operand.Contains(',', StringComparison.Ordinal) && ExactNumber.Parse(operand.Replace(',', '.')) is not null;
-        var isOrderingOperator = op is "<" or "<=" or ">" or ">=";
-        if (!isQuoted && hasNumberWithComma && isOrderingOperator)
-            throw Error(start, "write a number with a decimal point and no commas, as in 20.5");
-        op = op switch
-        {
-            "==" => "=",
-            "<>" => "!=",
-            "contains" => "~",
-            _ => op,
-        };
+        if (!isQuoted)
+            RejectDecimalComma(op, operand, start);
+
+        op = NormalizeOperator(op);
         var isSubstringTest = op.Contains('~', StringComparison.Ordinal);
         if (isNumeric && !isSubstringTest)
             operand = ToNumericOperand(field, operand, start);
 
         return new Comparison(field.Name, field.Path, op, operand, isQuoted && !isNumeric).Matches;
     }
+
+    /// <summary>An operand such as `20,5` would silently be ordered as text instead of as a number.</summary>
+    private static void RejectDecimalComma(string op, string operand, int start)
+    {
+        var hasNumberWithComma =
+            operand.Contains(',', StringComparison.Ordinal) && ExactNumber.Parse(operand.Replace(',', '.')) is not null;
+        var isOrderingOperator = op is "<" or "<=" or ">" or ">=";
+        if (hasNumberWithComma && isOrderingOperator)
+            throw Error(start, "write a number with a decimal point and no commas, as in 20.5");
+    }
+
+    private static string NormalizeOperator(string op) =>
+        op switch
+        {
+            "==" => "=",
+            "<>" => "!=",
+            "contains" => "~",
+            _ => op,
+        };
 
     /// <summary>
     /// Returns a number unchanged, and converts a time to Unix milliseconds if the field is the timestamp.
@@ -227,14 +238,14 @@ internal sealed class FilterParser(string text)
 
         // A keyword with nothing after it is a value: value.state = OR.
         var isKeywordValue = IsLastWordOfCondition(start, "or") || IsLastWordOfCondition(start, "and");
-        if (EndsCondition(start) && !isKeywordValue)
+        if (IsConditionEndAt(start) && !isKeywordValue)
             throw Error(start, $"expected a value after '{op}'");
         if (text[start] is '“' or '‘' or '„')
             throw Error(start, "use straight quotes (\" or '), not typographic ones");
     }
 
     private bool IsLastWordOfCondition(int at, string word) =>
-        IsWordAt(at, word) && EndsCondition(NextNonSpace(at + word.Length));
+        IsWordAt(at, word) && IsConditionEndAt(NextNonSpace(at + word.Length));
 
     private (string Text, bool IsQuoted) ParseLiteral(bool isOperand)
     {
@@ -244,7 +255,7 @@ internal sealed class FilterParser(string text)
             var (content, end) = QuotedAt(start) ?? throw Error(start, "this quote is not closed");
             // The literal is quoted only if it ends with the closing quote. Otherwise the quotes are part of a longer
             // text, such as "city":"Paris".
-            if (EndsCondition(NextNonSpace(end)) || char.IsWhiteSpace(text[end]))
+            if (IsConditionEndAt(NextNonSpace(end)) || char.IsWhiteSpace(text[end]))
             {
                 _position = end;
                 return (content, true);
@@ -267,7 +278,7 @@ internal sealed class FilterParser(string text)
         {
             var current = text[_position];
             var startsWord = _position > start && SeparatesWords(text[_position - 1]);
-            if (HasAt(_position, "&&") || HasAt(_position, "||"))
+            if (HasTextAt(_position, "&&") || HasTextAt(_position, "||"))
                 break;
             if (startsWord && (IsWordAt(_position, "and") || IsWordAt(_position, "or")))
                 break;
@@ -306,7 +317,7 @@ internal sealed class FilterParser(string text)
     {
         if (StartsComparison(_position))
             throw Error(_position, "expected 'and' or 'or' before this condition");
-        var isDanglingOperator = text[_position] is ('&' or '|') && EndsCondition(NextNonSpace(_position + 1));
+        var isDanglingOperator = text[_position] is ('&' or '|') && IsConditionEndAt(NextNonSpace(_position + 1));
         if (isDanglingOperator)
             throw Error(_position, "expected '&&' or '||' and another condition");
     }
@@ -359,7 +370,7 @@ internal sealed class FilterParser(string text)
             }
             else
             {
-                while (!EndsName(at))
+                while (!IsNameEndAt(at))
                     at++;
                 path.Add(text[from..at].Trim());
             }
@@ -374,13 +385,13 @@ internal sealed class FilterParser(string text)
         return new Field(name, [.. path], NextNonSpace(at));
     }
 
-    private bool EndsName(int at)
+    private bool IsNameEndAt(int at)
     {
         if (at == text.Length)
             return true;
         if (text[at] is '.' or '[' or ']' or '(' or ')' or '=' or '!' or '<' or '>' or '~')
             return true;
-        if (HasAt(at, "&&") || HasAt(at, "||"))
+        if (HasTextAt(at, "&&") || HasTextAt(at, "||"))
             return true;
 
         // A name may contain spaces, so a space ends it only before a keyword.
@@ -388,7 +399,7 @@ internal sealed class FilterParser(string text)
             && (IsWordAt(at + 1, "and") || IsWordAt(at + 1, "or") || IsWordAt(at + 1, "contains"));
     }
 
-    private string? OperatorSymbolAt(int at) => Array.Find(_operators, op => HasAt(at, op));
+    private string? OperatorSymbolAt(int at) => Array.Find(_operators, op => HasTextAt(at, op));
 
     private string? OperatorAt(int at) => IsWordAt(at, "contains") ? "contains" : OperatorSymbolAt(at);
 
@@ -408,11 +419,11 @@ internal sealed class FilterParser(string text)
         return isNegation ? 1 : 0;
     }
 
-    private bool EndsCondition(int at) =>
+    private bool IsConditionEndAt(int at) =>
         at == text.Length
         || text[at] == ')'
-        || HasAt(at, "&&")
-        || HasAt(at, "||")
+        || HasTextAt(at, "&&")
+        || HasTextAt(at, "||")
         || IsWordAt(at, "and")
         || IsWordAt(at, "or");
 
@@ -421,7 +432,7 @@ internal sealed class FilterParser(string text)
         _position = NextNonSpace(_position);
         if (IsWordAt(_position, word))
             _position += word.Length;
-        else if (HasAt(_position, symbol))
+        else if (HasTextAt(_position, symbol))
             _position += symbol.Length;
         else
             return false;
@@ -430,10 +441,10 @@ internal sealed class FilterParser(string text)
     }
 
     private bool IsWordAt(int at, string word) =>
-        HasAt(at, word)
+        HasTextAt(at, word)
         && (CharAt(at + word.Length) is '\0' or '(' or ')' or '"' or '\'' || char.IsWhiteSpace(text[at + word.Length]));
 
-    private bool HasAt(int at, string expected) =>
+    private bool HasTextAt(int at, string expected) =>
         text.AsSpan(at).StartsWith(expected, StringComparison.OrdinalIgnoreCase);
 
     private char CharAt(int at) => at < text.Length ? text[at] : '\0';
