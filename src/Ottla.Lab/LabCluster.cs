@@ -36,6 +36,7 @@ internal sealed class LabCluster : IDisposable
         _probe = probe;
     }
 
+    /// <summary>The nodes' ports and directories.</summary>
     public LabPlan Plan { get; private set; }
 
     /// <summary>Replaced, never changed, so any thread may read it.</summary>
@@ -143,7 +144,8 @@ internal sealed class LabCluster : IDisposable
             text.Append($"node {node.Plan.Id}  {node.Plan.Address}  {description}\n");
         }
 
-        // A node with a hung disk has stale metadata, so query the healthiest nodes.
+        // A node with a hung disk has stale metadata, so query only the nodes with the best disk speed. The speeds sort
+        // as normal, slow, hung.
         var addressesByDiskSpeed = Nodes
             .Where(node => node.State == NodeState.Running)
             .GroupBy(node => node.Disk, node => node.Plan.Address);

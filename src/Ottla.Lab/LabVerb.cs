@@ -186,6 +186,8 @@ public sealed class LabVerb(
         }
 
         var files = context.Files;
+
+        // Write the nodes' properties files and format their data directories.
         if (await LabFiles.Prepare(plan, plan.Nodes, context).ConfigureAwait(false) is { } formatError)
         {
             context.Error.WriteLine(formatError);
@@ -265,7 +267,8 @@ public sealed class LabVerb(
     }
 
     /// <summary>
-    /// Loads the lab in the directory, or creates one with free ports. Returns an error message or null.
+    /// Loads the plan, which lists the nodes with their ports and directories, from the lab's directory. If there is
+    /// none, creates one with free ports. Returns an error message or null.
     /// </summary>
     private static string? LoadOrCreatePlan(
         string directory,
