@@ -115,6 +115,8 @@ internal sealed partial class Application(
         );
         if (rejectionReason is not null)
             return WriteError(context, StatusCodes.Status403Forbidden, rejectionReason);
+
+        // Behind a reverse proxy, handlers must see the request as the browser sent it.
         if (hostPolicy.Proxy is { } proxy)
             ProxiedRequests.Restore(context, proxy);
         if (routes.Find(request.Method, request.Path.Value ?? "/", out var allowedMethods) is { } handler)

@@ -18,23 +18,26 @@ internal sealed class TransportConnectionContext : ConnectionContext
     private const int BufferedBytesMax = 64 << 10;
 
     private readonly IByteStream _stream;
+
+    /// <summary>The start of the request, which was read before the connection was handed to Kestrel.</summary>
     private readonly ReadOnlyMemory<byte> _initialBytes;
-    private readonly Pipe _received = NewPipe();
-    private readonly Pipe _sent = NewPipe();
+    private readonly Pipe _inboundPipe = NewPipe();
+    private readonly Pipe _outboundPipe = NewPipe();
     private readonly CancellationTokenSource _closed = new();
     private readonly Task _copyLoops;
 
-    private readonly ConnectionLease _slot;
+    /// <summary>Counts this connection toward the server's connection limit until it is disposed.</summary>
+    private readonly ConnectionLease _connectionLease;
 
     /// <param name="connection">The connection, whose stream this object then owns.</param>
     public TransportConnectionContext(DetachedConnection connection)
     {
         var stream = connection.Stream;
-        (_stream, _initialBytes, _slot) = (stream, connection.Received, connection.Slot);
-        Features.Set(_slot);
+        (_stream, _initialBytes, _connectionLease) = (stream, connection.Received, connection.Slot);
+        Features.Set(_connectionLease);
         ConnectionId = $"{stream.RemoteHost}:{stream.RemotePort}";
         ConnectionClosed = _closed.Token;
-        Transport = new DuplexPipe(_received.Reader, _sent.Writer);
+        Transport = new DuplexPipe(_inboundPipe.Reader, _outboundPipe.Writer);
         RemoteEndPoint = IPAddress.TryParse(stream.RemoteHost, out var address)
             ? new IPEndPoint(address, stream.RemotePort)
             : null;
@@ -59,7 +62,7 @@ internal sealed class TransportConnectionContext : ConnectionContext
         await _copyLoops.ConfigureAwait(false);
         _stream.Dispose();
         _closed.Dispose();
-        _slot.Dispose();
+        _connectionLease.Dispose();
         await base.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -77,14 +80,14 @@ internal sealed class TransportConnectionContext : ConnectionContext
         Exception? error = null;
         try
         {
-            await _received.Writer.WriteAsync(_initialBytes).ConfigureAwait(false);
+            await _inboundPipe.Writer.WriteAsync(_initialBytes).ConfigureAwait(false);
             while (true)
             {
-                var count = await _stream.Receive(_received.Writer.GetMemory()).ConfigureAwait(false);
+                var count = await _stream.Receive(_inboundPipe.Writer.GetMemory()).ConfigureAwait(false);
                 if (count == 0)
                     break;
-                _received.Writer.Advance(count);
-                if ((await _received.Writer.FlushAsync().ConfigureAwait(false)).IsCompleted)
+                _inboundPipe.Writer.Advance(count);
+                if ((await _inboundPipe.Writer.FlushAsync().ConfigureAwait(false)).IsCompleted)
                     break;
             }
         }
@@ -93,7 +96,7 @@ internal sealed class TransportConnectionContext : ConnectionContext
             error = new ConnectionResetException(fault.Message, fault);
         }
 
-        await _received.Writer.CompleteAsync(error).ConfigureAwait(false);
+        await _inboundPipe.Writer.CompleteAsync(error).ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
     }
 
@@ -103,7 +106,7 @@ internal sealed class TransportConnectionContext : ConnectionContext
         {
             while (true)
             {
-                var written = await _sent.Reader.ReadAsync().ConfigureAwait(false);
+                var written = await _outboundPipe.Reader.ReadAsync().ConfigureAwait(false);
                 var left = written.Buffer.Length;
                 foreach (var part in written.Buffer)
                 {
@@ -112,7 +115,7 @@ internal sealed class TransportConnectionContext : ConnectionContext
                         await _stream.Send(part, more: left > 0).ConfigureAwait(false);
                 }
 
-                _sent.Reader.AdvanceTo(written.Buffer.End);
+                _outboundPipe.Reader.AdvanceTo(written.Buffer.End);
                 if (written.IsCompleted)
                     break;
             }
@@ -122,7 +125,7 @@ internal sealed class TransportConnectionContext : ConnectionContext
             // The next write sees the completed pipe, and Receive reports the cause.
         }
 
-        await _sent.Reader.CompleteAsync().ConfigureAwait(false);
+        await _outboundPipe.Reader.CompleteAsync().ConfigureAwait(false);
         _stream.Close();
     }
 
