@@ -8,6 +8,7 @@ namespace Ottla.Backup.Format;
 /// and pieces that the old text also has are stored as references.
 /// </summary>
 /// <remarks>
+/// The texts are the manifests of consecutive backups, which list mostly the same data files, one JSON object each.
 /// The delta is a gzip stream with the length of the new text, followed by (length, position in the old text) pairs. A
 /// position of -1 means that the range is not in the old text, and that its `length` bytes follow the pair.
 /// </remarks>

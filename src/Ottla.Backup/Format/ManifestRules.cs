@@ -67,10 +67,9 @@ internal static class ManifestRules
             previousFileEnd = file.End;
         }
 
-        // A file's end offset is exclusive. A partition without files has no last batch, and passes because -1 == 0 -
-        // 1.
-        var lastOffset = partition.LastBatch?.LastOffset ?? -1;
-        return previousFileEnd <= partition.End && lastOffset == previousFileEnd - 1;
+        // End offsets are exclusive. A partition without files has no last batch, so both ends are 0.
+        var lastBatchEnd = partition.LastBatch is null ? 0 : partition.LastBatch.LastOffset + 1;
+        return previousFileEnd <= partition.End && lastBatchEnd == previousFileEnd;
     }
 
     private static bool IsValid(SavedGroup group) =>

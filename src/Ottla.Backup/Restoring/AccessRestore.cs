@@ -72,6 +72,8 @@ internal sealed class AccessRestore(
         if (nonClusterAcls.Count == 0)
             return;
         await AclCopy.AddMissing(admin, nonClusterAcls, cancellation);
+
+        // Brokers apply new ACLs asynchronously, so wait for them before testing this user's rights.
         await admin.Calls.Cluster.Retry(
             "describeAcls",
             admin.Calls.Options.ApiTimeoutMs,
@@ -90,6 +92,8 @@ internal sealed class AccessRestore(
         async Task<bool> RequireAclsVisible(CancellationToken token)
         {
             var visible = await AclCopy.Read(admin, token) ?? [];
+
+            // REQUEST_TIMED_OUT is retriable, so it makes Retry call this function again.
             if (nonClusterAcls.Except(visible).Any())
                 throw new BrokerException(ErrorCode.RequestTimedOut, "The broker does not show the new ACLs yet.");
             return true;

@@ -27,6 +27,8 @@ internal static class ConfigRestore
         var limits = topic.Configs.Where(config =>
             topic.HasCleanupPolicy("delete") && RetentionConfigNames.Contains(config.Key) && config.Value != Unlimited
         );
+
+        // The backup keeps the overrides that depend on the source cluster apart, in OmittedConfigs.
         var omitted = topic.OmittedConfigs.Where(config =>
             _deferredPrefixes.Any(prefix => config.Key.StartsWith(prefix, StringComparison.Ordinal))
         );
@@ -50,7 +52,7 @@ internal static class ConfigRestore
         var topics = options.Select(manifest);
         BackupException.ThrowIfAny([.. RestorePlan.NameProblems(topics, options)]);
         var changesByTopic = topics.ToDictionary(options.TargetOf, DeferredConfigs);
-        await RequireRestored(admin, manifest, changesByTopic, cancellation);
+        await ThrowUnlessTopicsAreRestored(admin, manifest, changesByTopic, cancellation);
         List<Result> results = [];
         foreach (var chunk in changesByTopic.Where(topic => topic.Value.Count > 0).Chunk(TopicsPerRequest))
         {
@@ -78,7 +80,7 @@ internal static class ConfigRestore
     /// Checks that each topic is a restored copy. If the operator omits the restore's `--rename` or `--topics`, the
     /// saved retention could otherwise delete the records of a live topic.
     /// </summary>
-    private static async Task RequireRestored(
+    private static async Task ThrowUnlessTopicsAreRestored(
         AdminClient admin,
         Manifest manifest,
         Dictionary<string, List<ConfigChange>> changesByTopic,
@@ -106,11 +108,7 @@ internal static class ConfigRestore
                     problems.Add($"Cannot read the configs of topic {name}: {topic.Error.ProtocolName()}.");
                 else if (savedIds.Contains(cluster.Topics[name].Id.ToString()))
                     problems.Add($"Topic {name} is the original, not a restored copy.");
-                else if (
-                    limits.Any(limit =>
-                        changesByTopic[name].Exists(change => change.Name == limit.Name && change.Value != limit.Value)
-                    )
-                )
+                else if (limits.Any(limit => WouldChange(changesByTopic[name], limit.Name, limit.Value)))
                     problems.Add($"Topic {name} has a retention that the restore did not set.");
             }
         }
@@ -120,4 +118,7 @@ internal static class ConfigRestore
             "No config was changed. Use the --topics and --rename of the restore, or --exclude-topics."
         );
     }
+
+    private static bool WouldChange(List<ConfigChange> changes, string configName, string? currentValue) =>
+        changes.Exists(change => change.Name == configName && change.Value != currentValue);
 }

@@ -24,6 +24,7 @@ internal sealed class PartitionPlanner(
         List<PlannedPartition> partitions = [];
         for (var index = 0; index < topic.Partitions.Count; index++)
             partitions.Add(await PlanPartition(topic, index));
+        // A sum of 64-bit offsets could overflow a long.
         var offsetsAfterCut = partitions.Sum(partition => (decimal)partition.Saved.End - partition.End);
         if (offsetsAfterCut > 0)
             notes.Add(
@@ -41,17 +42,16 @@ internal sealed class PartitionPlanner(
         var files = topic.FilesOf(index).ToList();
         var damaged = options.SkipsDamaged ? await FindDamaged(files) : [];
         var end = saved.End;
-        var cut = options.UntilMs is { } untilMs ? new TimeCut(_buffer, untilMs, cancellation) : null;
-        // Find returns the offset of the cut (End), and how many offsets beyond it have timestamps in range (Earlier).
-        if (cut is not null && await cut.Find([.. files.Except(damaged.Keys)], saved.Start) is { } found)
+        var cutFinder = options.UntilMs is { } untilMs ? new TimeCut(_buffer, untilMs, cancellation) : null;
+        if (cutFinder is not null && await cutFinder.Find([.. files.Except(damaged.Keys)], saved.Start) is { } found)
         {
             end = found.End;
-            if (found.Earlier > 0)
+            if (found.OutOfOrderCount > 0)
             {
                 notes.Add(
                     new(
                         Note.Gap,
-                        $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {found.Earlier} "
+                        $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {found.OutOfOrderCount} "
                             + "later offset(s) with earlier timestamps are left out. Use a later time to restore them."
                     )
                 );

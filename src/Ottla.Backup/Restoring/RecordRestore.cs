@@ -8,23 +8,28 @@ namespace Ottla.Backup.Restoring;
 
 /// <summary>
 /// Restores records by sending a backup's data files to the partition leaders, which append the batches at their
-/// original offsets. An interrupted restore resumes at each partition's end offset. Files are read ahead while a
-/// request is in flight.
+/// original offsets. An interrupted restore resumes at each partition's end offset.
 /// </summary>
 /// <remarks>
-/// A piece is one data file of a partition, or a gap: the offsets of a missing or damaged file, which the leader skips.
-/// A step is a set of pieces, of different partitions, that are read into one buffer together.
+/// <para>
+/// Each partition is divided into pieces, one per data file. The piece of a missing or damaged file is a gap, whose
+/// offsets the leader skips.
+/// </para>
+/// <para>
+/// Pieces of different partitions form a read group, which is read from the store into one buffer. While one group is
+/// being sent, the next ones are read ahead. A piece that is too large for one request is sent in several chunks.
+/// </para>
 /// </remarks>
 internal sealed class RecordRestore(
     ImportClient import,
     BackupStore store,
-    TransferObserver observer,
+    TransferObserver reportProgress,
     CancellationToken cancellation
 )
 {
-    private const int PartitionsPerStep = 200;
+    private const int PartitionsPerReadGroup = 200;
 
-    /// <summary>How many steps are held in memory at a time, which bounds the memory of a restore.</summary>
+    /// <summary>How many read groups are held in memory at a time, which bounds the memory of a restore.</summary>
     private const int BufferCount = 3;
 
     /// <summary>
@@ -33,6 +38,7 @@ internal sealed class RecordRestore(
     /// </summary>
     private const int RequestBytesMax = (2 << 20) - (128 << 10);
 
+    /// <summary>Each partition's log start and end offsets, as its leader last reported them.</summary>
     private readonly Dictionary<TopicPartition, ImportPosition> _positions = [];
     private readonly List<ImportChunk> _pendingChunks = [];
     private int _pendingBytes;
@@ -43,39 +49,39 @@ internal sealed class RecordRestore(
     /// <returns>The bytes that this run has sent.</returns>
     public async Task<long> Run(IReadOnlyList<PlannedPartition> partitions)
     {
-        foreach (var chunk in partitions.Chunk(PartitionsPerStep))
+        foreach (var chunk in partitions.Chunk(PartitionsPerReadGroup))
             UpdatePositions(await import.ReadPositions(chunk.Select(partition => partition.Target), cancellation));
-        var steps = GroupIntoSteps(
+        var readGroups = SplitIntoReadGroups(
                 partitions.SelectMany(partition => RemainingPieces(partition, _positions[partition.Target].End))
             )
             .ToList();
-        _totalBytes = Math.Max(steps.Sum(BytesOf), 1);
+        _totalBytes = Math.Max(readGroups.Sum(BytesOf), 1);
         var buffers = Enumerable.Range(0, BufferCount).Select(_ => new FileBuffer(store)).ToList();
-        // Start one read for each buffer. The queue keeps the reads in step order.
+        // Start one read for each buffer. The queue keeps the reads in order.
         var reads = new Queue<Task<List<Memory<byte>>>>(
-            Enumerable.Range(0, Math.Min(BufferCount, steps.Count)).Select(ReadStep)
+            Enumerable.Range(0, Math.Min(BufferCount, readGroups.Count)).Select(ReadFilesOfGroup)
         );
-        await observer(0, 0);
-        foreach (var (index, step) in steps.Index())
+        await reportProgress(0, 0);
+        foreach (var (index, readGroup) in readGroups.Index())
         {
             // There is one entry for each piece that has a file, in the order of the pieces.
             var contents = new Queue<Memory<byte>>(await reads.Dequeue());
-            foreach (var piece in step)
+            foreach (var piece in readGroup)
                 await AddToRequestAndSendIfFull(piece, piece.File is null ? default : contents.Dequeue());
-            await Send();
-            // This step's buffer is free again, so the next step that uses it can be read.
-            if (index + BufferCount < steps.Count)
-                reads.Enqueue(ReadStep(index + BufferCount));
+            await SendPendingChunks();
+            // This group's buffer is free again, so the next group that uses it can be read.
+            if (index + BufferCount < readGroups.Count)
+                reads.Enqueue(ReadFilesOfGroup(index + BufferCount));
         }
 
         return _sentBytes;
 
-        Task<List<Memory<byte>>> ReadStep(int step) =>
-            buffers[step % BufferCount]
-                .Read([.. steps[step].Select(piece => piece.File).OfType<StoredFile>()], cancellation);
+        Task<List<Memory<byte>>> ReadFilesOfGroup(int groupIndex) =>
+            buffers[groupIndex % BufferCount]
+                .Read([.. readGroups[groupIndex].Select(piece => piece.File).OfType<StoredFile>()], cancellation);
     }
 
-    private static long BytesOf(List<Piece> step) => step.Sum(piece => (long)piece.Bytes);
+    private static long BytesOf(List<Piece> readGroup) => readGroup.Sum(piece => (long)piece.Bytes);
 
     /// <summary>
     /// The pieces that are not yet fully restored. A partition without such files gets one empty piece, which sets its
@@ -101,30 +107,30 @@ internal sealed class RecordRestore(
     }
 
     /// <summary>
-    /// Groups the pieces into steps. A step has one file from each of several partitions, so that the small files of
+    /// A read group has one file from each of several partitions, so that the small files of
     /// frequent backups share requests.
     /// </summary>
-    private static IEnumerable<List<Piece>> GroupIntoSteps(IEnumerable<Piece> pieces)
+    private static IEnumerable<List<Piece>> SplitIntoReadGroups(IEnumerable<Piece> pieces)
     {
         // Round N has the Nth piece of every partition, so each partition's pieces stay in order.
         foreach (var round in pieces.GroupBy(piece => piece.Number).OrderBy(round => round.Key))
         {
-            var step = new List<Piece>();
+            var readGroup = new List<Piece>();
             foreach (var piece in round)
             {
-                var isStepFull =
-                    step.Count == PartitionsPerStep
-                    || (step.Count > 0 && BytesOf(step) + piece.Bytes > FileBuffer.StepBytes);
-                if (isStepFull)
+                var isGroupFull =
+                    readGroup.Count == PartitionsPerReadGroup
+                    || (readGroup.Count > 0 && BytesOf(readGroup) + piece.Bytes > FileBuffer.StepBytes);
+                if (isGroupFull)
                 {
-                    yield return step;
-                    step = [];
+                    yield return readGroup;
+                    readGroup = [];
                 }
 
-                step.Add(piece);
+                readGroup.Add(piece);
             }
 
-            yield return step;
+            yield return readGroup;
         }
     }
 
@@ -157,7 +163,7 @@ internal sealed class RecordRestore(
         {
             var bytes = BytesForRequest(rest.Span);
             if (_pendingChunks.Count > 0 && _pendingBytes + bytes > RequestBytesMax)
-                await Send();
+                await SendPendingChunks();
             var position = _positions[target];
             var isLast = piece.IsLast && bytes == rest.Length;
 
@@ -177,13 +183,13 @@ internal sealed class RecordRestore(
         } while (!rest.IsEmpty);
     }
 
-    private async Task Send()
+    private async Task SendPendingChunks()
     {
         UpdatePositions(await import.Append(_pendingChunks, cancellation));
         _pendingChunks.Clear();
         _sentBytes += _pendingBytes;
         _pendingBytes = 0;
-        await observer(_sentBytes, _sentBytes / _totalBytes);
+        await reportProgress(_sentBytes, _sentBytes / _totalBytes);
     }
 
     private void UpdatePositions(Dictionary<TopicPartition, ImportPosition> reached)

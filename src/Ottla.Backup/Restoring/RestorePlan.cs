@@ -31,6 +31,10 @@ internal sealed record PlannedPartition(
 /// Which records a restore writes where. It depends only on the store and the options, so a resumed restore computes
 /// the same plan.
 /// </summary>
+/// <param name="Manifest">The table of contents of the backup to restore.</param>
+/// <param name="OwnerId">
+/// Identifies this restore. Its topics carry the ID in a config until the restore has finished.
+/// </param>
 internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic> Topics, string OwnerId)
 {
     public const string SkipDamagedAdvice = "To restore all other records, add --skip-damaged.";

@@ -17,11 +17,11 @@ internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken
     /// </summary>
     /// <param name="start">The log start offset. Records below it are ignored.</param>
     /// <returns>
-    /// `End` is the cut. Timestamps can be out of order, so `Earlier` counts the offsets beyond the cut that are left
-    /// out although their timestamps are known to be in range. If offsets 0 to 2 have the timestamps 10, 30 and 15, and
-    /// `--until` is 20, then `End` is 1, and `Earlier` counts offset 2.
+    /// The cut, and the number of later offsets that are left out although their timestamps are known to be in range.
+    /// If offsets 0 to 2 have the timestamps 10, 30 and 15, and `--until` is 20, then the cut is at offset 1, and
+    /// offset 2 is out of order.
     /// </returns>
-    public async Task<(long End, long Earlier)?> Find(List<StoredFile> files, long start)
+    public async Task<(long End, long OutOfOrderCount)?> Find(List<StoredFile> files, long start)
     {
         foreach (var file in files.Where(file => file.File.MaxTimestamp > untilMs))
         {
@@ -29,7 +29,7 @@ internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken
 
             // Convert message formats v0 and v1 to record batches.
             var batches = BatchEdits.Upgrade(contents[0]);
-            if (Scan(batches.Span, start) is not { } cut)
+            if (FindCutInFile(batches.Span, start) is not { } cut)
                 continue;
             var (end, inRangeAfterCut) = cut;
             var laterFilesWithEarlierTimes = files
@@ -45,7 +45,7 @@ internal sealed class TimeCut(FileBuffer buffer, long untilMs, CancellationToken
     /// Finds the cut in one file's batches, and counts the records after it whose timestamps are in range. Null if the
     /// file has no cut.
     /// </summary>
-    private (long End, long Earlier)? Scan(ReadOnlySpan<byte> batches, long start)
+    private (long End, long OutOfOrderCount)? FindCutInFile(ReadOnlySpan<byte> batches, long start)
     {
         long? end = null;
         var inRangeAfterCut = 0L;

@@ -22,14 +22,21 @@ internal sealed record BackupOptions(
 internal sealed record BackupResult(Manifest Manifest, long CopiedBytes);
 
 /// <summary>
-/// One run of `ottla backup`. The backup exists from the moment that its manifest is stored, which is the last step.
+/// One run of `ottla backup`. The backup exists from the moment that its manifest (the list of its contents) is stored,
+/// which is the last step.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The run first copies the bulk of the records. It then takes the final cut: it reads the group offsets, then the end
 /// offsets, and copies the remaining records up to those ends. Last, it reads the ACLs and schemas.
-/// A manifest lists the contents of a backup. A checkpoint is a manifest of the progress so far, from which a later run
-/// can resume. The lease is an object in the store that marks this run as alive, so that pruning (the deletion of old
+/// </para>
+/// <para>
+/// While copying, it stores checkpoints: manifests of the progress so far, from which a later run can resume.
+/// </para>
+/// <para>
+/// It also holds a lease, an object in the store that marks the run as alive, so that pruning (the deletion of old
 /// backups and unreferenced files) leaves its files alone.
+/// </para>
 /// </remarks>
 internal sealed class BackupRun(
     AdminClient admin,
@@ -62,7 +69,7 @@ internal sealed class BackupRun(
         var topics = await SourceTopics.Describe(
             admin,
             metadata,
-            topic => Includes(topic) && (registry is null || topic != RegistryLocator.Topic),
+            topic => IsTopicSelected(topic) && (registry is null || topic != RegistryLocator.Topic),
             _notes,
             cancellation
         );
@@ -76,7 +83,7 @@ internal sealed class BackupRun(
             );
         }
 
-        var id = await NewId(random);
+        var id = await CreateBackupId(random);
         await using var lease = await RunLease.Take(store, id, cancellation);
         var emptyManifest = new Manifest(
             id,
@@ -115,7 +122,7 @@ internal sealed class BackupRun(
         return new(manifest, copiedBytes);
     }
 
-    private bool Includes(string topic)
+    private bool IsTopicSelected(string topic)
     {
         if (options.Topics is { } included && !included.Matches(topic))
             return false;
@@ -123,7 +130,7 @@ internal sealed class BackupRun(
     }
 
     /// <summary>Returns an ID that sorts after those of all stored runs. IDs start with a timestamp.</summary>
-    private async Task<string> NewId(Random random)
+    private async Task<string> CreateBackupId(Random random)
     {
         var manifests = await store.List(BackupStore.ManifestsFolder, cancellation);
         var checkpoints = await store.List(BackupStore.CheckpointsFolder, cancellation);
@@ -156,7 +163,7 @@ internal sealed class BackupRun(
         }
         catch (RegistryException unusable) when (options.Registry.Url is null)
         {
-            var what = Includes(RegistryLocator.Topic)
+            var what = IsTopicSelected(RegistryLocator.Topic)
                 ? $"Schemas, other than as records of {RegistryLocator.Topic}"
                 : "Schemas";
             _notes.Add(new(Note.NotSaved, $"{what}. {unusable.Message} Use --schema-registry."));
@@ -181,8 +188,8 @@ internal sealed class BackupRun(
         var lastCheckpointAt = Time.GetTimestamp();
         var checkpointInterval = _checkpointIntervalMin;
         await options.Observer(0, 0);
-        await Transfer(copies.All);
-        var cut = new FinalCut(copies, groups, Includes, Transfer);
+        await CopyToEndOffsets(copies.All);
+        var cut = new FinalCut(copies, groups, IsTopicSelected, CopyToEndOffsets);
         var progress = await cut.Take();
         await uploads.Flush();
         await copies.DropDeleted();
@@ -197,7 +204,7 @@ internal sealed class BackupRun(
         );
 
         // Copies the partitions up to their end offsets, and stores a checkpoint from time to time.
-        async Task Transfer(IEnumerable<PartitionCopy> partitionCopies)
+        async Task CopyToEndOffsets(IEnumerable<PartitionCopy> partitionCopies)
         {
             loop.Begin(partitionCopies);
             while (!loop.IsDone)
@@ -207,6 +214,7 @@ internal sealed class BackupRun(
                 await options.Observer(loop.CopiedBytes, fractionDone);
                 if (Time.GetElapsedTime(lastCheckpointAt) < checkpointInterval)
                     continue;
+                // A checkpoint may list only files that are already in the store.
                 await uploads.Flush();
                 lastCheckpointAt = Time.GetTimestamp();
                 var checkpoint = emptyManifest with { Topics = copies.Snapshot(), Notes = [.. _notes.Distinct()] };

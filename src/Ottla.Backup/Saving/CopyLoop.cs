@@ -43,7 +43,7 @@ internal sealed class CopyLoop(
     /// The number of calls to <see cref="Step"/> since a copy last advanced or failed. It is incremented before each
     /// fetch, so 0 after the fetch means that there was progress.
     /// </summary>
-    private int _stepsWithoutProgress;
+    private int _fetchesWithoutProgress;
     private int _consecutiveEmptyResponses;
     private string? _lastFetchError;
 
@@ -55,8 +55,8 @@ internal sealed class CopyLoop(
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Whether a copy has advanced or failed in the latest step.</summary>
-    private bool HasStepMadeProgress => _stepsWithoutProgress == 0;
+    /// <summary>Whether a copy has advanced or failed in the latest fetch.</summary>
+    private bool HasFetchMadeProgress => _fetchesWithoutProgress == 0;
 
     /// <summary>Queues the unfinished copies, sorted by leader, so that neighbors can share a fetch request.</summary>
     public void Begin(IEnumerable<PartitionCopy> copies)
@@ -64,16 +64,16 @@ internal sealed class CopyLoop(
         var ordered = copies.Where(copy => !copy.IsDone).OrderBy(LeaderOf);
         foreach (var copy in ordered)
             _pending.AddLast(copy);
-        _stepsWithoutProgress = 0;
+        _fetchesWithoutProgress = 0;
         OffsetsLeft = _pending.Sum(copy => copy.OffsetsLeft);
     }
 
     /// <summary>Sends one fetch request and handles its response. Backs off if no copy has made progress.</summary>
     public async Task Step(CancellationToken cancellation)
     {
-        if (HasStepMadeProgress)
+        if (HasFetchMadeProgress)
             _lastProgressAt = time.GetTimestamp();
-        _stepsWithoutProgress++;
+        _fetchesWithoutProgress++;
         var copies = TakeCopiesOfNextLeader();
         if (copies.Count == 0)
             return;
@@ -82,7 +82,7 @@ internal sealed class CopyLoop(
         _lastFetchError = null;
         try
         {
-            await Fetch(copies, cancellation);
+            await FetchAndQueueFiles(copies, cancellation);
         }
         catch (BrokerException failure) when (failure.IsRetriable)
         {
@@ -93,7 +93,7 @@ internal sealed class CopyLoop(
         // Put the unfinished copies back at the front, in their order.
         foreach (var copy in Enumerable.Reverse(copies).Where(copy => !copy.IsDone))
             _pending.AddFirst(copy);
-        if (!HasStepMadeProgress)
+        if (!HasFetchMadeProgress)
             await BackOffOrFail(copies, cancellation);
     }
 
@@ -115,7 +115,7 @@ internal sealed class CopyLoop(
         return copies;
     }
 
-    private async Task Fetch(List<PartitionCopy> copies, CancellationToken cancellation)
+    private async Task FetchAndQueueFiles(List<PartitionCopy> copies, CancellationToken cancellation)
     {
         var metadata = cluster.Metadata;
         var sentAtMs = NowMs;
@@ -132,14 +132,14 @@ internal sealed class CopyLoop(
             if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
                 outOfRange.Add(copy);
             if (data.ErrorCode != ErrorCode.None)
-                RecordError(copy, data.ErrorCode);
+                HandlePartitionError(copy, data.ErrorCode);
             else
                 RunOrFailCopy(copy, () =>
                     HandlePartitionData(copy, data, metadata.Partition(copy.Partition)!.LeaderEpoch, sentAtMs, files)
                 );
         }
 
-        if (HasStepMadeProgress)
+        if (HasFetchMadeProgress)
             _consecutiveEmptyResponses = 0;
         CopiedBytes += files.Sum(file => (long)file.Bytes.Length);
         // The files point into the response's memory, so the upload queue takes over the response.
@@ -195,7 +195,7 @@ internal sealed class CopyLoop(
     private void Fail(PartitionCopy copy, string why)
     {
         copy.Fail(why);
-        _stepsWithoutProgress = 0;
+        _fetchesWithoutProgress = 0;
     }
 
     /// <summary>
@@ -236,10 +236,10 @@ internal sealed class CopyLoop(
         }
 
         copy.FinishIfComplete(NowMs);
-        _stepsWithoutProgress = 0;
+        _fetchesWithoutProgress = 0;
     }
 
-    private void RecordError(PartitionCopy copy, ErrorCode error)
+    private void HandlePartitionError(PartitionCopy copy, ErrorCode error)
     {
         _lastFetchError = error.ProtocolName();
         if (!error.IsRetriable() && error != ErrorCode.OffsetOutOfRange)
@@ -260,7 +260,11 @@ internal sealed class CopyLoop(
         }
 
         // The backoff grows only after errors, not after empty responses.
-        await Task.Delay(cluster.RetryBackoff(_lastFetchError is null ? 1 : _stepsWithoutProgress), time, cancellation);
+        await Task.Delay(
+            cluster.RetryBackoff(_lastFetchError is null ? 1 : _fetchesWithoutProgress),
+            time,
+            cancellation
+        );
         List<string> topics = [.. copies.Select(copy => copy.Topic.Name).Distinct()];
         await cluster.Retry(
             "backup",

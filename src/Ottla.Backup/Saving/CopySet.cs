@@ -48,9 +48,11 @@ internal sealed class CopySet(
             var copy = new PartitionCopy(topic, name.Partition, ranges.GetValueOrDefault(name), random, notes);
             if (!ranges.ContainsKey(name))
                 FailForUnreadableOffsets(copy);
+            // FailForUnreadableOffsets fails the copy unless its topic was deleted.
+            var isTopicDeleted = !ranges.ContainsKey(name) && !copy.HasFailed;
+
             // Backups are incremental, so the copy continues after the files of an earlier run. A failed copy needs
             // those files too, because the backup falls back to them.
-            var isTopicDeleted = !ranges.ContainsKey(name) && !copy.HasFailed;
             if (!isTopicDeleted)
                 earlier.ReuseFilesFor(copy, NowMs, notes);
             _copiesByTopic.TryAdd(topic.Name, []);
@@ -94,7 +96,7 @@ internal sealed class CopySet(
         {
             var topic = copies[0].Topic;
             var wasRecreated = SourceTopics.IsReplaced(topic, metadata);
-            if (copies.TrueForAll(HasEnded) && !wasRecreated)
+            if (copies.TrueForAll(HasFailedOrFinished) && !wasRecreated)
                 continue;
 
             // The run abandons a copy only when a broker reports that the topic is gone. The fresh metadata must
@@ -143,7 +145,7 @@ internal sealed class CopySet(
     /// <summary>
     /// Whether the copy has failed or finished, rather than been abandoned because its topic seemed to be deleted.
     /// </summary>
-    private bool HasEnded(PartitionCopy copy)
+    private bool HasFailedOrFinished(PartitionCopy copy)
     {
         if (copy.HasFailed)
             return true;

@@ -118,7 +118,7 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
         try
         {
             var contents = await _buffer.Read(group, cancellation);
-            start = ChooseStart(group[0], contents[0].Span, logStartOffset);
+            start = FirstOffsetToKeep(group[0], contents[0].Span, logStartOffset);
             if (oldFiles.Count == 1 && oldFiles[0].Start == start)
                 return oldFiles;
             foreach (var content in contents)
@@ -155,7 +155,7 @@ internal sealed class FileRewrite(BackupStore store, Random random, List<Note> n
     }
 
     /// <summary>Returns the first offset that a file keeps, and adds a note if deleted records must stay.</summary>
-    private long ChooseStart(StoredFile stored, ReadOnlySpan<byte> batches, long logStartOffset)
+    private long FirstOffsetToKeep(StoredFile stored, ReadOnlySpan<byte> batches, long logStartOffset)
     {
         var start = ImportBatches.FirstOffsetToCopy(batches, new(logStartOffset)).Value;
         if (start < logStartOffset)

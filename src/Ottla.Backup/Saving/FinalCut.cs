@@ -9,12 +9,17 @@ namespace Ottla.Backup.Saving;
 /// repeat work, but skips none.
 /// </summary>
 /// <remarks>
+/// <para>
 /// An application's progress (its group offsets, or the positions that it keeps in a topic) is read before the end
 /// offsets of the topics that it produces to. So if a group's offset is saved as 100, the backup has what the group
 /// produced for the records below 100.
-/// Topics are copied in stages. The end offset of a compacted partition can move up while it is copied, so each stage
-/// is finished before the end offsets of the next are read. One pass over all stages is repeated if the source has
-/// meanwhile advanced a log start offset or gained partitions.
+/// </para>
+/// <para>
+/// Topics are copied in stages, by kind. The copy of a compacted partition may have to continue beyond its planned end,
+/// to reach the records that replaced compacted ones. So each stage is finished before the end offsets of the next are
+/// read. The pass over all stages is repeated if the source has meanwhile advanced a log start offset or gained
+/// partitions.
+/// </para>
 /// </remarks>
 /// <param name="copies">The backup state of each partition.</param>
 /// <param name="groups">Reads the group offsets.</param>
@@ -39,7 +44,9 @@ internal sealed class FinalCut(
         /// <summary>Topics in which Kafka Connect and Kafka Streams keep their positions or state.</summary>
         Positions,
         Compacted,
-        Records,
+        Uncompacted,
+
+        /// <summary>The schema registry's topic comes last, so that it has the schema of every copied record.</summary>
         Schemas,
     }
 
@@ -54,9 +61,9 @@ internal sealed class FinalCut(
     {
         for (var pass = 1; ; pass++)
         {
-            var order = new CopyOrder(copies.Offsets);
+            var source = new CopyOrder(copies.Offsets);
             var partitions = copies.All.Select(copy => copy.Partition).ToList();
-            var progress = await order.ReadProgress(partitions, () => groups.Read(partitions));
+            var progress = await source.ReadProgress(partitions, () => groups.Read(partitions));
             var hasNewPartitions = await copies.Refresh(includes);
             PartitionWithOpenTransaction = null;
             // A transaction's offsets can become visible before its commit markers reach the output partitions. If the
@@ -66,7 +73,7 @@ internal sealed class FinalCut(
             var stages = copies.All.Where(copy => !copy.HasFailed).GroupBy(StageOf).OrderBy(stage => stage.Key);
             foreach (var stage in stages)
             {
-                await CopyStage([.. stage], order, progress, needsCommitMarkers);
+                await CopyStage([.. stage], source, progress, needsCommitMarkers);
                 needsCommitMarkers |= stage.Key == Stage.Positions;
             }
 
@@ -87,18 +94,23 @@ internal sealed class FinalCut(
             { Name: RegistryLocator.Topic } => Stage.Schemas,
             var topic when CopyOrder.HoldsProgress(topic.Name, topic.IsCompacted) => Stage.Positions,
             { IsCompacted: true } => Stage.Compacted,
-            _ => Stage.Records,
+            _ => Stage.Uncompacted,
         };
 
     /// <summary>Reads the end offsets of the stage's partitions, and copies up to them.</summary>
-    private async Task CopyStage(List<PartitionCopy> stage, CopyOrder order, SourceProgress progress, bool needsMarkers)
+    private async Task CopyStage(
+        List<PartitionCopy> stage,
+        CopyOrder source,
+        SourceProgress progress,
+        bool needsMarkers
+    )
     {
         var nowMs = copies.NowMs;
         // Wait for open transactions to end, unless an earlier stage has already waited in vain.
         var waitMs =
             needsMarkers && PartitionWithOpenTransaction is null ? copies.Offsets.Admin.Calls.Options.ApiTimeoutMs : 0;
-        var ends = await order.ReadEnds(stage.ConvertAll(copy => copy.Partition), waitMs);
-        // The unsettled partitions are those whose transactions were still open when the wait ended.
+        var ends = await source.ReadEnds(stage.ConvertAll(copy => copy.Partition), waitMs);
+        // The transactions of these partitions were still open when the wait ended.
         if (needsMarkers && ends.Unsettled.Count > 0)
             PartitionWithOpenTransaction ??= ends.Unsettled.First();
         foreach (var copy in stage)

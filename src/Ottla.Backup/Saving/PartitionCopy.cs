@@ -46,7 +46,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private const long GrowthBytesMin = 64 << 20;
 
     private readonly List<DataFile> _files = [];
-    private SourceRange _range = range;
+    private SourceRange _sourceRange = range;
     private long _nextOffset = range.Start;
 
     /// <summary>The offset of the last saved transaction marker, or -1 if there is none.</summary>
@@ -54,7 +54,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private BatchIdentity? _lastBatch;
 
     /// <summary>The leader epoch under which the last saved batch was found unchanged at the source.</summary>
-    private LeaderEpoch? _checkedEpoch;
+    private LeaderEpoch? _lastBatchVerifiedInEpoch;
 
     /// <summary>
     /// The lowest delete.retention.ms that applied to the saved records; <see cref="long.MaxValue"/> if the topic was
@@ -94,7 +94,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private bool _mustExtendEndOffset = topic.IsCompacted;
 
     /// <summary>The end offset and record count of this pass, which is one attempt to copy the partition.</summary>
-    private Pass _pass;
+    private Pass _currentPass;
 
     /// <summary>The previous pass, if it took so long that a tombstone may have expired meanwhile.</summary>
     private Pass? _slowPass;
@@ -110,9 +110,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
     public bool HasFailed { get; private set; }
 
-    public long Start => _range.Start;
+    public long Start => _sourceRange.Start;
 
-    public long OffsetsLeft => Math.Max(_range.End - _nextOffset, 0);
+    public long OffsetsLeft => Math.Max(_sourceRange.End - _nextOffset, 0);
 
     private long Bytes => _files.Sum(file => (long)file.Bytes);
 
@@ -140,10 +140,10 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _caughtUpMs = earlier.CaughtUpMs;
         _fullCopyBytes = earlier.FullCopyBytes;
         _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.TombstoneLifeMs);
-        UpdateRange(_range);
+        UpdateRange(_sourceRange);
 
         // The log start offset can move back in an unclean election.
-        if (earlier.Start > _range.Start)
+        if (earlier.Start > _sourceRange.Start)
             Restart();
         // Without new offsets since the earlier run, there is no tombstone to miss.
         if (OffsetsLeft == 0)
@@ -151,7 +151,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         var hasDoubled = topic.IsCompacted && Bytes > (2 * _fullCopyBytes) + GrowthBytesMin;
         if (MayMissTombstones(nowMs))
             RestartForTombstones();
-        else if (hasDoubled || MayHaveErasedValues(nowMs))
+        else if (hasDoubled || MayHoldCompactedValues(nowMs))
             Restart();
     }
 
@@ -184,11 +184,11 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// </summary>
     public void UpdateRange(SourceRange current)
     {
-        _range = current;
+        _sourceRange = current;
         if (_nextOffset > current.End)
             RestartAfterTruncation($"it ends at offset {current.End}, but {_nextOffset} was reached before");
         if (_nextOffset < current.Start)
-            Report(
+            AddNote(
                 Note.Gap,
                 $"offsets {_nextOffset} to {current.Start - 1} were deleted at the source before they were copied"
             );
@@ -203,7 +203,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// be compared.
     /// </summary>
     public long FetchOffset(LeaderEpoch leaderEpoch) =>
-        _lastBatch is not null && _checkedEpoch != leaderEpoch ? _lastBatch.LastOffset : _nextOffset;
+        _lastBatch is not null && _lastBatchVerifiedInEpoch != leaderEpoch ? _lastBatch.LastOffset : _nextOffset;
 
     /// <summary>
     /// Processes the response to a fetch at <see cref="FetchOffset"/>, which must have at least one whole batch.
@@ -213,9 +213,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     public NewFile? Accept(ReadOnlyMemory<byte> batches, LeaderEpoch leaderEpoch, long highWatermark, long sentAtMs)
     {
         Invariant.That(!IsDone);
-        if (_checkedEpoch != leaderEpoch && !VerifyLastBatchOrRestart(batches.Span))
+        if (_lastBatchVerifiedInEpoch != leaderEpoch && !VerifyLastBatchOrRestart(batches.Span))
             return null;
-        _checkedEpoch = leaderEpoch;
+        _lastBatchVerifiedInEpoch = leaderEpoch;
         var reader = new BatchReader(batches.Span, checkCrc: true);
         // The byte range of the new batches in the response. Its end stays 0 if there are none.
         var (firstByte, endByte) = (0, 0);
@@ -235,7 +235,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
             endByte = reader.Position;
             file = file with { MaxTimestamp = Math.Max(file.MaxTimestamp, header.MaxTimestamp) };
-            Advance(header, highWatermark);
+            AdvancePastBatch(header, highWatermark);
         }
 
         if (reader.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc)
@@ -280,7 +280,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         if (FetchOffset(leaderEpoch) < _nextOffset)
             Restart();
         else
-            _nextOffset = _range.End;
+            _nextOffset = _sourceRange.End;
     }
 
     /// <summary>
@@ -294,15 +294,15 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         if (MayMissTombstones(nowMs) && !IsSlowPassConfirmed)
         {
             // Only a pass that began at the log start offset has a record count that the next pass can confirm. The
-            // restart clears _pass and _slowPass, so the value is saved first.
+            // restart clears _currentPass and _slowPass, so the value is saved first.
             var isFullPass = _fullCopyBytes is null;
-            var slowPass = isFullPass ? _pass : (Pass?)null;
+            var slowPass = isFullPass ? _currentPass : (Pass?)null;
             RestartForTombstones();
             _slowPass = slowPass;
             return;
         }
 
-        _caughtUpMs = _range.ReadAtMs;
+        _caughtUpMs = _sourceRange.ReadAtMs;
         IsDone = true;
     }
 
@@ -311,7 +311,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         if (HasFailed)
             return _snapshotIfFailed
                 ?? new(Start, End: Start, CaughtUpMs: 0, FullCopyBytes: 0, LastMarker: -1, LastBatch: null, Files: []);
-        Invariant.That(_nextOffset >= _range.Start && (_lastBatch is null) == (_files.Count == 0));
+        Invariant.That(_nextOffset >= _sourceRange.Start && (_lastBatch is null) == (_files.Count == 0));
         var saved = new SavedPartition(
             Start,
             End: _nextOffset,
@@ -327,7 +327,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         return topic.IsCompacted
             ? saved with
             {
-                CaughtUpMs = _caughtUpMs ?? _range.ReadAtMs,
+                CaughtUpMs = _caughtUpMs ?? _sourceRange.ReadAtMs,
                 FullCopyMs = _fullCopyMs,
             }
             : saved;
@@ -336,7 +336,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// <summary>
     /// Records one new batch. At the end offset, it moves the end up to the high watermark if compaction requires it.
     /// </summary>
-    private void Advance(in BatchHeader header, long highWatermark)
+    private void AdvancePastBatch(in BatchHeader header, long highWatermark)
     {
         var next = header.NextOffset.Value;
         var hasRemovedRecords = header.RecordCount < next - _nextOffset;
@@ -345,14 +345,14 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _lastBatch = IdentityOf(header);
         if (header.IsControl)
             _lastMarkerOffset = header.BaseOffset.Value;
-        _pass = new(next, _pass.Records + header.RecordCount);
+        _currentPass = new(next, _currentPass.Records + header.RecordCount);
         if (next <= _slowPass?.End)
-            _recordsUpToSlowPassEnd = _pass.Records;
+            _recordsUpToSlowPassEnd = _currentPass.Records;
         if (OffsetsLeft > 0 || !_mustExtendEndOffset)
             return;
         _mustExtendEndOffset = false;
         if (!IsSlowPassConfirmed)
-            _range = _range with { End = Math.Max(_range.End, highWatermark) };
+            _sourceRange = _sourceRange with { End = Math.Max(_sourceRange.End, highWatermark) };
     }
 
     private static BatchIdentity IdentityOf(in BatchHeader header) =>
@@ -380,7 +380,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         var mayBeCompacted = _deleteRetentionMs != long.MaxValue || topic.IsCompacted;
         if (mayBeCompacted && !hasOtherEpoch)
         {
-            Report(Note.CopiedAgain, "copied again, because the last saved batch has been compacted or replaced");
+            AddNote(Note.CopiedAgain, "copied again, because the last saved batch has been compacted or replaced");
             Restart();
         }
         else
@@ -391,6 +391,10 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         return false;
     }
 
+    /// <summary>
+    /// Whether a tombstone may have been written and removed since the saved records last matched the source. The
+    /// earlier time can come from another machine's clock, so a difference in either direction counts.
+    /// </summary>
     private bool MayMissTombstones(long nowMs) =>
         _caughtUpMs is { } since && Math.Abs(nowMs - since) >= _deleteRetentionMs;
 
@@ -398,19 +402,19 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// Whether the last full copy is older than `delete.retention.ms`. The saved files may then hold values that
     /// compaction has removed at the source, and only another full copy drops them from the backup.
     /// </summary>
-    private bool MayHaveErasedValues(long nowMs) =>
+    private bool MayHoldCompactedValues(long nowMs) =>
         _files.Count > 0 && Math.Abs(nowMs - _fullCopyMs) >= topic.TombstoneLifeMs;
 
     private void RestartForTombstones()
     {
         if (_restarts == 0)
-            Report(Note.CopiedAgain, "copied again, because a tombstone may have expired (delete.retention.ms)");
+            AddNote(Note.CopiedAgain, "copied again, because a tombstone may have expired (delete.retention.ms)");
         Restart();
     }
 
     private void RestartAfterTruncation(string evidence)
     {
-        Report(
+        AddNote(
             Note.Truncated,
             $"the source was truncated ({evidence}). It was copied again; earlier backups keep the old records"
         );
@@ -433,19 +437,19 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private void ResetToLogStart()
     {
         _files.Clear();
-        _nextOffset = _range.Start;
+        _nextOffset = _sourceRange.Start;
         _lastBatch = null;
         _lastMarkerOffset = -1;
         _caughtUpMs = null;
         _fullCopyBytes = null;
-        _fullCopyMs = _range.ReadAtMs;
+        _fullCopyMs = _sourceRange.ReadAtMs;
         _deleteRetentionMs = topic.TombstoneLifeMs;
-        _pass = default;
+        _currentPass = default;
         _slowPass = null;
         _recordsUpToSlowPassEnd = 0;
     }
 
-    private void Report(string kind, string what) => notes.Add(new(kind, $"{Partition}: {what}."));
+    private void AddNote(string kind, string what) => notes.Add(new(kind, $"{Partition}: {what}."));
 
     private readonly record struct Pass(long End, long Records);
 }

@@ -53,7 +53,7 @@ internal static class SourceTopics
                         IdOf(topic, metadata),
                         ReplicationFactorOf(topic),
                         configs.Values,
-                        Reportable(configs.Omitted),
+                        WithoutInternalState(configs.Omitted),
                         Partitions: []
                     )
                 );
@@ -84,7 +84,7 @@ internal static class SourceTopics
     /// Filters the configs that a restore reports instead of setting. It drops those in which brokers store a topic's
     /// internal state.
     /// </summary>
-    private static Dictionary<string, string> Reportable(IReadOnlyDictionary<string, string> omitted) =>
+    private static Dictionary<string, string> WithoutInternalState(IReadOnlyDictionary<string, string> omitted) =>
         omitted.Where(config => !StateConfigs.IsTopicState(config.Key)).ToDictionary();
 
     /// <summary>

@@ -4,11 +4,13 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Backup.Storage;
 
 /// <summary>
-/// Stores a large manifest as its difference from the previous one, and rebuilds it when it is read. Thread-safe.
+/// Stores a large manifest (the list of a backup's contents) as its delta from the previous backup's manifest, and
+/// rebuilds it when it is read. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A part is one such difference, stored in two copies. A chain is the list of parts that, applied in order to an empty
-/// text, gives the manifest.
+/// An <see cref="IndexPart"/> identifies one stored delta. A manifest's index is the chain of parts that, applied in
+/// order to an empty text, gives the manifest. All later backups of the chain depend on a part, so each part is stored
+/// in two copies.
 /// </remarks>
 internal sealed class IndexFiles(BackupStore store)
 {
@@ -73,6 +75,7 @@ internal sealed class IndexFiles(BackupStore store)
         }
         catch (BackupException)
         {
+            // The await throws only the first failure, so collect all of them from the tasks.
             return [.. reads.Select(read => read.Exception?.InnerException).OfType<BackupException>()];
         }
     }

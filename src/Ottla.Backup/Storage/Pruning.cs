@@ -4,6 +4,9 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Backup.Storage;
 
+/// <param name="Kept">The number of backups that remain.</param>
+/// <param name="Deleted">The IDs of the deleted backups.</param>
+/// <param name="Files">The number of deleted data and index files.</param>
 internal sealed record PruneResult(
     int Kept,
     IReadOnlyList<string> Deleted,
@@ -18,13 +21,17 @@ internal sealed record PrunedRange(TopicPartition Partition, long Start, long En
 
 /// <summary>Deletes old backups, and then the data files that nothing refers to.</summary>
 /// <remarks>
+/// <para>
 /// A manifest lists the data files of a finished backup, and a checkpoint those of an unfinished one. Backups share
 /// data files, so pruning uses mark and sweep: it marks the manifests and checkpoints that stay, and deletes the files
 /// that none of them lists. A series is the backups of one cluster and topic selection.
+/// </para>
+/// <para>
 /// Pruning takes no lock. A running backup keeps a lease object in the store, and pruning stops if it finds one, either
 /// at its start or before it deletes data files. A backup that starts after the second check is safe: it can reuse only
 /// files that are marked, and its new files are not in the listing that pruning took earlier. An interruption leaves
 /// only unreferenced files.
+/// </para>
 /// </remarks>
 internal sealed partial class Pruning(BackupStore store, CancellationToken cancellation)
 {
@@ -32,8 +39,8 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
     private const string NothingDeleted = "Nothing was deleted.";
 
     /// <summary>The keys of the data and index files that a marked manifest or checkpoint lists.</summary>
-    private readonly HashSet<string> _neededKeys = [];
-    private readonly HashSet<RunObject> _marked = [];
+    private readonly HashSet<string> _markedFileKeys = [];
+    private readonly HashSet<RunObject> _markedManifests = [];
 
     public async Task<PruneResult> Run(KeepPolicy policy, bool isDryRun = false)
     {
@@ -46,7 +53,7 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
         var kept = new List<(Series Series, string Id)>();
         foreach (var stored in manifests)
         {
-            var manifest = await ReadOrRefuse(stored, NothingDeleted);
+            var manifest = await ReadManifestOrThrow(stored, NothingDeleted);
             if (!retention.DecideToKeep(manifest))
             {
                 filesOfDeletedBackups.UnionWith(manifest.Files);
@@ -62,34 +69,24 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
             MarkAsKept(stored, manifest);
         }
 
-        // The last backup of a deleted topic is kept for some days, counted from the start of the next backup. That
-        // next backup must stay too, because nothing else records the time.
-        var firstBackupsAfterDeletions = manifests.FindAll(stored =>
-            retention.FirstAfterDeletions.Contains(stored.Id) && !_marked.Contains(stored)
-        );
-        foreach (var stored in firstBackupsAfterDeletions)
-        {
-            var manifest = await ReadOrRefuse(stored, NothingDeleted);
-            kept.Add((manifest.Series, stored.Id));
-            MarkAsKept(stored, manifest);
-        }
+        await MarkFirstBackupsAfterTopicDeletions(manifests, retention, kept);
 
         var checkpoints = await store.List(BackupStore.CheckpointsFolder, cancellation);
         await MarkResumableCheckpoints(checkpoints, kept);
 
-        List<string> deletedBackupIds = [.. manifests.Except(_marked).Select(stored => stored.Id)];
+        List<string> deletedBackupIds = [.. manifests.Except(_markedManifests).Select(stored => stored.Id)];
         if (!isDryRun)
         {
-            await Delete(manifests.Concat(checkpoints).Except(_marked).Select(stored => stored.Key));
+            await Delete(manifests.Concat(checkpoints).Except(_markedManifests).Select(stored => stored.Key));
             await MarkNewRuns();
         }
 
         var unused = listing
-            .Sizes.Where(file => !_neededKeys.Contains(file.Key) && DataKeyPattern().IsMatch(file.Key))
+            .Sizes.Where(file => !_markedFileKeys.Contains(file.Key) && DataKeyPattern().IsMatch(file.Key))
             .ToList();
         if (!isDryRun)
             await Delete(unused.Select(file => file.Key));
-        var prunedFiles = filesOfDeletedBackups.Where(file => !_neededKeys.Contains(file.Key));
+        var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
         var ranges = prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf);
         return new(
             kept.Count,
@@ -102,6 +99,27 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
     }
 
     /// <summary>
+    /// The last backup of a deleted topic is kept for some days, counted from the start of the next backup. That next
+    /// backup must stay too, because nothing else records the time.
+    /// </summary>
+    private async Task MarkFirstBackupsAfterTopicDeletions(
+        List<RunObject> manifests,
+        Retention retention,
+        List<(Series Series, string Id)> keptBackups
+    )
+    {
+        var unmarked = manifests.FindAll(stored =>
+            retention.FirstAfterDeletions.Contains(stored.Id) && !_markedManifests.Contains(stored)
+        );
+        foreach (var stored in unmarked)
+        {
+            var manifest = await ReadManifestOrThrow(stored, NothingDeleted);
+            keptBackups.Add((manifest.Series, stored.Id));
+            MarkAsKept(stored, manifest);
+        }
+    }
+
+    /// <summary>
     /// A checkpoint lets an interrupted backup resume, so it stays until a backup of its series replaces it.
     /// </summary>
     private async Task MarkResumableCheckpoints(
@@ -111,7 +129,7 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
     {
         foreach (var stored in checkpoints)
         {
-            var checkpoint = await ReadOrRefuse(stored, NothingDeleted);
+            var checkpoint = await ReadManifestOrThrow(stored, NothingDeleted);
 
             // Backup IDs sort by time.
             var isSuperseded = keptBackups.Exists(backup =>
@@ -146,20 +164,20 @@ internal sealed partial class Pruning(BackupStore store, CancellationToken cance
             foreach (var stored in await store.List(folder, cancellation))
             {
                 // A backup overwrites its checkpoint, so a marked one is read again.
-                if (folder == BackupStore.CheckpointsFolder || !_marked.Contains(stored))
-                    MarkAsKept(stored, await ReadOrRefuse(stored, outcome));
+                if (folder == BackupStore.CheckpointsFolder || !_markedManifests.Contains(stored))
+                    MarkAsKept(stored, await ReadManifestOrThrow(stored, outcome));
             }
         }
     }
 
     private void MarkAsKept(RunObject stored, Manifest manifest)
     {
-        _marked.Add(stored);
-        _neededKeys.UnionWith(manifest.Index.SelectMany(part => part.Keys));
-        _neededKeys.UnionWith(manifest.Files.Select(file => file.Key));
+        _markedManifests.Add(stored);
+        _markedFileKeys.UnionWith(manifest.Index.SelectMany(part => part.Keys));
+        _markedFileKeys.UnionWith(manifest.Files.Select(file => file.Key));
     }
 
-    private async Task<Manifest> ReadOrRefuse(RunObject stored, string outcome)
+    private async Task<Manifest> ReadManifestOrThrow(RunObject stored, string outcome)
     {
         try
         {

@@ -34,7 +34,8 @@ internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
     /// The periods (days, weeks and so on) for which a backup is already kept. The key tells the series, whether only
     /// complete backups count, and the index of the rule in <see cref="TryClaimPeriod"/>.
     /// </summary>
-    private readonly Dictionary<(Series Series, bool IsOfComplete, int Rule), HashSet<long>> _claimedPeriods = [];
+    private readonly Dictionary<(Series Series, bool AmongCompleteBackups, int Rule), HashSet<long>> _claimedPeriods =
+    [];
     private readonly Dictionary<Series, (string Id, DateTimeOffset Started)> _nextNewerBySeries = [];
     private readonly HashSet<string> _backupsBeingRestored = [];
     private readonly HashSet<string> _topicIdsInNewerBackups = [];
@@ -65,7 +66,7 @@ internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
         if (!backup.IsPartial)
             isKept |= TryClaimPeriod(backup, amongCompleteBackups: true);
         Invariant.That(isKept || !isNewestOfSeries);
-        var topicsMissingInNewerBackups = RecordUnseenTopics(backup);
+        var topicsMissingInNewerBackups = FindAndRememberUnseenTopics(backup);
         if (isKept)
             return true;
         if (_backupsBeingRestored.Contains(backup.Id))
@@ -110,9 +111,12 @@ internal sealed class Retention(KeepPolicy policy, DateTimeOffset now)
     /// Returns the topics that no newer backup has, and records them as seen. For a complete backup, only newer
     /// complete ones count.
     /// </summary>
-    private List<string> RecordUnseenTopics(Manifest backup)
+    private List<string> FindAndRememberUnseenTopics(Manifest backup)
     {
         var seenTopicIds = backup.IsPartial ? _topicIdsInNewerBackups : _topicIdsInNewerCompleteBackups;
+
+        // The schema registry's topic is backed up only when its schemas cannot be exported, so its absence is no
+        // deletion.
         var unseenTopics = backup
             .Topics.Where(topic => !seenTopicIds.Contains(topic.Id) && topic.Name != RegistryLocator.Topic)
             .ToList();

@@ -17,18 +17,18 @@ internal sealed class RunLease : IAsyncDisposable
 
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromSeconds(30);
 
-    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _stopHeartbeats = new();
     private readonly BackupStore _store;
     private readonly string _id;
-    private readonly Task _renewing;
+    private readonly Task _heartbeatLoop;
 
     private RunLease(BackupStore store, string id)
     {
         _store = store;
         _id = id;
-        _renewing = Renew();
+        _heartbeatLoop = WriteHeartbeats();
     }
 
     public static async Task<RunLease> Take(BackupStore store, string id, CancellationToken cancellation)
@@ -67,9 +67,9 @@ internal sealed class RunLease : IAsyncDisposable
     /// <summary>Releases the lease. A failure is ignored, because the lease then expires.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _ended.CancelAsync();
-        await _renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ended.Dispose();
+        await _stopHeartbeats.CancelAsync();
+        await _heartbeatLoop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stopHeartbeats.Dispose();
         await Release(_store, _id, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -86,12 +86,12 @@ internal sealed class RunLease : IAsyncDisposable
             cancellation
         );
 
-    private async Task Renew()
+    private async Task WriteHeartbeats()
     {
         while (true)
         {
-            await Task.Delay(_interval, _store.Time, _ended.Token);
-            await WriteTime(_store, Heartbeats, _id, _ended.Token)
+            await Task.Delay(_heartbeatInterval, _store.Time, _stopHeartbeats.Token);
+            await WriteTime(_store, Heartbeats, _id, _stopHeartbeats.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
