@@ -111,6 +111,7 @@ internal sealed class MirrorHost
     /// <summary>Runs a loop on the thread pool until it is cancelled. The task never fails.</summary>
     public async Task Start(Func<CancellationToken, Task> loop, CancellationToken cancellation)
     {
+        // Leave the caller's thread before the loop's first iteration.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var running = loop(cancellation);
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -82,6 +82,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         }
         catch (Exception failure) when (MirrorHost.IsReported(failure))
         {
+            // A failure without a Kafka error code gets a non-retriable one, so that the client shows the message.
             var error = (failure as BrokerException)?.Code ?? ErrorCode.PolicyViolation;
             var hint = error.IsDenial()
                 ? " A mirror acts as the brokers' own principal, which must be in super.users."
@@ -122,8 +123,8 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         var control = new MirrorControl(selection, _destination, host);
         if (request.Action == MirrorAction.Preview)
             return new PromotionPreview(selection, session, _destination, host).Run(request.IsForced, cancellation);
-        // Commands and the periodic sync run one at a time. A forced promotion cancels a running sync instead of
-        // waiting.
+        // Commands and the periodic sync run one at a time. A forced promotion (a failover, which makes the topics
+        // writable without contacting the source) cancels a running sync instead of waiting.
         var isUrgent = request is { Action: MirrorAction.Promote, IsForced: true };
         return session is null ? Dispatch(cancellation) : session.RunExclusively(Dispatch, isUrgent, cancellation);
 

@@ -61,7 +61,7 @@ internal sealed class FailoverGroups(
                 .. GroupReport.AtRisk(atRisk),
                 .. GapWarnings(localGroups),
                 .. OffsetDifferenceWarnings(localGroups),
-                .. ProgressTopicWarnings(),
+                .. OffsetsAndChangelogTopicWarnings(),
             ];
         }
         catch (BrokerException failure)
@@ -69,7 +69,7 @@ internal sealed class FailoverGroups(
             return
             [
                 $"Any group may be behind, because the groups of this cluster cannot be read: {failure.Message}",
-                .. ProgressTopicWarnings(),
+                .. OffsetsAndChangelogTopicWarnings(),
             ];
         }
     }
@@ -93,12 +93,17 @@ internal sealed class FailoverGroups(
             if (localOffset is { HasLeaderEpoch: true })
                 continue;
             var logStartOffset = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
-            // The safe position is the local offset or the log start offset, whichever is higher, but never beyond the
-            // source's offset. A key that the source lacks comes from the local offsets, so localOffset is not null
-            // then.
-            var corrected = sourceOffsets.TryGetValue(key, out var sourceOffset)
-                ? SafePosition.Of(sourceOffset, localOffset, logStartOffset)
-                : localOffset!.Value;
+            GroupOffset corrected;
+            if (sourceOffsets.TryGetValue(key, out var sourceOffset))
+            {
+                // The local offset or the log start offset, whichever is higher, but never beyond the source's offset.
+                corrected = SafePosition.Of(sourceOffset, localOffset, logStartOffset);
+            }
+            else
+            {
+                // A key that the source lacks comes from the local offsets.
+                corrected = localOffset!.Value;
+            }
             if (corrected.Offset < logStartOffset)
                 corrected = new GroupOffset(key.Partition, logStartOffset, Metadata: "");
             if (corrected != localOffset)
@@ -158,7 +163,7 @@ internal sealed class FailoverGroups(
     /// Warns about topics in which an application may store its own positions or state. Topics are copied
     /// independently, so such a topic can describe work whose output was not copied.
     /// </summary>
-    private IEnumerable<string> ProgressTopicWarnings() =>
+    private IEnumerable<string> OffsetsAndChangelogTopicWarnings() =>
         from topic in _topics
         let isCompacted = TombstoneRetention.Of(topic.Configs) is not null
         where CopyOrder.HoldsProgress(topic.Name, isCompacted)

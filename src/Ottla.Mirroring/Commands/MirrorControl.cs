@@ -24,7 +24,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
 {
     /// <summary>The poll interval and the timeout for waiting until the leaders confirm a state change.</summary>
     private const int PollMs = 100,
-        WaitMs = 5_000;
+        ConfirmationTimeoutMs = 5_000;
 
     public async Task<MirrorResponse> Pause(CancellationToken cancellation)
     {
@@ -211,7 +211,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         CancellationToken cancellation
     )
     {
-        var deadline = Deadline.In(host.Time, WaitMs);
+        var deadline = Deadline.In(host.Time, ConfirmationTimeoutMs);
         while (true)
         {
             var statuses = await FetchStatuses(cancellation).ConfigureAwait(false);

@@ -52,7 +52,7 @@ internal static class MirrorDescription
         // The mirror's own state counts too, so that a mirror without partitions is not reported as promoted.
         if (definition is { IsPromoted: false })
             states = states.Append(definition.IsPaused ? MirrorState.Paused : MirrorState.Copying);
-        // The age of the copied group offsets. PublishedMs is 0 until they have been copied for the first time.
+        // The age of the copied group offsets. The time is 0 until they have been copied for the first time.
         long? groupsAgeMs = null;
         if (sync is { Progress.PublishedMs: > 0 } && definition is { IsPromoted: false })
             groupsAgeMs = reports.RequestedMs - sync.Progress.PublishedMs;
@@ -100,10 +100,15 @@ internal static class MirrorDescription
     /// A partition's end offset at its promotion. Null if none is stored, as for a topic with so many partitions that
     /// only the sum is kept.
     /// </summary>
-    public static long? EndOffsetAtPromotion(MirroredTopic topic, int partition) =>
-        topic.State is { PromotedEnds: { } ends, Partitions: <= TopicState.PromotedEndsMax } && partition < ends.Length
-            ? ends[partition]
-            : null;
+    public static long? EndOffsetAtPromotion(MirroredTopic topic, int partition)
+    {
+        var ends = topic.State.PromotedEnds;
+        var storesOnlySum = topic.State.Partitions > TopicState.PromotedEndsMax;
+        if (ends is null || storesOnlySum || partition >= ends.Length)
+            return null;
+
+        return ends[partition];
+    }
 
     /// <summary>
     /// The status that the partition's leader has reported, or a waiting status if there is no report.

@@ -31,8 +31,9 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
             );
         var mirrors = host.View().Mirrors;
         var existing = mirrors.GetValueOrDefault(name);
-        // The request has neither the source's cluster ID (CheckSource reads it below) nor a SourceVersion. Take both
-        // from an existing mirror of this name, so that a repeated request yields an equal definition.
+        // The request has neither the source's cluster ID (CheckSource reads it below) nor a SourceVersion (which
+        // counts the changes of the source's properties). Take both from an existing mirror of this name, so that a
+        // repeated request yields an equal definition.
         var definition = WithSettings(
             request,
             new MirrorDefinition(

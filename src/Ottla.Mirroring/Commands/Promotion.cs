@@ -77,13 +77,15 @@ internal sealed class Promotion(
         var promoted = selection.Topics().FindAll(topic => !topic.Import.IsImporting);
         if (isForced)
             _warnings.InsertRange(0, DataLossWarnings(promoted, finishedPositions, reports));
+        // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(promoted.SelectMany(MirrorDescription.DescribeGaps));
         foreach (var topic in promoted.Where(topic => topic.State.IsProtected && namesToFinish.Contains(topic.Name)))
             _warnings.Add($"Topic {topic.Name} now has {TopicSettings.DeletionProtectionName}=true, as at the source.");
-        foreach (
-            var (partition, position) in finishedPositions.Where(position => position.Value.AbortedTransactions > 0)
-        )
-            _warnings.Add($"{partition}: {position.AbortedTransactions} open transaction(s) were aborted.");
+        foreach (var (partition, position) in finishedPositions)
+        {
+            if (position.AbortedTransactions > 0)
+                _warnings.Add($"{partition}: {position.AbortedTransactions} open transaction(s) were aborted.");
+        }
         return MirrorResponse.Done(
             $"Promoted {promoted.Count} topic(s) of mirror {selection.Name}. They are writable now.",
             _warnings
@@ -197,22 +199,22 @@ internal sealed class Promotion(
         HashSet<string> namesToFinish,
         Dictionary<TopicPartition, ImportPosition> positions,
         CancellationToken cancellation
-    ) =>
-        destination.ChangeTopics(
-            from topic in selection.Topics()
-            where namesToFinish.Contains(topic.Name) && topic.State.PromotedEnds is null
-            let ends = topic.Partitions.Select(partition => positions.GetValueOrDefault(partition).End.Value).ToArray()
-            let storedEnds = ends.Length <= TopicState.PromotedEndsMax ? ends : new[] { ends.Sum() }
-            select new TopicChange(
-                topic,
-                topic.State with
-                {
-                    PromotedEnds = storedEnds,
-                },
-                DeletionProtectionChanges(topic)
-            ),
-            cancellation
-        );
+    )
+    {
+        var topics = selection
+            .Topics()
+            .Where(topic => namesToFinish.Contains(topic.Name) && topic.State.PromotedEnds is null);
+        return destination.ChangeTopics(topics.Select(BuildChange), cancellation);
+
+        TopicChange BuildChange(MirroredTopic topic)
+        {
+            var ends = topic.Partitions.Select(partition => positions.GetValueOrDefault(partition).End.Value).ToArray();
+            if (ends.Length > TopicState.PromotedEndsMax)
+                ends = [ends.Sum()];
+
+            return new TopicChange(topic, topic.State with { PromotedEnds = ends }, DeletionProtectionChanges(topic));
+        }
+    }
 
     private IEnumerable<string> DataLossWarnings(
         List<MirroredTopic> topics,

@@ -28,10 +28,10 @@ internal sealed class PromotionCheck(
 )
 {
     /// <summary>For this long, the source must not grow.</summary>
-    private const int QuietMs = 2_000;
+    private const int SourceIdleMs = 2_000;
 
     /// <summary>After this long, the client gets a progress report and repeats its request.</summary>
-    private const int WaitMs = 5_000;
+    private const int CatchUpTimeoutMs = 5_000;
 
     private const int PollMs = 250;
     private const string NothingPromoted = "Nothing was promoted.";
@@ -58,7 +58,7 @@ internal sealed class PromotionCheck(
         var reader = new CheckpointReader(mirror, Source, host, cancellation);
         var checkpoint = await FromSource(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
             .ConfigureAwait(false);
-        if (await AwaitCopy(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
+        if (await WaitUntilCaughtUp(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
             return pendingReason;
 
         await CopySchemasAclsAndGroups(metadata, checkpoint, cancellation).ConfigureAwait(false);
@@ -101,7 +101,7 @@ internal sealed class PromotionCheck(
     private async Task<Dictionary<TopicPartition, long>> ReadFinalSourceEnds(CancellationToken cancellation)
     {
         var highWatermarks = await ReadSourceEnds(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
-        await host.Delay(QuietMs, cancellation).ConfigureAwait(false);
+        await host.Delay(SourceIdleMs, cancellation).ConfigureAwait(false);
         await RequireSourceIdle(highWatermarks, cancellation).ConfigureAwait(false);
         var lastStableOffsets = await ReadSourceEnds(IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
         var withOpenTransactions = lastStableOffsets.Where(end =>
@@ -123,15 +123,15 @@ internal sealed class PromotionCheck(
     {
         if (mirror.Definition.CopiesSchemas)
             await CopySchemas(cancellation).ConfigureAwait(false);
-        var removedAcls = await session.Sync.SyncAcls(mirror, metadata, checkpoint, cancellation).ConfigureAwait(false);
+        var aclWarnings = await session.Sync.SyncAcls(mirror, metadata, checkpoint, cancellation).ConfigureAwait(false);
         var localGroups = await ReadLocalGroups(cancellation).ConfigureAwait(false);
         await WarnOfLocalChanges(localGroups, cancellation).ConfigureAwait(false);
         await CopyGroups(checkpoint, localGroups, cancellation).ConfigureAwait(false);
-        // "Unseen" are the topics and groups that the mirror lists by name, but that the source does not show.
+
         Warnings.AddRange([
             .. Omissions.Unseen(mirror, metadata, checkpoint),
             .. GroupReport.ShareGroups(checkpoint),
-            .. removedAcls,
+            .. aclWarnings,
         ]);
     }
 
@@ -164,14 +164,14 @@ internal sealed class PromotionCheck(
     /// <summary>
     /// Waits until the copies reach the checkpoint. Returns null if they do, or a progress report after the timeout.
     /// </summary>
-    private async Task<string?> AwaitCopy(Checkpoint checkpoint, CancellationToken cancellation)
+    private async Task<string?> WaitUntilCaughtUp(Checkpoint checkpoint, CancellationToken cancellation)
     {
         // A group may read a selected topic and produce to an unselected one. Its offsets may be copied only after that
         // output, or the output could be lost. So if any group's offsets here are behind the source's, wait for all of
         // the mirror's topics. Otherwise, wait only for the selected ones.
         var localGroups = await ReadLocalGroups(cancellation).ConfigureAwait(false);
         var needsAllTopics = new GroupReport(checkpoint, localGroups, selection.Matches).Behind().Any();
-        var deadline = Deadline.In(host.Time, WaitMs);
+        var deadline = Deadline.In(host.Time, CatchUpTimeoutMs);
         while (true)
         {
             var reports = await destination.FetchLeaderReports(mirror.Name, cancellation).ConfigureAwait(false);
@@ -190,19 +190,26 @@ internal sealed class PromotionCheck(
                 ),
                 $"Some partitions are not being copied. {NothingPromoted}"
             );
-            if (!deadline.Passed)
-            {
-                await host.Delay(PollMs, cancellation).ConfigureAwait(false);
-                continue;
-            }
-            var uncopiedOffsets = partitions
-                .Zip(pendingStatuses, (partition, status) =>
-                    Math.Max(checkpoint.Ends.Offsets.GetValueOrDefault(partition) - (status.StableOffset ?? 0), 0)
-                )
-                .Sum();
-            return $"{uncopiedOffsets} offsets in {partitions.Count} partition(s) are not copied yet, such as {partitions[0]}. "
-                + $"{pendingStatuses[0].Reason}".TrimEnd();
+            if (deadline.Passed)
+                return DescribeRemainingLag(checkpoint, partitions, pendingStatuses);
+
+            await host.Delay(PollMs, cancellation).ConfigureAwait(false);
         }
+    }
+
+    private static string DescribeRemainingLag(
+        Checkpoint checkpoint,
+        List<TopicPartition> partitions,
+        List<PartitionStatus> pendingStatuses
+    )
+    {
+        var uncopiedOffsets = partitions
+            .Zip(pendingStatuses, (partition, status) =>
+                Math.Max(checkpoint.Ends.Offsets.GetValueOrDefault(partition) - (status.StableOffset ?? 0), 0)
+            )
+            .Sum();
+        return $"{uncopiedOffsets} offsets in {partitions.Count} partition(s) are not copied yet, such as {partitions[0]}. "
+            + $"{pendingStatuses[0].Reason}".TrimEnd();
     }
 
     /// <summary>
@@ -223,14 +230,12 @@ internal sealed class PromotionCheck(
                 SourceLostAdvice
             )
             .ConfigureAwait(false);
-        foreach (
-            var (partition, start) in sourceLogStartOffsets.Where(one =>
-                one.Value < localGroups.LogStartOffsets[one.Key]
-            )
-        )
-            Warnings.Add(
-                $"{partition}: only the source has the offsets {start} to {localGroups.LogStartOffsets[partition] - 1}."
-            );
+        foreach (var (partition, sourceStart) in sourceLogStartOffsets)
+        {
+            var localStart = localGroups.LogStartOffsets[partition];
+            if (sourceStart < localStart)
+                Warnings.Add($"{partition}: only the source has the offsets {sourceStart} to {localStart - 1}.");
+        }
     }
 
     private Task<LocalGroups> ReadLocalGroups(CancellationToken cancellation) =>

@@ -43,6 +43,8 @@ internal sealed class PromotionPreview(
         var reports = await destination.FetchLeaderReports(selection.Name, cancellation).ConfigureAwait(false);
         var partitions = readOnlyTopics.SelectMany(topic => topic.Partitions);
         _warnings.AddRange(partitions.Select(partition => DescribeMissingRecords(partition, reports)).OfType<string>());
+
+        // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(readOnlyTopics.SelectMany(MirrorDescription.DescribeGaps));
         var sourceTopics = (_checkpoint?.Ends.Offsets.Keys ?? [])
             .Select(partition => partition.Topic)
@@ -98,7 +100,9 @@ internal sealed class PromotionPreview(
         try
         {
             var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
-            _checkpoint = await new CheckpointReader(mirror, source, host, cancellation).Take([]).ConfigureAwait(false);
+            _checkpoint = await new CheckpointReader(mirror, source, host, cancellation)
+                .Take(knownGroups: [])
+                .ConfigureAwait(false);
             _warnings.AddRange([
                 .. Omissions.Unseen(mirror, metadata, _checkpoint),
                 .. GroupReport.ShareGroups(_checkpoint),

@@ -33,7 +33,11 @@ internal sealed class LedPartition(
     private const int RetryMs = 250;
     private const int StoppedRetryMs = 4 * RetryMs;
 
-    private readonly PartitionCopy _copy = new(
+    /// <summary>
+    /// The time lag is first measured from the last batch's timestamp. That is capped, because a producer can set a
+    /// future one.
+    /// </summary>
+    private readonly PartitionCopy _stateMachine = new(
         name,
         tail with
         {
@@ -81,7 +85,7 @@ internal sealed class LedPartition(
         if (current.State.IsPaused)
             SetWaiting("The source has not responded since the pause.");
         if (current.State.Stops?.TryGetValue(name.Partition, out var stop) == true)
-            UpdateCopy(copy => copy.StopFor(stop));
+            UpdateStateMachine(copy => copy.StopFor(stop));
     }
 
     /// <summary>
@@ -93,11 +97,11 @@ internal sealed class LedPartition(
         var error = sourceTopic?.Error ?? ErrorCode.UnknownTopicOrPartition;
         SourceLeader? leader = null;
         if (error == ErrorCode.UnknownTopicOrPartition)
-            UpdateCopy(copy => copy.StopFor(StopKind.Deleted));
+            UpdateStateMachine(copy => copy.StopFor(StopKind.Deleted));
         else if (error != ErrorCode.None)
             SetWaiting($"The source returns {error.ProtocolName()} for the topic.");
         else if (!_topic.IsCopyOf(sourceTopic!.Id))
-            UpdateCopy(copy => copy.StopFor(StopKind.Recreated));
+            UpdateStateMachine(copy => copy.StopFor(StopKind.Recreated));
         else if (sourceTopic.Partition(name.Partition) is { HasLeader: true } sourcePartition)
             leader = new(sourcePartition.Leader, sourcePartition.LeaderEpoch, sourceTopic.Id);
         else
@@ -114,7 +118,7 @@ internal sealed class LedPartition(
         SetWaiting(reason);
     }
 
-    public void SetWaiting(string reason) => UpdateCopy(copy => copy.SetWaiting(reason));
+    public void SetWaiting(string reason) => UpdateStateMachine(copy => copy.SetWaiting(reason));
 
     /// <summary>
     /// Returns where the next fetch from that source broker starts. Null if the broker is not the leader, or if the
@@ -126,9 +130,15 @@ internal sealed class LedPartition(
             return null;
         lock (_stateLock)
         {
-            if (_copy.IsStoppedPermanently || _retryBackoff is { Passed: false })
+            if (_stateMachine.IsStoppedPermanently || _retryBackoff is { Passed: false })
                 return null;
-            return new(this, leader, _copy.FetchOffset, _copy.LastFetchedEpoch, _copy.HasBacklog);
+            return new(
+                this,
+                leader,
+                _stateMachine.FetchOffset,
+                _stateMachine.LastFetchedEpoch,
+                _stateMachine.HasBacklog
+            );
         }
     }
 
@@ -138,7 +148,7 @@ internal sealed class LedPartition(
     public bool LacksRecords(in SourceResponse response)
     {
         lock (_stateLock)
-            return response.Batches.LacksRecords || _copy.LacksTail(response);
+            return response.Batches.LacksRecords || _stateMachine.LacksTail(response);
     }
 
     /// <returns>Completes when the appended batches are replicated.</returns>
@@ -172,22 +182,22 @@ internal sealed class LedPartition(
     {
         lock (_stateLock)
         {
-            var isActive = _copy.Stop is null && !_topic.State.IsPaused;
-            return isActive ? replica.BytesBefore(_copy.SourceLogStartOffset) : 0;
+            var isActive = _stateMachine.Stop is null && !_topic.State.IsPaused;
+            return isActive ? replica.BytesBefore(_stateMachine.SourceLogStartOffset) : 0;
         }
     }
 
     /// <summary>
     /// Deletes the records that the source has deleted. Normally they are held until the copied group offsets have
-    /// passed them.
+    /// passed them, so that a group can still read them after a failover.
     /// </summary>
     public void DropHeldRecords()
     {
         lock (_appendLock)
         {
             lock (_stateLock)
-                _droppedUpTo = _copy.SourceLogStartOffset.Value;
-            replica.MoveStart(_copy.SourceLogStartOffset);
+                _droppedUpTo = _stateMachine.SourceLogStartOffset.Value;
+            replica.MoveStart(_stateMachine.SourceLogStartOffset);
         }
     }
 
@@ -195,7 +205,7 @@ internal sealed class LedPartition(
     {
         lock (_stateLock)
         {
-            var status = _copy.Status(
+            var status = _stateMachine.Status(
                 replica.HighWatermark,
                 replica.LastStableOffset,
                 _topic.State.IsPaused,
@@ -217,12 +227,12 @@ internal sealed class LedPartition(
     {
         lock (_appendLock)
         {
-            var isStaleResponse = position.Offset != _copy.FetchOffset || position.Leader != _sourceLeader;
+            var isStaleResponse = position.Offset != _stateMachine.FetchOffset || position.Leader != _sourceLeader;
             if (isStaleResponse || _topic.State.IsPaused)
                 return Task.CompletedTask;
             ImportChunk? chunk;
             lock (_stateLock)
-                chunk = decide(_copy);
+                chunk = decide(_stateMachine);
             Task<ErrorCode>? committed = null;
             var result = chunk is null ? null : replica.Append(chunk, sourceEpoch, out committed);
             var isCopying = ApplyAppendResult(result, sourceEpoch);
@@ -240,7 +250,7 @@ internal sealed class LedPartition(
     {
         // A failed append may have written some of its batches.
         var tailAfterFailure = result is { Error: not ErrorCode.None } ? replica.ReadTail() : null;
-        return UpdateCopy(copy =>
+        return UpdateStateMachine(copy =>
         {
             if (result is not null)
                 copy.OnAppended(result, sourceEpoch);
@@ -255,24 +265,24 @@ internal sealed class LedPartition(
     /// </summary>
     private void DeleteBeforeGapIfCompacted()
     {
-        var hasRecordsBeforeGap = _copy.SkippedUpTo > replica.LogStart;
+        var hasRecordsBeforeGap = _stateMachine.SkippedUpTo > replica.LogStart;
         if (hasRecordsBeforeGap && IsCompacted)
-            replica.MoveStart(_copy.SkippedUpTo);
+            replica.MoveStart(_stateMachine.SkippedUpTo);
     }
 
     /// <summary>
     /// Applies a change to the state machine under its lock, logs a new stop, and starts the retry backoff unless the
     /// partition is copying. Returns whether it is copying.
     /// </summary>
-    private bool UpdateCopy(Action<PartitionCopy> change)
+    private bool UpdateStateMachine(Action<PartitionCopy> change)
     {
         lock (_stateLock)
         {
-            change(_copy);
+            change(_stateMachine);
             LogNewStop();
-            // The copy has a reason only while it is waiting or stopped.
-            var isCopying = _copy.NotCopyingReason is null;
-            var backoffMs = _copy.Stop is null ? RetryMs : StoppedRetryMs;
+            // There is a reason only while the partition is waiting or stopped.
+            var isCopying = _stateMachine.NotCopyingReason is null;
+            var backoffMs = _stateMachine.Stop is null ? RetryMs : StoppedRetryMs;
             _retryBackoff = isCopying ? null : Deadline.In(host.Time, backoffMs);
             return isCopying;
         }
@@ -280,8 +290,8 @@ internal sealed class LedPartition(
 
     private void LogNewStop()
     {
-        if (_copy.Stop != _lastLoggedStop && _copy.Stop is not null)
-            MirrorLog.Stopped(host.Log, _topic.State.Mirror, name, _copy.NotCopyingReason!);
-        _lastLoggedStop = _copy.Stop;
+        if (_stateMachine.Stop != _lastLoggedStop && _stateMachine.Stop is not null)
+            MirrorLog.Stopped(host.Log, _topic.State.Mirror, name, _stateMachine.NotCopyingReason!);
+        _lastLoggedStop = _stateMachine.Stop;
     }
 }

@@ -6,12 +6,12 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Mirroring.Copying;
 
 /// <summary>
-/// Copies the partitions of one mirror that this broker leads, with one fetcher for each of their leaders at the
-/// source.
+/// Copies records for one mirror, which replicates topics from another cluster (the source). It handles the partitions
+/// that this broker leads, with one fetcher for each of their leaders at the source.
 /// </summary>
 /// <remarks>
-/// One loop follows the destination's metadata and another the source's, so an unreachable source cannot delay pausing
-/// the mirror.
+/// One loop watches this cluster's metadata and another the source's, so an unreachable source cannot delay pausing the
+/// mirror. A third loop bounds the disk space of records that the source has deleted.
 /// </remarks>
 internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost host)
 {
@@ -21,18 +21,18 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     /// The refresh interval for the source's metadata. A refresh finds a new leader when the old one hangs, and a
     /// recreated topic when fetches carry no topic IDs.
     /// </summary>
-    private const int MetadataAgeMs = 3_000;
+    private const int MetadataRefreshMs = 3_000;
 
     private const int MetadataRetryMs = 1_000;
 
     private const int HoldCheckMs = 1_000;
 
     /// <summary>
-    /// The running fetchers by source broker ID. Only the <see cref="FollowSource"/> loop changes it.
+    /// The running fetchers by source broker ID. Only the <see cref="WatchSourceMetadata"/> loop changes it.
     /// </summary>
     private readonly Dictionary<int, Task> _fetchers = [];
     private volatile LedPartition[] _partitions = [];
-    private volatile bool _needsMetadata;
+    private volatile bool _needsSourceMetadata;
 
     public CopyThrottle Throttle { get; } = new(host.Time);
 
@@ -42,13 +42,13 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
 
     public async Task Run(CancellationToken cancellation)
     {
-        Func<CancellationToken, Task>[] loops = [FollowDestination, FollowSource, LimitHeldBytes];
+        Func<CancellationToken, Task>[] loops = [WatchLocalMetadata, WatchSourceMetadata, LimitHeldBytes];
         await Task.WhenAll(loops.Select(loop => host.Start(loop, cancellation))).ConfigureAwait(false);
         await Task.WhenAll(_fetchers.Values).ConfigureAwait(false);
     }
 
     /// <summary>Polls this cluster's metadata, and updates the led partitions whenever it has changed.</summary>
-    private async Task FollowDestination(CancellationToken cancellation)
+    private async Task WatchLocalMetadata(CancellationToken cancellation)
     {
         MirrorView? applied = null;
         while (true)
@@ -108,7 +108,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         foreach (var removed in previouslyLed.Values)
             removed.ClearSourceLeader("The partition has left the mirror.");
         _partitions = [.. led];
-        _needsMetadata = true;
+        _needsSourceMetadata = true;
         return wereAllLogsRead;
     }
 
@@ -144,9 +144,11 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
 
     private void DropRecordsOverBudget()
     {
-        // The partitions that hold the least use the budget first, and the rest drop their held records. If the
-        // mirror was deleted, the budget is null and never compares below 0, so nothing is dropped.
-        var budgetBytes = host.View().Mirrors.GetValueOrDefault(name)?.Definition.HoldBytes;
+        if (host.View().Mirrors.GetValueOrDefault(name) is not { } mirror)
+            return;
+
+        // The partitions that hold the least use the budget first, and the rest drop their held records.
+        var budgetBytes = mirror.Definition.HoldBytes;
         var smallestFirst = _partitions
             .Select(partition => (Partition: partition, Bytes: partition.HeldBytes()))
             .OrderBy(held => held.Bytes);
@@ -161,14 +163,14 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     /// <summary>
     /// Refreshes the source's metadata periodically, and sooner when a fetcher or a local change requests it.
     /// </summary>
-    private async Task FollowSource(CancellationToken cancellation)
+    private async Task WatchSourceMetadata(CancellationToken cancellation)
     {
         var nextRefresh = Deadline.In(host.Time, 0);
         while (true)
         {
-            if (_needsMetadata || nextRefresh.Passed)
+            if (_needsSourceMetadata || nextRefresh.Passed)
             {
-                _needsMetadata = false;
+                _needsSourceMetadata = false;
                 var unpaused = Array.FindAll(_partitions, partition => !partition.Topic.State.IsPaused);
                 if (unpaused.Length > 0)
                     await UpdateLeadersAndFetchers(unpaused, cancellation).ConfigureAwait(false);
@@ -182,7 +184,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     private Deadline NextRefreshOf(LedPartition[] partitions)
     {
         var isLeaderMissing = Array.Exists(partitions, partition => partition.LeaderAtSource is null);
-        return Deadline.In(host.Time, isLeaderMissing ? MetadataRetryMs : MetadataAgeMs);
+        return Deadline.In(host.Time, isLeaderMissing ? MetadataRetryMs : MetadataRefreshMs);
     }
 
     private async Task UpdateLeadersAndFetchers(LedPartition[] partitions, CancellationToken cancellation)
@@ -230,7 +232,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
                 source,
                 () => _partitions,
                 Throttle,
-                () => _needsMetadata = true,
+                () => _needsSourceMetadata = true,
                 host
             );
             _fetchers[broker] = host.Start(fetcher.Run, cancellation);

@@ -66,22 +66,22 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>
     /// When the last fetch was sent whose response showed that the source has not diverged from the copy.
     /// </summary>
-    private long? _lastDivergenceCheckMs;
+    private long? _lastSuccessfulFetchMs;
     private Offset? _sourceHighWatermark;
-    private int _emptyResponses;
+    private int _consecutiveEmptyResponses;
 
     /// <summary>The gap at which the copy has stopped until the operator accepts it.</summary>
     private Gap? _blockingGap;
     private Gap? _lastSkippedGap;
 
     /// <summary>No leader has skipped a gap at or above this offset. Null until it is known.</summary>
-    private Offset? _intactFrom;
+    private Offset? _gapFreeFromOffset;
 
     /// <summary>
     /// True from skipping an accepted gap until the next successful fetch. If the source deletes more records in that
     /// time, they are skipped as part of the same gap, without another confirmation by the operator.
     /// </summary>
-    private bool _isSkipping;
+    private bool _isSkippingGap;
 
     /// <summary>The next offset to fetch.</summary>
     public Offset FetchOffset { get; private set; } = tail.End;
@@ -132,11 +132,11 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         if (isCopyEmpty)
             _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
         _sourceHighWatermark = response.HighWatermark;
-        _emptyResponses = LacksTail(response) ? _emptyResponses + 1 : 0;
+        _consecutiveEmptyResponses = LacksTail(response) ? _consecutiveEmptyResponses + 1 : 0;
         var isCompacted = response.TombstoneRetentionMs is not null;
-        var skipsTail = _emptyResponses >= EmptyResponsesToSkipTail && isCompacted;
+        var skipsTail = _consecutiveEmptyResponses >= EmptyResponsesToSkipTail && isCompacted;
         var skipsOffsets = response.Batches.LacksRecords || skipsTail;
-        if (skipsOffsets && !isCopyEmpty && MayHaveMissedRemoval(response.TombstoneRetentionMs, nowMs))
+        if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {
             StopFor(StopKind.Compacted);
             return null;
@@ -148,7 +148,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             return new ImportChunk(partition, FetchOffset, Batches: default) { End = response.HighWatermark };
         if (!response.Batches.Bytes.IsEmpty)
             return new(partition, FetchOffset, response.Batches.Bytes);
-        MarkCopying();
+        MarkCopyingAndAdvanceSyncTime();
         return null;
     }
 
@@ -196,10 +196,12 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             if (result.Position.End > FetchOffset)
                 LastFetchedEpoch = sourceEpoch;
             FetchOffset = result.Position.End;
-            MarkCopying();
+            MarkCopyingAndAdvanceSyncTime();
         }
         else if (result.Error.IsRetriable() || result.Error == ErrorCode.PolicyViolation)
         {
+            // POLICY_VIOLATION means that the topic accepts no copied batches, as during a promotion. The batch itself
+            // is valid.
             SetWaiting($"The destination cannot append: {result.Message ?? result.Error.ProtocolName()}");
         }
         else if (!IsStoppedPermanently)
@@ -248,7 +250,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     {
         UpdateReplicatedSyncTime(highWatermark);
         var isCopying = NotCopyingReason is null;
-        var hasRecentContact = nowMs - _lastDivergenceCheckMs <= ContactMsMax;
+        var hasRecentContact = nowMs - _lastSuccessfulFetchMs <= ContactMsMax;
         var isCaughtUp = isCopying && FetchOffset >= _sourceHighWatermark && hasRecentContact;
         MirrorState state;
         if (Stop is not null)
@@ -263,11 +265,11 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             StableOffset = lastStableOffset.Value,
             SourceEndOffset = _sourceHighWatermark?.Value,
             LagMs = isCaughtUp ? 0 : Math.Max(nowMs - _lastCaughtUpMs, 0),
-            VerifiedAgoMs = nowMs - _lastDivergenceCheckMs,
+            VerifiedAgoMs = nowMs - _lastSuccessfulFetchMs,
             SyncedMs = _replicatedSyncTimeMs,
             Stop = Stop,
             Skipped = _lastSkippedGap,
-            IntactFrom = _intactFrom?.Value,
+            IntactFrom = _gapFreeFromOffset?.Value,
             Gap = Stop == StopKind.Gap ? _blockingGap : null,
             Reason = state == MirrorState.Paused ? null : NotCopyingReason,
         };
@@ -295,33 +297,33 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// after the sync time, so they are safe for `delete.retention.ms` from then. False for a null retention, which
     /// means that the topic is not compacted.
     /// </summary>
-    private bool MayHaveMissedRemoval(long? retentionMs, long nowMs) => nowMs - _syncTimeMs >= retentionMs;
+    private bool MayHaveMissedTombstone(long? retentionMs, long nowMs) => nowMs - _syncTimeMs >= retentionMs;
 
     private void RecordSuccessfulFetch(in SourceResponse response)
     {
         _catchUpTarget ??= (response.HighWatermark, response.SentMs);
-        _lastDivergenceCheckMs = response.SentMs;
-        _isSkipping = false;
+        _lastSuccessfulFetchMs = response.SentMs;
+        _isSkippingGap = false;
         SourceLogStartOffset = response.LogStart;
 
         // This leader does not know which gaps earlier leaders skipped. But they can have skipped only offsets that the
         // source had deleted, so the copy has no gap above the source's log start offset.
-        _intactFrom = Offset.Min(_intactFrom ?? SourceLogStartOffset, SourceLogStartOffset);
+        _gapFreeFromOffset = Offset.Min(_gapFreeFromOffset ?? SourceLogStartOffset, SourceLogStartOffset);
     }
 
     private bool IsGapAccepted(IEnumerable<Gap> accepted) =>
-        _isSkipping || accepted.Any(gap => gap.Contains(partition.Partition, FetchOffset.Value));
+        _isSkippingGap || accepted.Any(gap => gap.Contains(partition.Partition, FetchOffset.Value));
 
     private ImportChunk SkipTo(Offset start)
     {
         Invariant.That(start > FetchOffset);
         _lastSkippedGap = new(
             partition.Partition,
-            _isSkipping ? _lastSkippedGap!.From : FetchOffset.Value,
+            _isSkippingGap ? _lastSkippedGap!.From : FetchOffset.Value,
             start.Value
         );
-        _intactFrom = start;
-        _isSkipping = true;
+        _gapFreeFromOffset = start;
+        _isSkippingGap = true;
         return new ImportChunk(partition, FetchOffset, Batches: default) { LostUpTo = start };
     }
 
@@ -345,14 +347,14 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>
     /// Clears a temporary stop or failure, and advances the sync time if the copy has reached its catch-up target.
     /// </summary>
-    private void MarkCopying()
+    private void MarkCopyingAndAdvanceSyncTime()
     {
         if (IsStoppedPermanently)
             return;
         (Stop, NotCopyingReason) = (null, null);
         // If the copy has everything that the latest fetch reported, it is complete as of that fetch. This replaces an
         // older target, and the check below accepts it at once.
-        if (FetchOffset >= _sourceHighWatermark && _lastDivergenceCheckMs is { } lastFetchSentMs)
+        if (FetchOffset >= _sourceHighWatermark && _lastSuccessfulFetchMs is { } lastFetchSentMs)
             _catchUpTarget = (FetchOffset, lastFetchSentMs);
         if (_catchUpTarget is not { } target || FetchOffset < target.End)
             return;

@@ -33,7 +33,7 @@ internal sealed class SourceFetcher(
     /// <summary>
     /// The longest time that the source may hold a fetch, and also the longest single sleep while throttled.
     /// </summary>
-    private const int WaitMs = 500;
+    private const int FetchMaxWaitMs = 500;
     private const int IdleMs = 100;
 
     /// <summary>
@@ -44,8 +44,8 @@ internal sealed class SourceFetcher(
 
     private static readonly Api<FetchRequest, FetchResponse> _fetchByTopicIdOrName = new(max: 17, min: 12);
 
-    private readonly TombstoneRetention _retention = new(source, host.Time);
-    private readonly SourceSession _session = new();
+    private readonly TombstoneRetention _tombstoneRetention = new(source, host.Time);
+    private readonly SourceSession _fetchSession = new();
     private Task _lastReplication = Task.CompletedTask;
 
     /// <summary>Fetches repeatedly, until the source broker leads none of the partitions.</summary>
@@ -103,9 +103,9 @@ internal sealed class SourceFetcher(
         var leftMs = throttle.Record(0);
         while (leftMs > 0)
         {
-            await host.Delay(Math.Min(leftMs, WaitMs), cancellation).ConfigureAwait(false);
+            await host.Delay(Math.Min(leftMs, FetchMaxWaitMs), cancellation).ConfigureAwait(false);
             // The wait can only get shorter, for example because the throttle rate was raised.
-            leftMs = Math.Min(leftMs - WaitMs, throttle.Record(0));
+            leftMs = Math.Min(leftMs - FetchMaxWaitMs, throttle.Record(0));
         }
     }
 
@@ -114,16 +114,16 @@ internal sealed class SourceFetcher(
     /// the request uses no fetch session, because in a session the source decides the order. Otherwise, this also
     /// records the request in the session.
     /// </summary>
-    private FetchRequest RequestFor(FetchPosition[] positions)
+    private FetchRequest BuildFetchRequest(FetchPosition[] positions)
     {
         var request = new FetchRequest
         {
-            MaxWaitMs = WaitMs,
+            MaxWaitMs = FetchMaxWaitMs,
             MinBytes = 1,
             MaxBytes = throttle.ResponseBytes,
         };
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);
-        var positionsToSend = hasBacklog ? positions : _session.Begin(request, positions);
+        var positionsToSend = hasBacklog ? positions : _fetchSession.Begin(request, positions);
         foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastServedAt))
         {
             // To keep this order, a topic may be listed several times. Grouping by topic would let an idle partition
@@ -153,10 +153,12 @@ internal sealed class SourceFetcher(
         var connection = await source
             .Cluster.ConnectToNode(sourceBrokerId, Purpose.Data, cancellation)
             .ConfigureAwait(false);
+
+        // A zero topic ID means that the source has none, and versions after 12 require one.
         var api = Array.Exists(positions, position => position.Leader.TopicId.IsZero)
             ? FetchByTopicName
             : _fetchByTopicIdOrName;
-        var request = RequestFor(positions);
+        var request = BuildFetchRequest(positions);
         var sentMs = host.NowMs;
         var previousReplication = _lastReplication;
         int throttleTimeMs;
@@ -170,7 +172,7 @@ internal sealed class SourceFetcher(
             // fetch.
             var isInSession = request.SessionEpoch >= 0;
             if (isInSession)
-                _session.Complete(request, response, dataByPartition);
+                _fetchSession.Complete(request, response, dataByPartition);
             // The source has evicted the session. The next fetch starts a new one.
             if (request.SessionEpoch > 0 && response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
                 return;
@@ -261,7 +263,9 @@ internal sealed class SourceFetcher(
             if (partition.LacksRecords(response))
                 response = response with
                 {
-                    TombstoneRetentionMs = await _retention.Find(partition.Topic, cancellation).ConfigureAwait(false),
+                    TombstoneRetentionMs = await _tombstoneRetention
+                        .Find(partition.Topic, cancellation)
+                        .ConfigureAwait(false),
                 };
         }
         catch (BrokerException failure) when (!failure.IsRetriable)

@@ -17,7 +17,7 @@ internal sealed class SourceSession
     /// </summary>
     private readonly Dictionary<TopicPartition, FetchResponse.PartitionData> _lastOffsets = [];
     private Dictionary<LedPartition, FetchPosition> _lastSentPositions = [];
-    private int _id;
+    private int _sessionId;
 
     /// <summary>
     /// The epoch of the next incremental fetch. It is 0 from each request until its successful response, so a failure
@@ -39,7 +39,7 @@ internal sealed class SourceSession
             : positions;
         if (!isIncremental)
             _lastOffsets.Clear();
-        request.SessionId = _id;
+        request.SessionId = _sessionId;
         request.SessionEpoch = isIncremental ? _nextEpoch : 0;
         _lastSentPositions = positions.ToDictionary(position => position.Partition);
         _lastSentMaxBytes = request.MaxBytes;
@@ -58,11 +58,11 @@ internal sealed class SourceSession
     )
     {
         Invariant.That(_nextEpoch == 0 && request.SessionEpoch >= 0);
-        _id = response.SessionId;
+        _sessionId = response.SessionId;
 
         // Session ID 0 means that the source has created no session. A throttled response omits even changed
         // partitions. In all these cases _nextEpoch stays 0, so the next fetch starts a new session.
-        if (_id == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
+        if (_sessionId == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
             return;
         var hasFailure = partitions.Values.Any(data =>
             data.ErrorCode != ErrorCode.None || data.DivergingEpoch.EndOffset >= 0

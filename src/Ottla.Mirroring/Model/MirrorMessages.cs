@@ -37,10 +37,12 @@ internal sealed record MirrorRequest(MirrorAction Action, string? Name = null)
 
     public string? Groups { get; init; }
 
+    /// <summary>The client properties for the cluster that is mirrored.</summary>
     public Dictionary<string, string>? Source { get; init; }
 
     public long? ThrottleBytesPerSecond { get; init; }
 
+    /// <summary>The most bytes that each broker keeps of records that the source has already deleted.</summary>
     public long? HoldBytes { get; init; }
 
     public short? ReplicationFactor { get; init; }
@@ -51,6 +53,10 @@ internal sealed record MirrorRequest(MirrorAction Action, string? Name = null)
 
     public bool CopiesSchemas { get; init; }
 
+    /// <summary>
+    /// A forced promotion does not contact the source. A forced resume skips the offsets that the source deleted before
+    /// they were copied.
+    /// </summary>
     public bool IsForced { get; init; }
 
     internal bool IsReadOnly => Action is MirrorAction.Describe or MirrorAction.Status;

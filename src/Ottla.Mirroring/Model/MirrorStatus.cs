@@ -50,6 +50,7 @@ internal sealed record PartitionStatus(string Topic, int Partition, MirrorState 
     /// <summary>The high watermark at the destination. After a promotion, the end of what was copied.</summary>
     public long? EndOffset { get; init; }
 
+    /// <summary>The last stable offset at the destination.</summary>
     public long? StableOffset { get; init; }
 
     /// <summary>The source's high watermark at the last contact.</summary>
@@ -87,6 +88,7 @@ internal sealed record PartitionStatus(string Topic, int Partition, MirrorState 
     /// </summary>
     public Gap? Gap { get; init; }
 
+    /// <summary>Why the partition is not being copied, as a message for the operator.</summary>
     public string? Reason { get; init; }
 
     /// <summary>

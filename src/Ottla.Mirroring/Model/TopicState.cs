@@ -27,7 +27,10 @@ internal sealed record EarlierRetention(long RetentionMs, long UntilMs);
 /// <param name="IsPaused">Nothing is fetched.</param>
 /// <param name="Gaps">The latest gaps that the operator has allowed the mirror to skip.</param>
 /// <param name="Stops">The partitions that can never continue.</param>
-/// <param name="PromotedEnds">The end offsets that were copied, by partition. Null before a promotion.</param>
+/// <param name="PromotedEnds">
+/// The end offsets that were copied, by partition. Null before a promotion. With more than
+/// <see cref="PromotedEndsMax"/> partitions, it holds only their sum.
+/// </param>
 /// <param name="EarlierRetention">
 /// The source's `delete.retention.ms` from before an increase. It applies until all records written before the increase
 /// are copied.

@@ -15,9 +15,7 @@ namespace Ottla.Mirroring.Syncing;
 /// ACLs are copied from the source cluster to the destination, but never deleted at the destination. Every migration
 /// revokes the producers' write access at the source, and the producers still need that access at the destination.
 /// </remarks>
-/// <param name="missing">The ACLs that only the source has.</param>
-/// <param name="removed">The ACLs that only the destination has.</param>
-internal sealed class AclSync(List<Acl> missing, List<Acl> removed)
+internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestination)
 {
     /// <exception cref="BrokerException">The ACLs cannot be read.</exception>
     public static async Task<IReadOnlyList<Acl>> Read(
@@ -68,26 +66,32 @@ internal sealed class AclSync(List<Acl> missing, List<Acl> removed)
             acl.Resource.Type switch
             {
                 AclResourceType.Topic => topics.Exists(topic => AclCopy.AppliesTo(acl, AclResourceType.Topic, topic)),
-                AclResourceType.Group => mirror.IncludesGroup(acl.Resource.Name ?? "")
-                    || (checkpoint?.ListedGroups ?? []).Any(group =>
-                        AclCopy.AppliesTo(acl, AclResourceType.Group, group.Id)
-                    ),
+                AclResourceType.Group => AppliesToMirroredGroup(acl),
                 AclResourceType.TransactionalId => true,
                 _ => false,
             };
+
+        bool AppliesToMirroredGroup(Acl acl)
+        {
+            if (mirror.IncludesGroup(acl.Resource.Name ?? ""))
+                return true;
+
+            var sourceGroups = checkpoint?.ListedGroups ?? [];
+            return sourceGroups.Any(group => AclCopy.AppliesTo(acl, AclResourceType.Group, group.Id));
+        }
     }
 
     public IEnumerable<string> DescribeMissing() =>
-        missing.Select(acl => $"This ACL is not copied yet: {AclCopy.Describe(acl)}.");
+        onlyAtSource.Select(acl => $"This ACL is not copied yet: {AclCopy.Describe(acl)}.");
 
     public IEnumerable<string> DescribeRemoved() =>
-        removed.Select(acl =>
+        onlyAtDestination.Select(acl =>
             $"This ACL applies here, but was removed at the source or never existed there: {AclCopy.Describe(acl)}."
         );
 
     public async Task Apply(AdminClient destination, CancellationToken cancellation)
     {
-        if (missing.Count > 0)
-            await AclCopy.AddMissing(destination, missing, cancellation).ConfigureAwait(false);
+        if (onlyAtSource.Count > 0)
+            await AclCopy.AddMissing(destination, onlyAtSource, cancellation).ConfigureAwait(false);
     }
 }

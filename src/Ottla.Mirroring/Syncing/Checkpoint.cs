@@ -61,16 +61,20 @@ internal sealed record Checkpoint(
     /// </summary>
     public bool HasPassed(TopicPartition partition, LeaderReports reports)
     {
-        if (reports.Partitions.GetValueOrDefault(partition) is not { Stop: null } status)
+        if (!reports.Partitions.TryGetValue(partition, out var status) || status.Stop is not null)
             return false;
         // If the partition had open transactions, their markers must have been copied too.
         var hadOpenTransactions = Ends.Unsettled.Contains(partition);
         var copiedUpTo = hadOpenTransactions ? status.StableOffset : status.EndOffset;
 
+        if (copiedUpTo is null || copiedUpTo < Ends.Offsets[partition])
+            return false;
+
+        if (MayHaveSkippedRecords(partition, status))
+            return false;
+
         // A paused partition sends no fetches, so it cannot be checked for divergence.
-        return copiedUpTo >= Ends.Offsets[partition]
-            && !MayLackRecords(partition, status)
-            && (status.State == MirrorState.Paused || WasVerifiedAfterCheckpoint(status, reports));
+        return status.State == MirrorState.Paused || WasVerifiedAfterCheckpoint(status, reports);
     }
 
     /// <summary>
@@ -125,7 +129,7 @@ internal sealed record Checkpoint(
     /// Whether the copy may have skipped records that the source still had at this checkpoint, and deleted before they
     /// were copied. `IntactFrom` is the offset from which the copy is known to have skipped nothing.
     /// </summary>
-    private bool MayLackRecords(TopicPartition partition, PartitionStatus status) =>
+    private bool MayHaveSkippedRecords(TopicPartition partition, PartitionStatus status) =>
         status.IntactFrom > Progress.Starts.GetValueOrDefault(partition);
 
     /// <summary>
@@ -136,7 +140,7 @@ internal sealed record Checkpoint(
     {
         if (!reports.Partitions.TryGetValue(partition, out var status))
             return false;
-        if (MayLackRecords(partition, status))
+        if (MayHaveSkippedRecords(partition, status))
             return true;
         return WasVerifiedAfterCheckpoint(status, reports) && status.SourceEndOffset < Ends.Offsets[partition];
     }

@@ -51,7 +51,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
 
     public IEnumerable<string> Ahead() =>
         OffsetPairs()
-            .Where(entry => entry.Here > entry.Source.Offset)
+            .Where(entry => entry.LocalOffset > entry.Source.Offset)
             .CountBy(entry => entry.Group)
             .Select(group =>
                 $"Group {group.Key} is ahead of the source in {group.Value} partition(s), and keeps those offsets."
@@ -59,13 +59,14 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
 
     public IEnumerable<string> Behind()
     {
-        var offsetsBehind = OffsetPairs().Where(entry => entry.Here is null || entry.Here < entry.Source.Offset);
+        var offsetsBehind = OffsetPairs()
+            .Where(entry => entry.LocalOffset is null || entry.LocalOffset < entry.Source.Offset);
         foreach (var group in offsetsBehind.GroupBy(entry => entry.Group))
         {
             // The message names one partition. Prefer one without any offset, because the group may skip records there.
-            var example = group.MinBy(entry => entry.Here ?? -1);
+            var example = group.MinBy(entry => entry.LocalOffset ?? -1);
             var (partition, offset, _) = example.Source;
-            var here = example.Here;
+            var here = example.LocalOffset;
             var effect = here is null
                 ? "has no offset, and may skip records"
                 : $"continues at offset {here} instead of {offset}";
@@ -89,12 +90,12 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     }
 
     /// <summary>
-    /// Pairs each group offset at the source with the group's offset at the destination (`Here`), which is null if
-    /// there is none.
+    /// Pairs each group offset at the source with the group's offset at the destination (`LocalOffset`), which is null
+    /// if there is none.
     /// </summary>
-    private IEnumerable<(string Group, GroupOffset Source, long? Here)> OffsetPairs() =>
-        from position in source.Groups
-        from offset in position.Offsets
+    private IEnumerable<(string Group, GroupOffset Source, long? LocalOffset)> OffsetPairs() =>
+        from sourceGroup in source.Groups
+        from offset in sourceGroup.Offsets
         where includesTopic(offset.Partition.Topic)
-        select (position.Group, offset, local.Find(position.Group, offset.Partition)?.Offset);
+        select (sourceGroup.Group, offset, local.Find(sourceGroup.Group, offset.Partition)?.Offset);
 }

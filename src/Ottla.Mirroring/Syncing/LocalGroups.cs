@@ -88,11 +88,8 @@ internal sealed class LocalGroups(Destination destination)
         CancellationToken cancellation
     )
     {
-        foreach (
-            var (group, error, offsets) in await GroupOffsetReader
-                .Read(destination.Admin, groups, cancellation)
-                .ConfigureAwait(false)
-        )
+        var results = await GroupOffsetReader.Read(destination.Admin, groups, cancellation).ConfigureAwait(false);
+        foreach (var (group, error, offsets) in results)
             RecordResult(group, error, offsets.Where(offset => partitions.Contains(offset.Partition)));
     }
 

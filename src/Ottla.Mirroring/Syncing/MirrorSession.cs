@@ -18,7 +18,7 @@ internal sealed class MirrorSession : IAsyncDisposable
     public const int SyncIntervalMsMin = 100;
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly WorkGate _work = new();
+    private readonly WorkGate _exclusiveWork = new();
     private readonly MirrorHost _host;
     private readonly Task _loops;
 
@@ -28,7 +28,7 @@ internal sealed class MirrorSession : IAsyncDisposable
         Source = new(mirror.Definition, host);
         Copier = new(mirror.Name, Source, host);
         Sync = new(Source, destination, host);
-        _loops = Task.WhenAll(Copier.Run(_stopping.Token), host.Start(Coordinate, _stopping.Token));
+        _loops = Task.WhenAll(Copier.Run(_stopping.Token), host.Start(RunSyncLoop, _stopping.Token));
     }
 
     /// <summary>The mirror as it was defined when the session started.</summary>
@@ -50,9 +50,12 @@ internal sealed class MirrorSession : IAsyncDisposable
         CancellationToken cancellation
     )
     {
-        return isUrgent ? _work.RunUrgently(UnlessEnded, cancellation) : _work.Run(UnlessEnded, cancellation);
+        return isUrgent
+            ? _exclusiveWork.RunUrgently(RunUnlessSessionEnded, cancellation)
+            : _exclusiveWork.Run(RunUnlessSessionEnded, cancellation);
 
-        Task<T> UnlessEnded(CancellationToken token) =>
+        // The error is retriable, so the client repeats its command, which then finds the mirror's new session, if any.
+        Task<T> RunUnlessSessionEnded(CancellationToken token) =>
             _stopping.IsCancellationRequested
                 ? throw new BrokerException(ErrorCode.CoordinatorLoadInProgress, "The mirror has just changed.")
                 : work(token);
@@ -84,12 +87,12 @@ internal sealed class MirrorSession : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _loops.ConfigureAwait(false);
         // This empty work item only waits until the running command has ended.
-        await _work.RunToEnd(Task.FromResult, CancellationToken.None).ConfigureAwait(false);
+        await _exclusiveWork.RunToEnd(Task.FromResult, CancellationToken.None).ConfigureAwait(false);
         Source.Dispose();
         _stopping.Dispose();
     }
 
-    private async Task Coordinate(CancellationToken cancellation)
+    private async Task RunSyncLoop(CancellationToken cancellation)
     {
         while (true)
         {

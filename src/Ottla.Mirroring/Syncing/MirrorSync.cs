@@ -16,10 +16,10 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     private const int ProblemsMax = 100;
 
     private List<string> _roundProblems = [];
-    private List<string> _removedAclNotices = [];
+    private List<string> _destinationOnlyAclNotices = [];
 
     /// <summary>About the topics and groups that the mirror lists by name, but that the source does not show.</summary>
-    private List<string> _unseenAtSourceNotices = [];
+    private List<string> _missingAtSourceNotices = [];
 
     /// <summary>Copies group offsets and log start offsets.</summary>
     public ProgressSync Progress { get; } = new(source, destination, host);
@@ -33,7 +33,11 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     /// unreachable.
     /// </summary>
     public IEnumerable<string> Notices =>
-        [.. _unseenAtSourceNotices, .. GroupReport.ShareGroups(Progress.LatestCheckpoint), .. _removedAclNotices];
+        [
+            .. _missingAtSourceNotices,
+            .. GroupReport.ShareGroups(Progress.LatestCheckpoint),
+            .. _destinationOnlyAclNotices,
+        ];
 
     /// <summary>The source's end offsets of promoted topics, which are no longer copied.</summary>
     public IReadOnlyDictionary<TopicPartition, long> PromotedSourceEnds { get; private set; } =
@@ -78,8 +82,8 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         var scope = AclSync.ScopeOf(mirror, metadata, host.View(), checkpoint);
         var acls = await AclSync.Compare(scope, source.Admin, destination.Admin, cancellation).ConfigureAwait(false);
         await acls.Apply(destination.Admin, cancellation).ConfigureAwait(false);
-        _removedAclNotices = [.. acls.DescribeRemoved().Take(ProblemsMax)];
-        return _removedAclNotices;
+        _destinationOnlyAclNotices = [.. acls.DescribeRemoved().Take(ProblemsMax)];
+        return _destinationOnlyAclNotices;
     }
 
     private async Task RunSteps(Mirror mirror, CancellationToken cancellation)
@@ -110,7 +114,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         if (!isPaused)
             await TryStep("The leaders' reports are not stored", SyncOffsetsAndTopicStates(mirror, cancellation))
                 .ConfigureAwait(false);
-        _unseenAtSourceNotices = [.. Omissions.Unseen(mirror, metadata, Progress.LatestCheckpoint)];
+        _missingAtSourceNotices = [.. Omissions.Unseen(mirror, metadata, Progress.LatestCheckpoint)];
     }
 
     /// <summary>
@@ -158,7 +162,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         if (reports.WasConnectionClosed)
             await destination.ImportClientFor(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
         var topics = host.View().CopiedBy(mirror).ToList();
-        await TryStep("Group offsets are not copied", SyncProgress()).ConfigureAwait(false);
+        await TryStep("Group offsets are not copied", SyncGroupOffsets()).ConfigureAwait(false);
         var states = new TopicStates(reports, Progress.LatestCheckpoint);
         // Skip the topics that were deleted or recreated while the group offsets were copied.
         var changes = topics
@@ -168,7 +172,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             .ChangeTopics(changes.Where(change => change.State != change.Topic.State), cancellation)
             .ConfigureAwait(false);
 
-        async Task SyncProgress() =>
+        async Task SyncGroupOffsets() =>
             _roundProblems.AddRange(await Progress.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
     }
 

@@ -11,11 +11,16 @@ namespace Ottla.Mirroring.Syncing;
 /// enough that a failover makes consumers repeat work instead of skipping it.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Each round takes a checkpoint: a snapshot of the source's group offsets, log start offsets and end offsets. A
 /// checkpoint has "passed" when every partition is copied up to its end offset, so that the records that the groups had
-/// produced (their output) are here too. It is then "published": its group offsets are committed here, and after that
-/// its log start offsets are applied.
-/// The owner serializes the calls. The properties can be read from any thread.
+/// produced (their output) are here too. Only then is it applied: its group offsets are committed here, and after that
+/// the log start offsets are advanced.
+/// </para>
+/// <para>
+/// It runs on the one broker that coordinates mirrors. The owner serializes the calls. The properties can be read from
+/// any thread.
+/// </para>
 /// </remarks>
 internal sealed class ProgressSync(SourceCluster source, Destination destination, MirrorHost host)
 {
@@ -24,16 +29,16 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
     /// </summary>
     private const int DelayToleranceMs = 2_000;
 
-    private readonly CheckpointQueue _queue = new();
+    private readonly CheckpointQueue _pendingCheckpoints = new();
 
-    /// <summary>The source's log start offsets in the last published checkpoint.</summary>
-    private IReadOnlyDictionary<TopicPartition, long> _publishedStarts = new Dictionary<TopicPartition, long>();
+    /// <summary>The source's log start offsets in the last applied checkpoint.</summary>
+    private IReadOnlyDictionary<TopicPartition, long> _appliedLogStartOffsets = new Dictionary<TopicPartition, long>();
 
     /// <summary>The newest checkpoint, whether or not it has passed. Null if this coordinator has taken none.</summary>
     public Checkpoint? LatestCheckpoint { get; private set; }
 
     /// <summary>
-    /// When the checkpoint that was last published was read; 0 if this coordinator has published none.
+    /// When the checkpoint that was last applied was read; 0 if this coordinator has applied none.
     /// </summary>
     public long PublishedMs { get; private set; }
 
@@ -45,11 +50,11 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
 
     /// <summary>
     /// Discards the checkpoints. Called when this broker does not coordinate the mirror, because another broker may
-    /// then publish newer offsets.
+    /// then commit newer offsets.
     /// </summary>
     public void Reset()
     {
-        _queue.Clear();
+        _pendingCheckpoints.Clear();
         LatestCheckpoint = null;
     }
 
@@ -67,7 +72,7 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
             .ConfigureAwait(false);
         LatestCheckpoint = latest;
         // Queue the new checkpoint, and get the newest queued one that has passed, if any.
-        var passed = _queue.Add(latest, reports);
+        var passed = _pendingCheckpoints.Add(latest, reports);
         await CommitGroupOffsets(latest, passed, local, isFinal: false, cancellation).ConfigureAwait(false);
         if (passed is not null)
         {
@@ -76,18 +81,18 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
         }
 
         var report = new GroupReport(latest, local, _ => true);
-        return [.. DelayProblems(mirror, reports), .. report.Failures(), .. report.Ahead()];
+        return [.. DescribeDelays(mirror, reports), .. report.Failures(), .. report.Ahead()];
     }
 
     /// <summary>
-    /// Publishes the last checkpoint before the topics are promoted (made writable). The checkpoint must have passed.
+    /// Applies the last checkpoint before the topics are promoted (made writable). The checkpoint must have passed.
     /// </summary>
     /// <remarks>
     /// It also commits unchanged offsets, which could otherwise expire before their consumers have moved.
     /// </remarks>
     public async Task PublishFinal(Checkpoint final, LocalGroups local, CancellationToken cancellation)
     {
-        _queue.Clear();
+        _pendingCheckpoints.Clear();
         await CommitGroupOffsets(final, final, local, isFinal: true, cancellation).ConfigureAwait(false);
         await AdvanceLogStarts(final, final, local, cancellation).ConfigureAwait(false);
     }
@@ -105,7 +110,7 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
     )
     {
         await local.ReadUnlistedGroups(latest, cancellation).ConfigureAwait(false);
-        _publishedStarts = passed?.Progress.Starts ?? _publishedStarts;
+        _appliedLogStartOffsets = passed?.Progress.Starts ?? _appliedLogStartOffsets;
         var passedOffsets = passed?.GroupOffsets() ?? [];
         var wasAtRisk = GroupsAtRisk.ToHashSet();
         List<(string, TopicPartition)> atRisk = [];
@@ -128,10 +133,10 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
             // offset.
             var offsetToCommit = SafePosition.Of(latestSourceOffset, lastSafeOffset, localLogStart);
             Invariant.That(offsetToCommit.Offset <= latestSourceOffset.Offset);
-            // The offset had to be raised, because records were deleted here before a published checkpoint allowed it.
+            // The offset had to be raised, because records were deleted here before an applied checkpoint allowed it.
             var skipsDeletedInput =
                 offsetToCommit.Offset > lastSafeOffset?.Offset
-                && localLogStart > _publishedStarts.GetValueOrDefault(key.Partition);
+                && localLogStart > _appliedLogStartOffsets.GetValueOrDefault(key.Partition);
             var staysAtRisk = !hasPassedOffset && wasAtRisk.Contains(key);
             if (skipsDeletedInput || staysAtRisk)
                 atRisk.Add(key);
@@ -208,20 +213,20 @@ internal sealed class ProgressSync(SourceCluster source, Destination destination
     /// Reports what delays the group offsets, and the topics whose leaders have deleted records without waiting for
     /// them.
     /// </summary>
-    private IEnumerable<string> DelayProblems(Mirror mirror, LeaderReports reports)
+    private IEnumerable<string> DescribeDelays(Mirror mirror, LeaderReports reports)
     {
         foreach (var topic in LatestCheckpoint!.UnreadPartitions.Select(partition => partition.Topic).Distinct())
             yield return $"Group offsets wait for topic {topic}: the source hides it, or it has no leader there.";
-        var oldest = _queue.Oldest!;
+        var oldest = _pendingCheckpoints.Oldest!;
         var waitedMs = reports.RequestedMs - oldest.EndedMs;
         var isLate =
             LatestCheckpoint.Groups.Count > 0 && waitedMs > DelayToleranceMs + mirror.Definition.SyncIntervalMs;
         if (isLate && oldest.PendingPartitions(reports) is [var first, ..] pendingPartitions)
             yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {first}.";
-        // Leaders keep records that the source has deleted until a checkpoint is published, but only up to
+        // Leaders keep records that the source has deleted until a checkpoint is applied, but only up to
         // --hold-bytes. DroppedUpTo is how far a leader had to delete them anyway.
         var dropped = reports.Partitions.Where(one =>
-            one.Value.DroppedUpTo > _publishedStarts.GetValueOrDefault(one.Key)
+            one.Value.DroppedUpTo > _appliedLogStartOffsets.GetValueOrDefault(one.Key)
         );
         foreach (var topic in dropped.Select(one => one.Key.Topic).Distinct())
             yield return $"Topic {topic} has exceeded --hold-bytes: its records are deleted without waiting for the group offsets.";

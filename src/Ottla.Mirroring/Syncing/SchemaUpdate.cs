@@ -92,7 +92,7 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
         if (isUpToDate)
             return;
         if (old is not null && old.Id != version.Id)
-            await Retire(old).ConfigureAwait(false);
+            await MoveToReplacementSubject(old).ConfigureAwait(false);
         await writer.Add(version).ConfigureAwait(false);
         // An added version is live. If the source has soft-deleted it, Run deletes it afterwards.
         _destinationVersions[version.Key] = version with { IsDeleted = false };
@@ -102,7 +102,7 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
     /// Frees a version number that the source has used again. Copied records still need the old ID, so its schema is
     /// kept under another subject.
     /// </summary>
-    private async Task Retire(ExportedSchema old)
+    private async Task MoveToReplacementSubject(ExportedSchema old)
     {
         var kept = old with { Subject = $"{old.Subject}.replaced-{old.Id}" };
         if (!old.IsDeleted)

@@ -20,7 +20,10 @@ internal sealed record TopicProblem(string Topic, string Reason)
 /// Creates and updates a mirror's topics in this cluster (the destination), so that their partition counts and configs
 /// match the source cluster's. One instance runs once, and can safely be interrupted at any point.
 /// </summary>
-/// <remarks>A problem with one topic does not delay the others.</remarks>
+/// <remarks>
+/// A source topic's "copy" is the local topic of the same name. The mirror stores its state for a copy
+/// (<see cref="TopicState"/>) in a topic config. A problem with one topic does not delay the others.
+/// </remarks>
 internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination destination, MirrorHost host)
 {
     /// <summary>
@@ -188,15 +191,16 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         {
             var (_, copiedConfigs, uncopiedConfigs) = _sourceConfigs[copy.Name];
             var stateWithPartitions = await AddPartitions(copy, sourceTopic, cancellation).ConfigureAwait(false);
+            // Deletion protection is only noted here, and is applied when the topic is made writable.
+            var protectionValue = uncopiedConfigs.GetValueOrDefault(TopicSettings.DeletionProtectionName);
+            var isProtectedAtSource = bool.TryParse(protectionValue, out var isOn) && isOn;
+
             // If the source raises delete.retention.ms, EarlierRetention keeps the value from before, which still
-            // applies to older tombstones. Deletion protection is only noted here, and is applied when the topic is
-            // made writable.
+            // applies to older tombstones.
             var state = stateWithPartitions with
             {
                 EarlierRetention = TombstoneRetention.EarlierRetentionFor(copy, copiedConfigs, host.NowMs),
-                IsProtected =
-                    bool.TryParse(uncopiedConfigs.GetValueOrDefault(TopicSettings.DeletionProtectionName), out var isOn)
-                    && isOn,
+                IsProtected = isProtectedAtSource,
             };
             var configs = ConfigChanges(copy);
             return state != copy.State || configs.Count > 0 ? new(copy, state, configs) : null;
@@ -258,7 +262,14 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
                 Start = new(start.Value),
             });
         await imports.Append([.. chunks], cancellation).ConfigureAwait(false);
-        return copy.State with { Partitions = sourcePartitionCount, SyncedMs = host.NowMs };
+
+        // SyncedMs is the time up to which the copy has missed no tombstone. An empty copy has no record that one could
+        // delete.
+        return copy.State with
+        {
+            Partitions = sourcePartitionCount,
+            SyncedMs = host.NowMs,
+        };
     }
 
     private List<ConfigChange> ConfigChanges(MirroredTopic copy)

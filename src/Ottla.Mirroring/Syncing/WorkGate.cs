@@ -16,7 +16,7 @@ namespace Ottla.Mirroring.Syncing;
 internal sealed class WorkGate
 {
     private readonly SemaphoreSlim _exclusive = new(1);
-    private readonly Lock _gate = new();
+    private readonly Lock _preemptionLock = new();
     private CancellationTokenSource _preemption = new();
     private int _urgentCount;
 
@@ -24,7 +24,7 @@ internal sealed class WorkGate
     public async Task<T> Run<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         CancellationToken preempted;
-        lock (_gate)
+        lock (_preemptionLock)
             preempted = _preemption.Token;
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(preempted, cancellation);
         try
@@ -40,7 +40,7 @@ internal sealed class WorkGate
 
     public async Task<T> RunUrgently<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
-        var preemption = CountUrgent(1);
+        var preemption = BeginUrgentWork();
         try
         {
             await preemption.CancelAsync().ConfigureAwait(false);
@@ -48,7 +48,7 @@ internal sealed class WorkGate
         }
         finally
         {
-            CountUrgent(-1);
+            EndUrgentWork();
         }
     }
 
@@ -66,19 +66,28 @@ internal sealed class WorkGate
         }
     }
 
-    /// <summary>
-    /// Adjusts the number of urgent work items, and returns the token source that cancels ordinary work. The source is
-    /// replaced only after the last urgent item, so ordinary work that arrives earlier is cancelled too.
-    /// </summary>
-    private CancellationTokenSource CountUrgent(int change)
+    /// <summary>Returns the token source that cancels ordinary work.</summary>
+    private CancellationTokenSource BeginUrgentWork()
     {
-        lock (_gate)
+        lock (_preemptionLock)
         {
-            _urgentCount += change;
+            _urgentCount++;
+            return _preemption;
+        }
+    }
+
+    /// <summary>
+    /// The cancelled token source is replaced only after the last urgent work, so ordinary work that arrives before
+    /// then is cancelled too.
+    /// </summary>
+    private void EndUrgentWork()
+    {
+        lock (_preemptionLock)
+        {
+            _urgentCount--;
             Invariant.That(_urgentCount >= 0);
             if (_urgentCount == 0)
                 _preemption = new();
-            return _preemption;
         }
     }
 }
