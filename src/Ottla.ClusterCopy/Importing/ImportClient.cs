@@ -106,15 +106,15 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     }
 
     /// <summary>
-    /// Appends the chunks, and returns each partition's position afterwards. A partition may have only one chunk per
-    /// call.
+    /// Appends the chunks, each of which holds batches for one partition, and returns each partition's position (its
+    /// log start and end offsets) afterwards. A partition may have only one chunk per call.
     /// </summary>
     public async Task<Dictionary<TopicPartition, ImportPosition>> Append(
         IReadOnlyCollection<ImportChunk> chunks,
         CancellationToken cancellation
     )
     {
-        var positions = await RunStep(ImportStep.Append, chunks, cancellation).ConfigureAwait(false);
+        var positions = await SendStepToLeaders(ImportStep.Append, chunks, cancellation).ConfigureAwait(false);
         // A start offset of zero means that the chunk does not set one.
         if (chunks.Any(chunk => chunk.Start > Offset.Zero))
             await PersistLogStartOffsets(cancellation).ConfigureAwait(false);
@@ -127,7 +127,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     public Task<Dictionary<TopicPartition, ImportPosition>> ReadPositions(
         IEnumerable<TopicPartition> partitions,
         CancellationToken cancellation
-    ) => RunStep(ImportStep.Append, partitions.Select(EmptyChunk), cancellation);
+    ) => SendStepToLeaders(ImportStep.Append, partitions.Select(EmptyChunk), cancellation);
 
     /// <summary>
     /// Seals the topics, so that brokers refuse further batches, and returns the final positions. The topics stay
@@ -136,7 +136,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     public Task<Dictionary<TopicPartition, ImportPosition>> Seal(
         IReadOnlyCollection<string> topics,
         CancellationToken cancellation
-    ) => SealAndRunStep(ImportStep.ConfirmSeal, topics, cancellation);
+    ) => SealAndSendStep(ImportStep.ConfirmSeal, topics, cancellation);
 
     /// <summary>
     /// Seals the topics, aborts their open transactions and makes them writable. Writable topics are skipped.
@@ -146,7 +146,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         CancellationToken cancellation
     )
     {
-        var positions = await SealAndRunStep(ImportStep.Abort, topics, cancellation).ConfigureAwait(false);
+        var positions = await SealAndSendStep(ImportStep.Abort, topics, cancellation).ConfigureAwait(false);
         await PersistLogStartOffsets(cancellation).ConfigureAwait(false);
         // Deleting the two import configs makes a topic writable. The last step waits until each leader has applied
         // that.
@@ -157,7 +157,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         ];
         await AlterTopicConfigs(positions.Keys.Select(partition => partition.Topic).Distinct(), removal, cancellation)
             .ConfigureAwait(false);
-        await RunStep(ImportStep.ConfirmWritable, positions.Keys.Select(EmptyChunk), cancellation)
+        await SendStepToLeaders(ImportStep.ConfirmWritable, positions.Keys.Select(EmptyChunk), cancellation)
             .ConfigureAwait(false);
         return positions;
     }
@@ -171,7 +171,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     /// Seals those topics that are still being imported, and sends the step to all their partitions. Throws if a topic
     /// does not exist or belongs to another import.
     /// </summary>
-    private async Task<Dictionary<TopicPartition, ImportPosition>> SealAndRunStep(
+    private async Task<Dictionary<TopicPartition, ImportPosition>> SealAndSendStep(
         ImportStep step,
         IReadOnlyCollection<string> topics,
         CancellationToken cancellation
@@ -199,7 +199,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
             metadata.Topic(topic)!.Partitions.Select(partition => new TopicPartition(topic, partition.Index))
         );
         var chunks = partitions.Select(EmptyChunk);
-        return await RunStep(step, chunks, cancellation).ConfigureAwait(false);
+        return await SendStepToLeaders(step, chunks, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -272,7 +272,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     /// Sends one step to the partitions' leaders, with retries. Unlike other admin calls, it waits for a newly created
     /// topic that the brokers do not know yet.
     /// </summary>
-    private Task<Dictionary<TopicPartition, ImportPosition>> RunStep(
+    private Task<Dictionary<TopicPartition, ImportPosition>> SendStepToLeaders(
         ImportStep step,
         IEnumerable<ImportChunk> chunks,
         CancellationToken cancellation
@@ -305,7 +305,8 @@ internal sealed class ImportClient(AdminClient admin, string owner)
                 return positions;
             // Report a non-retriable error if there is one, so that the retry loop ends.
             var failures = results.Where(result => result.Error != ErrorCode.None);
-            var (partition, error, _, message) = failures.MinBy(result => IsRetried(result.Error) ? 1 : 0);
+            var nonRetriableFailures = failures.Where(result => !IsRetried(result.Error));
+            var (partition, error, _, message) = nonRetriableFailures.Concat(failures).First();
             // An unreachable leader is reported with a retriable code, so that the step is retried.
             var code = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
             throw new BrokerException(code, $"Partition {partition}: {message ?? error.ProtocolName()}");

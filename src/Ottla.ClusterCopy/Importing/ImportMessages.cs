@@ -56,8 +56,10 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
         for (var left = reader.ReadArrayLength(flexible: true, ChunkBytesMin); left > 0; left--)
         {
             var partition = new TopicPartition(reader.ReadString(flexible: true), reader.ReadInt32());
+            var fromOffset = new Offset(reader.ReadInt64());
+            var batches = reader.ReadBytes(flexible: true);
             chunks.Add(
-                new(partition, new(reader.ReadInt64()), reader.ReadBytes(flexible: true))
+                new ImportChunk(partition, fromOffset, batches)
                 {
                     Start = new(reader.ReadInt64()),
                     LostUpTo = new(reader.ReadInt64()),

@@ -17,7 +17,7 @@ namespace Ottla.ClusterCopy.Ordering;
 /// </remarks>
 internal sealed class CommitMarkers(PartitionOffsets offsets)
 {
-    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(200);
 
     private Cluster Cluster => offsets.Admin.Calls.Cluster;
 
@@ -39,10 +39,10 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
                     lastStableOffsets[partition] < initialHighWatermarks[partition]
                 ),
             ];
-            waiting = await MayBeCommitting(unstable, initialHighWatermarks).ConfigureAwait(false);
+            waiting = await FindPossiblyCommitting(unstable, initialHighWatermarks).ConfigureAwait(false);
             if (waiting.Count == 0 || deadline.Passed)
                 return waiting;
-            await Task.Delay(_pause, Cluster.Platform.Time, offsets.Cancellation).ConfigureAwait(false);
+            await Task.Delay(_pollInterval, Cluster.Platform.Time, offsets.Cancellation).ConfigureAwait(false);
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
     /// Returns the unstable partitions in which a transaction may be committing. An ongoing transaction has committed
     /// nothing, so a long one need not delay the copy.
     /// </summary>
-    private async Task<List<TopicPartition>> MayBeCommitting(
+    private async Task<List<TopicPartition>> FindPossiblyCommitting(
         List<TopicPartition> unstable,
         Dictionary<TopicPartition, long> initialHighWatermarks
     )
@@ -61,11 +61,8 @@ internal sealed class CommitMarkers(PartitionOffsets offsets)
         {
             var ongoing = await ProducerIdsInState("Ongoing").ConfigureAwait(false);
             List<TopicPartition> committing = [];
-            foreach (
-                var leaderPartitions in unstable.GroupBy(partition =>
-                    Cluster.Metadata.Partition(partition)?.Leader ?? -1
-                )
-            )
+            var byLeader = unstable.GroupBy(partition => Cluster.Metadata.Partition(partition)?.Leader ?? -1);
+            foreach (var leaderPartitions in byLeader)
             {
                 var open = await ReadProducersWithOpenTransactions(
                         leaderPartitions.Key,

@@ -37,7 +37,7 @@ internal sealed record SourceEnds(
 /// </remarks>
 internal sealed class CopyOrder(PartitionOffsets offsets)
 {
-    private bool _hasProgress;
+    private bool _hasReadProgress;
 
     /// <summary>
     /// Whether a topic holds positions or state, judged by the names that Kafka Connect and Kafka Streams use.
@@ -54,10 +54,10 @@ internal sealed class CopyOrder(PartitionOffsets offsets)
         Func<Task<List<GroupPosition>>> readGroups
     )
     {
-        Invariant.That(!_hasProgress);
+        Invariant.That(!_hasReadProgress);
         var starts = await offsets.Starts(partitions).ConfigureAwait(false);
         var groups = await readGroups().ConfigureAwait(false);
-        _hasProgress = true;
+        _hasReadProgress = true;
         return new(starts, groups);
     }
 
@@ -66,8 +66,8 @@ internal sealed class CopyOrder(PartitionOffsets offsets)
     /// <param name="markerWaitMs">How long to wait for transactions that may be committing.</param>
     public async Task<SourceEnds> ReadEnds(IReadOnlyCollection<TopicPartition> partitions, int markerWaitMs)
     {
-        Invariant.That(_hasProgress);
-        var unsettled = await new CommitMarkers(offsets).Await(partitions, markerWaitMs).ConfigureAwait(false);
-        return new(await offsets.Ends(partitions).ConfigureAwait(false), unsettled.ToHashSet());
+        Invariant.That(_hasReadProgress);
+        var awaitingMarkers = await new CommitMarkers(offsets).Await(partitions, markerWaitMs).ConfigureAwait(false);
+        return new(await offsets.Ends(partitions).ConfigureAwait(false), awaitingMarkers.ToHashSet());
     }
 }

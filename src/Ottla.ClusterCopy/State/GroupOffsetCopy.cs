@@ -47,21 +47,19 @@ internal static class GroupOffsetCopy
         CancellationToken cancellation
     )
     {
-        var positions = new List<GroupPosition>();
+        var results = new List<GroupPosition>();
         if (partitions.Count == 0)
-            return positions;
+            return results;
         // Empty filters list the groups of all states and types.
         var listed = await source.Groups.List([], [], cancellation).ConfigureAwait(false);
         foreach (var groups in listed.Where(group => !IsShareGroup(group) && includes(group.Id)).Chunk(GroupsAtOnce))
         {
             var reads = groups.Select(group => ReadGroup(source, group.Id, partitions, timeoutMs, cancellation));
-            var chunkPositions = await Task.WhenAll(reads).ConfigureAwait(false);
-            positions.AddRange(
-                chunkPositions.Where(position => position.Error != ErrorCode.None || position.Offsets.Count > 0)
-            );
+            var chunkResults = await Task.WhenAll(reads).ConfigureAwait(false);
+            results.AddRange(chunkResults.Where(result => result.Error != ErrorCode.None || result.Offsets.Count > 0));
         }
 
-        return positions;
+        return results;
     }
 
     public static bool IsShareGroup(GroupListing group) => group.ProtocolType == "share";

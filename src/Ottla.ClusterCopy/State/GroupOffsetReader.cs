@@ -133,14 +133,14 @@ internal sealed class GroupOffsetReader
         {
             var supportsBatching = coordinator.VersionOf(_batchedOffsetFetch) >= 0;
             if (supportsBatching)
-                await FetchMany(coordinator, chunk, cancellation).ConfigureAwait(false);
+                await FetchGroupsInOneRequest(coordinator, chunk, cancellation).ConfigureAwait(false);
             else
-                await Task.WhenAll(chunk.Select(group => FetchOne(coordinator, group, cancellation)))
+                await Task.WhenAll(chunk.Select(group => FetchSingleGroup(coordinator, group, cancellation)))
                     .ConfigureAwait(false);
         }
     }
 
-    private async Task FetchMany(Connection coordinator, string[] groups, CancellationToken cancellation)
+    private async Task FetchGroupsInOneRequest(Connection coordinator, string[] groups, CancellationToken cancellation)
     {
         var request = new OffsetFetchRequest();
         // A null topic list requests all of the group's offsets.
@@ -163,7 +163,7 @@ internal sealed class GroupOffsetReader
     }
 
     /// <summary>Before Kafka 3.0, a request names one group.</summary>
-    private async Task FetchOne(Connection coordinator, string group, CancellationToken cancellation)
+    private async Task FetchSingleGroup(Connection coordinator, string group, CancellationToken cancellation)
     {
         var response = await coordinator
             .SendRequest(Apis.OffsetFetch, new() { GroupId = group, Topics = null }, cancellation)
