@@ -9,23 +9,27 @@ namespace Ottla.Balancing.Execution;
 /// previous batch's throttles. Throttles that an operator set are kept.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A process that takes over after a crash must know which throttles the balancer set, and Kafka has no place to store
 /// that. So it is stored in the topics' lists of throttled replicas, as markers: entries with partition numbers that
 /// cannot exist, which brokers ignore.
+/// </para>
+/// <para>
 /// For example, in <c>0:1,2147483647:0,2147483646:4,5:4</c>, the entry <c>0:1</c> is the operator's.
 /// <c>2147483647:0</c> is the <see cref="Separator"/>, after which all entries are the balancer's. The marker
 /// <c>2147483646:4</c> records that the balancer set the leader rate on broker 4, and <c>5:4</c> throttles partition 5
 /// on broker 4. Not thread-safe.
+/// </para>
 /// </remarks>
 public sealed class MoveThrottles
 {
     private const string Separator = "2147483647:0";
-    private const string AllReplicas = "*";
+    private const string Wildcard = "*";
 
     /// <summary>
-    /// Records that the entries before the separator are the expansion of the operator's <see cref="AllReplicas"/>.
+    /// Records that the entries before the separator are the expansion of the operator's <see cref="Wildcard"/>.
     /// </summary>
-    private const string WasAllReplicas = "2147483647:1";
+    private const string ExpandedWildcardMarker = "2147483647:1";
 
     /// <summary>Kafka's limit for a config value. An operator's list that leaves no space is kept as it is.</summary>
     private const int ValueCharsMax = short.MaxValue;
@@ -40,14 +44,14 @@ public sealed class MoveThrottles
     /// The broker rate configs that the balancer set. They are also kept in memory, because the topic with the marker
     /// may be deleted, and a very long list has no space for one.
     /// </summary>
-    private HashSet<ThrottleConfig> _ownRates = [];
+    private HashSet<ThrottleConfig> _balancerRates = [];
 
     /// <summary>
     /// Whether the balancer has throttled this partition, which shows that the balancer started its move.
     /// </summary>
     public static bool Covers(IReadOnlyDictionary<ThrottleConfig, string> current, TopicPartition partition) =>
         ThrottleConfig.TopicNames.Any(name =>
-            OwnEntries(current.GetValueOrDefault(ThrottleConfig.OfTopic(partition.Topic, name)))
+            BalancerEntries(current.GetValueOrDefault(ThrottleConfig.OfTopic(partition.Topic, name)))
                 .Any(entry => entry.Partition == partition.Partition)
         );
 
@@ -90,30 +94,30 @@ public sealed class MoveThrottles
         Func<string, IEnumerable<(int Partition, int Broker)>>? replicasOf
     )
     {
-        _ownRates.UnionWith(MarkedRates(current));
+        _balancerRates.UnionWith(MarkedRates(current));
         // Only a move that copies data to a broker or a log directory needs a throttle.
         var copyingMoves = moves.Where(move => move.Receivers.Any()).ToList();
         // The balancer sets a rate only if it already owns it or the rate is unset.
         var ratesToSet = copyingMoves
             .SelectMany(RateConfigsOf)
-            .Where(rate => _ownRates.Contains(rate) || !current.ContainsKey(rate))
+            .Where(rate => _balancerRates.Contains(rate) || !current.ContainsKey(rate))
             .ToHashSet();
         var replicaLists = BuildReplicaLists(current, copyingMoves, ratesToSet, replicasOf);
 
         var rateValue = bytesPerSecond.ToString(CultureInfo.InvariantCulture);
         var obsoleteLists = current.Where(config =>
-            config.Key.Topic is not null && !replicaLists.ContainsKey(config.Key) && OwnEntries(config.Value).Any()
+            config.Key.Topic is not null && !replicaLists.ContainsKey(config.Key) && BalancerEntries(config.Value).Any()
         );
         // A rate is set only after its marker is written, and removed before its marker is. A null value deletes the
         // config.
         List<ThrottleChange> changes =
         [
-            .. _ownRates.Except(ratesToSet).Select(config => new ThrottleChange(config, null)),
+            .. _balancerRates.Except(ratesToSet).Select(config => new ThrottleChange(config, null)),
             .. replicaLists.Select(list => new ThrottleChange(list.Key, list.Value)),
             .. ratesToSet.Select(config => new ThrottleChange(config, rateValue)),
-            .. obsoleteLists.Select(config => new ThrottleChange(config.Key, WithoutOwnEntries(config.Value))),
+            .. obsoleteLists.Select(config => new ThrottleChange(config.Key, WithoutBalancerEntries(config.Value))),
         ];
-        _ownRates = ratesToSet;
+        _balancerRates = ratesToSet;
         var overridingRates = copyingMoves
             .SelectMany(RateConfigsOf)
             .Except(ratesToSet)
@@ -154,23 +158,19 @@ public sealed class MoveThrottles
         void AddReplicaList(ThrottleConfig config, IEnumerable<string> entries)
         {
             var operatorEntries = OperatorEntries(current.GetValueOrDefault(config));
-            if (
-                operatorEntries is [AllReplicas]
-                && config.Name == ThrottleConfig.LeaderReplicas
-                && replicasOf is not null
-            )
+            if (operatorEntries is [Wildcard] && config.Name == ThrottleConfig.LeaderReplicas && replicasOf is not null)
             {
                 operatorEntries =
                 [
                     .. replicasOf(config.Topic!).Select(replica => Entry(replica.Partition, replica.Broker)),
                 ];
-                entries = entries.Prepend(WasAllReplicas);
+                entries = entries.Prepend(ExpandedWildcardMarker);
             }
 
             var list = string.Join(',', operatorEntries.Append(Separator).Concat(entries.Distinct()));
             // An unexpanded `*` already throttles every replica, so it stays. So does a list that would become too
             // long.
-            if (operatorEntries is not [AllReplicas] && list.Length <= ValueCharsMax)
+            if (operatorEntries is not [Wildcard] && list.Length <= ValueCharsMax)
                 replicaLists[config] = list;
         }
     }
@@ -219,14 +219,14 @@ public sealed class MoveThrottles
     }
 
     /// <summary>The list with only the operator's entries, or null if it has none.</summary>
-    private static string? WithoutOwnEntries(string list)
+    private static string? WithoutBalancerEntries(string list)
     {
         var operatorEntries = OperatorEntries(list);
         return operatorEntries.Length > 0 ? string.Join(',', operatorEntries) : null;
     }
 
     private static IEnumerable<ThrottleConfig> MarkedRates(string list) =>
-        from entry in OwnEntries(list)
+        from entry in BalancerEntries(list)
         let index = FirstRateMarker - entry.Partition
         where index >= 0 && index < ThrottleConfig.BrokerNames.Count
         select ThrottleConfig.OfBroker(entry.Broker, ThrottleConfig.BrokerNames[index]);
@@ -238,12 +238,14 @@ public sealed class MoveThrottles
         list?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private static string[] OperatorEntries(string? list) =>
-        Split(list).Contains(WasAllReplicas) ? [AllReplicas] : [.. Split(list).TakeWhile(entry => entry != Separator)];
+        Split(list).Contains(ExpandedWildcardMarker)
+            ? [Wildcard]
+            : [.. Split(list).TakeWhile(entry => entry != Separator)];
 
     /// <summary>
     /// The balancer's entries of a list: the separator and everything after it, including the markers.
     /// </summary>
-    private static IEnumerable<(int Partition, int Broker)> OwnEntries(string? list)
+    private static IEnumerable<(int Partition, int Broker)> BalancerEntries(string? list)
     {
         foreach (var entry in Split(list).SkipWhile(entry => entry != Separator))
         {

@@ -36,14 +36,14 @@ internal sealed class Assignment
     /// </summary>
     private readonly int[] _replicas;
     private readonly Row[] _rows;
-    private readonly List<int>[] _held;
-    private readonly List<int>[] _arrived;
+    private readonly List<int>[] _partitionsByNode;
+    private readonly List<int>[] _movedPartitionsByNode;
 
     /// <summary>
     /// By node: how many of its replicas may be able to move to another rack. See <see cref="MayMoveAny"/>.
     /// </summary>
     private readonly int[] _replicasAbleToChangeRack;
-    private readonly int[][] _topicCounts;
+    private readonly int[][] _replicaCountByNodeAndTopic;
 
     public Assignment(Node[] nodes, IEnumerable<PlannerPartition> partitions, bool areRacksComplete = true)
     {
@@ -56,8 +56,9 @@ internal sealed class Assignment
         ReplicaCounts = new int[nodes.Length];
         BytesByNode = new long[nodes.Length];
         _replicas = [.. Partitions.SelectMany(item => item.OriginalNodes)];
-        _held = Array.ConvertAll(nodes, _ => new List<int>());
-        _arrived = Array.ConvertAll(nodes, _ => new List<int>());
+        _partitionsByNode = Array.ConvertAll(nodes, _ => new List<int>());
+        _movedPartitionsByNode = Array.ConvertAll(nodes, _ => new List<int>());
+        // Gives each distinct topic name an index.
         var topics = new Numbering();
         _rows = new Row[Partitions.Length];
         for (int partition = 0, start = 0; partition < Partitions.Length; partition++)
@@ -73,12 +74,12 @@ internal sealed class Assignment
         }
 
         NumberOfTopics = topics.Count;
-        _topicCounts = Array.ConvertAll(nodes, _ => new int[topics.Count]);
+        _replicaCountByNodeAndTopic = Array.ConvertAll(nodes, _ => new int[topics.Count]);
         for (var partition = 0; partition < Partitions.Length; partition++)
         {
             foreach (var node in ReplicasOf(partition))
             {
-                _held[node].Add(partition);
+                _partitionsByNode[node].Add(partition);
                 AddToTotals(partition, node, 1);
             }
         }
@@ -121,15 +122,16 @@ internal sealed class Assignment
     public long SizeOf(int partition) => _rows[partition].Bytes;
 
     /// <summary>The partitions on a node, smallest first.</summary>
-    public List<int> HeldBy(int node) => _held[node];
+    public List<int> HeldBy(int node) => _partitionsByNode[node];
 
     /// <summary>
     /// The partitions that this run has moved to a node. Redirecting one of them does not add a move to the plan.
     /// </summary>
-    public List<int> ArrivedAt(int node) => _arrived[node];
+    public List<int> ArrivedAt(int node) => _movedPartitionsByNode[node];
 
     /// <summary>How many replicas of the partition's topic are on a node.</summary>
-    public int ReplicasOfSameTopicOn(int partition, int node) => _topicCounts[node][_rows[partition].Topic];
+    public int ReplicasOfSameTopicOn(int partition, int node) =>
+        _replicaCountByNodeAndTopic[node][_rows[partition].Topic];
 
     /// <summary>Excludes a partition from all later steps.</summary>
     public void Pin(int partition) => _rows[partition].IsPinned = true;
@@ -153,7 +155,7 @@ internal sealed class Assignment
         var toRack = Nodes[to].Rack;
 
         // How many more of the partition's replicas the source's rack has than the target's. For a move within one
-        // rack, only the first branch below counts, so the move is allowed.
+        // rack, nothing is subtracted, so the move is allowed.
         var surplus = 0;
         foreach (var node in ReplicasOf(partition))
         {
@@ -174,13 +176,13 @@ internal sealed class Assignment
         Invariant.That(Nodes[to].AcceptsReplicas && !replicas.Contains(to) && !IsPinned(partition));
         _replicas[_rows[partition].Start + replicas.IndexOf(from)] = to;
         // The lists stay sorted. For a missing entry, BinarySearch returns the complement of its insertion point.
-        _held[from].RemoveAt(_held[from].BinarySearch(partition));
-        _held[to].Insert(~_held[to].BinarySearch(partition), partition);
-        var arrivalIndex = _arrived[from].BinarySearch(partition);
+        _partitionsByNode[from].RemoveAt(_partitionsByNode[from].BinarySearch(partition));
+        _partitionsByNode[to].Insert(~_partitionsByNode[to].BinarySearch(partition), partition);
+        var arrivalIndex = _movedPartitionsByNode[from].BinarySearch(partition);
         if (arrivalIndex >= 0)
-            _arrived[from].RemoveAt(arrivalIndex);
+            _movedPartitionsByNode[from].RemoveAt(arrivalIndex);
         if (!Partitions[partition].OriginalNodes.Contains(to))
-            _arrived[to].Insert(~_arrived[to].BinarySearch(partition), partition);
+            _movedPartitionsByNode[to].Insert(~_movedPartitionsByNode[to].BinarySearch(partition), partition);
         AddToTotals(partition, from, -1);
         AddToTotals(partition, to, 1);
     }
@@ -192,10 +194,12 @@ internal sealed class Assignment
         for (var at = 0; at < nodes.Length; at++)
         {
             // Count each rack at its first node, which needs no allocation.
-            var (rack, first) = (Nodes[nodes[at]].Rack, 0);
-            while (Nodes[nodes[first]].Rack != rack)
-                first++;
-            if (first == at && rack != Node.UnknownRack)
+            var rack = Nodes[nodes[at]].Rack;
+            var firstInRack = 0;
+            while (Nodes[nodes[firstInRack]].Rack != rack)
+                firstInRack++;
+
+            if (firstInRack == at && rack != Node.UnknownRack)
                 spread++;
         }
 
@@ -210,6 +214,6 @@ internal sealed class Assignment
         if (ReplicasOf(partition).Length != OpenRackCount || !AreRacksComplete)
             _replicasAbleToChangeRack[node] += sign;
         BytesByNode[node] += sign * SizeOf(partition);
-        _topicCounts[node][_rows[partition].Topic] += sign;
+        _replicaCountByNodeAndTopic[node][_rows[partition].Topic] += sign;
     }
 }

@@ -8,12 +8,16 @@ namespace Ottla.Balancing.Planning;
 /// the console.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The goals, in order of priority: empty the draining brokers (those marked to give up all replicas), spread each
 /// partition over the racks, and even out replica counts, bytes, leaders, and each broker's log directories. No step
 /// undoes an earlier goal. A partition never loses a replica and never ends up in fewer racks. Planning again after all
 /// moves returns no moves.
-/// A node is a broker's index in the layout, and is open unless it is draining. A blocked partition cannot leave a
-/// draining broker without losing a replica or a rack. A pinned partition is excluded from later steps.
+/// </para>
+/// <para>
+/// For speed, the steps work on array indexes. A node is a broker's index in the layout. Partitions are renumbered by
+/// size, and each remembers its index in the layout. A pinned partition is excluded from later steps.
+/// </para>
 /// </remarks>
 public static class BalancePlanner
 {
@@ -26,14 +30,17 @@ public static class BalancePlanner
     public static BalancePlan Plan(ClusterLayout cluster, double byteTolerance = DefaultByteTolerance)
     {
         var assignment = BuildAssignment(cluster);
+
+        // Empty the draining brokers and spread over the racks. A partition is blocked if it cannot leave a draining
+        // broker without losing a replica or a rack.
         var blocked = new RequiredMoves(assignment).Apply();
         new ReplicaBalancer(assignment).Run();
         new ByteBalancer(assignment, byteTolerance).Run();
-        var disks = cluster
+        var diskMoves = cluster
             .Brokers.Index()
             .Where(broker => !broker.Item.IsDraining)
             .SelectMany(broker => DiskPlanner.Plan(cluster, assignment, broker.Index, byteTolerance));
-        var plan = BalanceLeadersAndBuildPlan(cluster, assignment, disks);
+        var plan = BalanceLeadersAndBuildPlan(cluster, assignment, diskMoves);
         var blockedInLayoutOrder = blocked
             .Select(entry => (LayoutIndex: assignment.Partitions[entry.Partition].Index, entry.Reason))
             .Order();
@@ -69,22 +76,22 @@ public static class BalancePlanner
     private static BalancePlan BalanceLeadersAndBuildPlan(
         ClusterLayout cluster,
         Assignment assignment,
-        IEnumerable<(int Index, DiskMove Move)> disks
+        IEnumerable<(int Index, DiskMove Move)> diskMoves
     )
     {
-        int[][] targets =
+        int[][] targetReplicas =
         [
             .. assignment.Partitions.Select(
-                (item, partition) => KeepPositions(item.OriginalNodes, assignment.ReplicasOf(partition))
+                (item, partition) => KeepReplicaOrder(item.OriginalNodes, assignment.ReplicasOf(partition))
             ),
         ];
-        new LeaderBalancer(assignment, targets).Run();
-        new TopicLeaderBalancer(assignment, targets).Run();
+        new LeaderBalancer(assignment, targetReplicas).Run();
+        new TopicLeaderBalancer(assignment, targetReplicas).Run();
 
         var before = ComputeLoads(assignment, partition => assignment.Partitions[partition].OriginalNodes);
-        var after = ComputeLoads(assignment, partition => targets[partition]);
+        var after = ComputeLoads(assignment, partition => targetReplicas[partition]);
         return new BalancePlan(
-            BuildMoves(cluster, assignment, targets, disks.ToLookup(disk => disk.Index, disk => disk.Move)),
+            BuildMoves(cluster, assignment, targetReplicas, diskMoves.ToLookup(disk => disk.Index, disk => disk.Move)),
             Blocked: [],
             [.. cluster.Brokers.Select((broker, node) => new BrokerLoad(broker, before[node], after[node]))]
         );
@@ -94,7 +101,7 @@ public static class BalancePlanner
     {
         var racks = new Numbering();
         var nodeByBrokerId = cluster.Brokers.Index().ToDictionary(broker => broker.Item.Id, broker => broker.Index);
-        var openBrokerCount = cluster.Brokers.Count(broker => !broker.IsDraining);
+        var nonDrainingBrokerCount = cluster.Brokers.Count(broker => !broker.IsDraining);
         // A replica that does not exist yet starts on an extra draining node, so it is placed like any other that has
         // to move.
         var placeholderNode = cluster.Brokers.Count;
@@ -114,7 +121,7 @@ public static class BalancePlanner
         PlannerPartition ToPlannerPartition(PartitionLayout partition, int index)
         {
             var (topic, replicas) = (partition.Partition.Topic, partition.Replicas);
-            var factorMin = Math.Min(openBrokerCount, cluster.MinReplicationFactors.GetValueOrDefault(topic));
+            var factorMin = Math.Min(nonDrainingBrokerCount, cluster.MinReplicationFactors.GetValueOrDefault(topic));
             var replicaNodes = new int[Math.Max(replicas.Count, factorMin)];
             for (var slot = 0; slot < replicaNodes.Length; slot++)
                 replicaNodes[slot] = slot < replicas.Count ? nodeByBrokerId[replicas[slot]] : placeholderNode;
@@ -125,7 +132,7 @@ public static class BalancePlanner
     /// <summary>
     /// Replicas that stay keep their position in the list, even if a step moved them away and a later one back.
     /// </summary>
-    private static int[] KeepPositions(int[] before, ReadOnlySpan<int> after)
+    private static int[] KeepReplicaOrder(int[] before, ReadOnlySpan<int> after)
     {
         var result = (int[])before.Clone();
         var next = 0;
@@ -145,25 +152,28 @@ public static class BalancePlanner
     private static List<PartitionMove> BuildMoves(
         ClusterLayout cluster,
         Assignment assignment,
-        int[][] targets,
-        ILookup<int, DiskMove> disks
+        int[][] targetReplicas,
+        ILookup<int, DiskMove> diskMoves
     )
     {
-        var moves = new PartitionMove?[targets.Length];
+        var moves = new PartitionMove?[targetReplicas.Length];
         foreach (var (partition, item) in assignment.Partitions.Index())
         {
-            var target = targets[partition];
-            if (target.AsSpan().SequenceEqual(item.OriginalNodes) && !disks.Contains(item.Index))
+            var target = targetReplicas[partition];
+            if (target.AsSpan().SequenceEqual(item.OriginalNodes) && !diskMoves.Contains(item.Index))
                 continue;
             Invariant.That(assignment.RackSpread(target) >= assignment.RackSpread(item.OriginalNodes));
             var layout = cluster.Partitions[item.Index];
+
+            // A pinned partition keeps its replicas. Its target can still contain the placeholder node, which is no
+            // broker.
             var brokers = assignment.IsPinned(partition)
                 ? layout.Replicas
                 : Array.ConvertAll(target, node => cluster.Brokers[node].Id);
             Invariant.That(brokers.Distinct().Count() == brokers.Count && brokers.Count >= layout.Replicas.Count);
             moves[item.Index] = new PartitionMove(layout.Partition, layout.Replicas, brokers, layout.Bytes)
             {
-                Disks = [.. disks[item.Index]],
+                Disks = [.. diskMoves[item.Index]],
             };
         }
 

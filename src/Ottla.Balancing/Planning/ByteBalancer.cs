@@ -2,15 +2,21 @@ namespace Ottla.Balancing.Planning;
 
 /// <summary>
 /// The stage of rebalance planning that evens out the bytes per node (broker or log directory) without making the
-/// replica counts less even. Each step takes a heavy and a light node, and either swaps a large replica for a small
-/// one, or moves a replica if the light node has fewer replicas. The gap is the difference between the two nodes'
-/// bytes. For example, with 100 GB and 60 GB the gap is 40 GB, and swapping a 25 GB replica for a 5 GB replica shifts
-/// 20 GB and closes it.
+/// replica counts less even. Nodes and partitions are array indexes.
 /// </summary>
 /// <remarks>
+/// <para>
+/// Each step takes a heavy and a light node, and either swaps a large replica for a small one, or moves a replica if
+/// the light node has fewer replicas. For example, nodes with 100 GB and 60 GB have a gap of 40 GB. Swapping a 25 GB
+/// replica for a 5 GB replica brings each node 20 GB closer to their mean, which is the step's gain, and closes the
+/// gap.
+/// </para>
+/// <para>
 /// Every step lowers the sum of the nodes' squared sizes, so the run terminates. It stops only after a whole round
 /// without a step, so a second run changes nothing.
+/// </para>
 /// </remarks>
+/// <param name="tolerance">The gap that needs no step, as a fraction of the heavy node's bytes.</param>
 internal sealed class ByteBalancer(Assignment assignment, double tolerance)
 {
     /// <summary>
@@ -82,24 +88,25 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
     /// </summary>
     private Step FindCheapestStep(int heavy, int light)
     {
-        var (held, arrived) = (assignment.HeldBy(heavy), assignment.ArrivedAt(heavy));
-        if (!held.Exists(partition => assignment.CanMove(partition, heavy, light)))
+        var onHeavyNode = assignment.HeldBy(heavy);
+        var movedToHeavyNode = assignment.ArrivedAt(heavy);
+        if (!onHeavyNode.Exists(partition => assignment.CanMove(partition, heavy, light)))
             return default;
         var mayMoveWithoutSwap = assignment.ReplicaCounts[heavy] > assignment.ReplicaCounts[light];
         // These two steps consider all replicas, so they have the best possible gains. A default step has no gain and
         // is never chosen.
-        var bestMove = mayMoveWithoutSwap ? BestMove(held, heavy, light) : default;
-        var bestSwap = BestSwap(held, assignment.HeldBy(light), heavy, light);
+        var bestMove = mayMoveWithoutSwap ? BestMove(onHeavyNode, heavy, light) : default;
+        var bestSwap = BestSwap(onHeavyNode, assignment.HeldBy(light), heavy, light);
 
-        // The candidates are in ascending order of the copies that they add to the plan. An arrived replica is one that
-        // the plan already moves to that node, so sending it elsewhere adds no copy.
+        // The candidates are in ascending order of the copies that they add to the plan. If the plan already moves a
+        // replica to a node, sending it elsewhere adds no copy.
         ReadOnlySpan<Step> steps =
         [
-            mayMoveWithoutSwap ? BestMove(arrived, heavy, light) : default,
-            BestSwap(arrived, assignment.ArrivedAt(light), heavy, light),
+            mayMoveWithoutSwap ? BestMove(movedToHeavyNode, heavy, light) : default,
+            BestSwap(movedToHeavyNode, assignment.ArrivedAt(light), heavy, light),
             bestMove,
-            BestSwap(held, assignment.ArrivedAt(light), heavy, light),
-            BestSwap(arrived, assignment.HeldBy(light), heavy, light),
+            BestSwap(onHeavyNode, assignment.ArrivedAt(light), heavy, light),
+            BestSwap(movedToHeavyNode, assignment.HeldBy(light), heavy, light),
             bestSwap,
         ];
 

@@ -18,6 +18,8 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
 {
     protected const int None = -1;
 
+    private const int NoNode = -1;
+
     private readonly int[] _nodesByCount = [.. openNodes];
 
     public void Run()
@@ -40,19 +42,19 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
         // A failed search reads all of a node's partitions, so it is not repeated. The chain search finds whatever
         // later steps made possible.
         var hasSearchFailed = new bool[counts.Length, counts.Length];
-        var isExhausted = new bool[counts.Length];
+        var hasNothingToGive = new bool[counts.Length];
         while (true)
         {
             SortNodesByCount();
-            var at = Array.FindLastIndex(_nodesByCount, node => !isExhausted[node]);
+            var at = Array.FindLastIndex(_nodesByCount, node => !hasNothingToGive[node]);
             if (at < 0)
                 return;
             var from = _nodesByCount[at];
-            isExhausted[from] = !TryMoveFrom(from, hasSearchFailed);
+            hasNothingToGive[from] = !TryMoveDirectlyFrom(from, hasSearchFailed);
         }
     }
 
-    private bool TryMoveFrom(int from, bool[,] hasSearchFailed)
+    private bool TryMoveDirectlyFrom(int from, bool[,] hasSearchFailed)
     {
         foreach (var to in _nodesByCount)
         {
@@ -74,9 +76,9 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
     private bool TryMoveAlongChain()
     {
         SortNodesByCount();
-        // By node: the step through which the search reached it. Null if it is unvisited, and Step.Start for a
+        // By node: the link through which the search reached it. Null if it is unvisited, and ChainLink.Start for a
         // source.
-        var reachedBy = new Step?[counts.Length];
+        var reachedBy = new ChainLink?[counts.Length];
         var queue = new Queue<int>();
         // The searches from all sources share their visited nodes. Sources are tried fullest first, so if a node led to
         // no target for one source, it cannot lead to a target for a later source either.
@@ -88,7 +90,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
                 break;
             if (reachedBy[source] is not null)
                 continue;
-            if (TryMoveFrom(source, reachedBy, queue))
+            if (TryMoveAlongChainFrom(source, reachedBy, queue))
                 return true;
         }
 
@@ -98,9 +100,9 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
     /// <summary>
     /// Searches breadth-first for a node with at least two units fewer than the source, and moves one there.
     /// </summary>
-    private bool TryMoveFrom(int source, Step?[] reachedBy, Queue<int> queue)
+    private bool TryMoveAlongChainFrom(int source, ChainLink?[] reachedBy, Queue<int> queue)
     {
-        reachedBy[source] = Step.Start;
+        reachedBy[source] = ChainLink.Start;
         queue.Enqueue(source);
         while (queue.TryDequeue(out var from))
         {
@@ -111,7 +113,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
                 var partition = FindMovablePartition(from, to);
                 if (partition == None)
                     continue;
-                reachedBy[to] = new Step(from, partition);
+                reachedBy[to] = new ChainLink(from, partition);
                 queue.Enqueue(to);
                 if (counts[source] - counts[to] < 2)
                     continue;
@@ -123,17 +125,21 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
         return false;
     }
 
-    private void ApplyChain(int last, Step?[] reachedBy)
+    private void ApplyChain(int last, ChainLink?[] reachedBy)
     {
         // Apply the chain backwards, from its last node to the source.
-        for (var node = last; reachedBy[node] is { From: not None } step; node = step.From)
-            Move(step.Partition, step.From, node);
+        var node = last;
+        while (reachedBy[node] is { } link && link != ChainLink.Start)
+        {
+            Move(link.Partition, link.From, node);
+            node = link.From;
+        }
     }
 
     /// <summary>One link of a chain: the node that gives up a unit, and the unit's partition.</summary>
-    private readonly record struct Step(int From, int Partition)
+    private readonly record struct ChainLink(int From, int Partition)
     {
-        public static Step Start => new(None, None);
+        public static ChainLink Start => new(NoNode, None);
     }
 
     /// <summary>Insertion sort: only two nodes have changed since the last call.</summary>

@@ -9,13 +9,14 @@ namespace Ottla.Balancing.Planning;
 internal sealed class LeaderBalancer : CountBalancer
 {
     private readonly int[][] _replicas;
-    private readonly int[] _counts;
+    private readonly int[] _leaderCounts;
 
     /// <summary>
-    /// <c>_shared[a, b]</c> holds the partitions whose preferred leader is broker a and that have a follower on broker
-    /// b. An entry whose leader has changed since it was pushed is dropped when it reaches the top of its stack.
+    /// <c>_partitionsByLeaderAndFollower[a, b]</c> holds the partitions whose preferred leader is broker a and that
+    /// have a follower on broker b. An entry whose leader has changed since it was pushed is dropped when it reaches
+    /// the top of its stack.
     /// </summary>
-    private readonly Stack<int>?[,] _shared;
+    private readonly Stack<int>?[,] _partitionsByLeaderAndFollower;
 
     /// <param name="replicas">By partition, the leader first. They are reordered in place.</param>
     public LeaderBalancer(Assignment assignment, int[][] replicas)
@@ -24,8 +25,8 @@ internal sealed class LeaderBalancer : CountBalancer
     private LeaderBalancer(Assignment assignment, int[][] replicas, int[] counts)
         : base(assignment.OpenNodes, counts, assignment.BytesByNode)
     {
-        (_replicas, _counts) = (replicas, counts);
-        _shared = new Stack<int>?[counts.Length, counts.Length];
+        (_replicas, _leaderCounts) = (replicas, counts);
+        _partitionsByLeaderAndFollower = new Stack<int>?[counts.Length, counts.Length];
         var reassigned = new List<int>();
         // Visit the partitions in a fixed but scattered order, so that the leader changes do not all hit neighboring
         // partitions.
@@ -35,18 +36,18 @@ internal sealed class LeaderBalancer : CountBalancer
             if (assignment.IsPinned(partition))
                 continue;
             if (replicas[partition].AsSpan().SequenceEqual(assignment.Partitions[partition].OriginalNodes))
-                Push(partition);
+                PushAsCandidate(partition);
             else
                 reassigned.Add(partition);
         }
 
         // Pushed last, so that partitions which are reassigned anyway are used first.
-        reassigned.ForEach(Push);
+        reassigned.ForEach(PushAsCandidate);
     }
 
     protected override int FindMovablePartition(int from, int to)
     {
-        var stack = _shared[from, to];
+        var stack = _partitionsByLeaderAndFollower[from, to];
         while (stack is { Count: > 0 } && _replicas[stack.Peek()][0] != from)
             stack.Pop();
         return stack is { Count: > 0 } ? stack.Peek() : None;
@@ -57,17 +58,17 @@ internal sealed class LeaderBalancer : CountBalancer
         var replicas = _replicas[partition];
         replicas[Array.IndexOf(replicas, to)] = from;
         replicas[0] = to;
-        _counts[from]--;
-        _counts[to]++;
-        Push(partition);
+        _leaderCounts[from]--;
+        _leaderCounts[to]++;
+        PushAsCandidate(partition);
     }
 
-    private void Push(int partition)
+    private void PushAsCandidate(int partition)
     {
         var replicas = _replicas[partition];
         foreach (var follower in replicas.AsSpan(1))
         {
-            var stack = _shared[replicas[0], follower] ??= new();
+            var stack = _partitionsByLeaderAndFollower[replicas[0], follower] ??= new();
             stack.Push(partition);
         }
     }

@@ -46,13 +46,12 @@ internal sealed class RequiredMoves(Assignment assignment)
     private BlockReason? Drain(int partition)
     {
         var replicas = assignment.ReplicasOf(partition);
-        var target = replicas.ToArray();
-        if (Array.TrueForAll(target, node => _nodes[node].AcceptsReplicas))
+        if (Array.TrueForAll(replicas.ToArray(), node => _nodes[node].AcceptsReplicas))
             return null;
         if (replicas.Length > assignment.OpenNodes.Length)
             return BlockReason.ReplicationFactor;
         // If only some nodes have a rack, choose by load alone, unless that would reduce the number of racks.
-        target = ReplaceDrainingNodes(partition, prefersOtherRacks: assignment.AreRacksComplete);
+        var target = ReplaceDrainingNodes(partition, prefersOtherRacks: assignment.AreRacksComplete);
         if (!assignment.AreRacksComplete && assignment.RackSpread(target) < assignment.RackSpread(replicas))
             target = ReplaceDrainingNodes(partition, prefersOtherRacks: true);
         if (assignment.RackSpread(target) < assignment.RackSpread(replicas))
@@ -75,7 +74,7 @@ internal sealed class RequiredMoves(Assignment assignment)
         for (var slot = 0; slot < target.Length; slot++)
         {
             if (target[slot] == NoNode)
-                target[slot] = BestTarget(partition, target, prefersOtherRacks);
+                target[slot] = ChooseNodeForReplica(partition, target, prefersOtherRacks);
         }
 
         return target;
@@ -87,24 +86,35 @@ internal sealed class RequiredMoves(Assignment assignment)
         var replicas = assignment.ReplicasOf(partition);
         while (true)
         {
-            // Find the replica in the rack that has the most, and on a tie the one on the fuller node.
-            var (from, mostInRack) = (NoNode, 1);
-            foreach (var node in replicas)
-            {
-                var inRack = CountInRackOf(node, replicas);
-                var winsTie =
-                    inRack == mostInRack
-                    && from != NoNode
-                    && assignment.ReplicaCounts[node] > assignment.ReplicaCounts[from];
-                if (inRack > mostInRack || winsTie)
-                    (from, mostInRack) = (node, inRack);
-            }
+            var (from, mostInRack) = FindReplicaInFullestRack(replicas);
 
             // A move evens out the racks only if the target rack has at least two replicas fewer.
             if (from == NoNode || !HasNodeInRackWithAtMost(mostInRack - 2, replicas))
                 return;
-            assignment.Move(partition, from, BestTarget(partition, replicas));
+            assignment.Move(partition, from, ChooseNodeForReplica(partition, replicas));
         }
+    }
+
+    /// <summary>
+    /// Finds a replica in the rack that has the most, and on a tie the one on the fuller node. The node is
+    /// <see cref="NoNode"/> if no rack has more than one replica.
+    /// </summary>
+    private (int Node, int ReplicasInRack) FindReplicaInFullestRack(ReadOnlySpan<int> replicas)
+    {
+        var found = NoNode;
+        var mostInRack = 1;
+        foreach (var node in replicas)
+        {
+            var inRack = CountInRackOf(node, replicas);
+            var winsTie =
+                inRack == mostInRack
+                && found != NoNode
+                && assignment.ReplicaCounts[node] > assignment.ReplicaCounts[found];
+            if (inRack > mostInRack || winsTie)
+                (found, mostInRack) = (node, inRack);
+        }
+
+        return (found, mostInRack);
     }
 
     private bool HasNodeInRackWithAtMost(int count, ReadOnlySpan<int> replicas)
@@ -119,7 +129,7 @@ internal sealed class RequiredMoves(Assignment assignment)
     }
 
     /// <summary>The least loaded node among those whose rack has the fewest of these replicas.</summary>
-    private int BestTarget(int partition, ReadOnlySpan<int> replicas, bool prefersOtherRacks = true)
+    private int ChooseNodeForReplica(int partition, ReadOnlySpan<int> replicas, bool prefersOtherRacks = true)
     {
         // The lowest rank wins. Its fields are compared from left to right.
         var best = NoNode;

@@ -38,7 +38,7 @@ internal sealed class TopicLeaderBalancer
     private readonly bool[,] _isDeadEnd;
 
     /// <summary>By node: the transfer through which the current search reached it, or null.</summary>
-    private readonly Link?[] _reachedBy;
+    private readonly Transfer?[] _reachedBy;
 
     /// <summary>The nodes that the current search has reached, in order. It is also the search's queue.</summary>
     private readonly List<int> _reached = [];
@@ -52,29 +52,29 @@ internal sealed class TopicLeaderBalancer
         _leaderCountByTopicAndNode = new int[assignment.NumberOfTopics, nodes];
         _transferablePartitions = new Stack<int>?[nodes, nodes];
         _isDeadEnd = new bool[nodes, nodes];
-        _reachedBy = new Link?[nodes];
+        _reachedBy = new Transfer?[nodes];
         for (var partition = 0; partition < replicas.Length; partition++)
             AddToCounts(partition, 1);
     }
 
     /// <summary>One transfer in a chain: the node `From` gives up its leadership of the partition.</summary>
-    private readonly record struct Link(int From, int Partition);
+    private readonly record struct Transfer(int From, int Partition);
 
     public void Run()
     {
         for (var hasMoved = true; hasMoved; )
         {
             hasMoved = false;
-            foreach (var (partition, follower) in StartRound())
+            foreach (var (partition, follower) in ResetSearchAndFindImprovements())
             {
-                if (TopicLeaderSurplus(partition, follower) >= 2 && TryStep(partition, follower))
+                if (TopicLeaderSurplus(partition, follower) >= 2 && TryTransferWithChain(partition, follower))
                     hasMoved = true;
             }
         }
     }
 
     /// <returns>The leader changes that would make a topic more even.</returns>
-    private List<(int Partition, int Follower)> StartRound()
+    private List<(int Partition, int Follower)> ResetSearchAndFindImprovements()
     {
         var improvements = new List<(int, int)>();
         Array.Clear(_isDeadEnd);
@@ -109,14 +109,14 @@ internal sealed class TopicLeaderBalancer
     /// Moves the partition's leadership to the follower, together with a chain that keeps the totals even. Returns
     /// false and changes nothing if there is no such chain.
     /// </summary>
-    private bool TryStep(int partition, int follower)
+    private bool TryTransferWithChain(int partition, int follower)
     {
         var source = _replicas[partition][0];
         if (_isDeadEnd[source, follower])
             return false;
         Array.Clear(_reachedBy);
         _reached.Clear();
-        _reachedBy[follower] = new Link(source, partition);
+        _reachedBy[follower] = new Transfer(source, partition);
         _reached.Add(follower);
         var node = FindChainEnd(source, follower);
         if (node == NoNode)
@@ -129,9 +129,9 @@ internal sealed class TopicLeaderBalancer
         // Apply the chain backwards, from its last node to the source.
         do
         {
-            var link = _reachedBy[node]!.Value;
-            TransferLeadership(link, node);
-            node = link.From;
+            var transfer = _reachedBy[node]!.Value;
+            TransferLeadership(transfer, node);
+            node = transfer.From;
         } while (node != source);
         return true;
     }
@@ -176,7 +176,7 @@ internal sealed class TopicLeaderBalancer
             var partition = stack.Peek();
             if (_replicas[partition][0] != from || TopicLeaderSurplus(partition, to) < 1)
                 continue;
-            _reachedBy[to] = new Link(from, partition);
+            _reachedBy[to] = new Transfer(from, partition);
             _reached.Add(to);
             return true;
         }
@@ -191,14 +191,14 @@ internal sealed class TopicLeaderBalancer
         return _leaderCountByTopicAndNode[topic, _replicas[partition][0]] - _leaderCountByTopicAndNode[topic, follower];
     }
 
-    private void TransferLeadership(Link link, int to)
+    private void TransferLeadership(Transfer transfer, int to)
     {
-        var replicas = _replicas[link.Partition];
-        Invariant.That(replicas[0] == link.From && _assignment.Nodes[to].AcceptsReplicas);
-        AddToCounts(link.Partition, -1);
-        replicas[Array.IndexOf(replicas, to)] = link.From;
+        var replicas = _replicas[transfer.Partition];
+        Invariant.That(replicas[0] == transfer.From && _assignment.Nodes[to].AcceptsReplicas);
+        AddToCounts(transfer.Partition, -1);
+        replicas[Array.IndexOf(replicas, to)] = transfer.From;
         replicas[0] = to;
-        AddToCounts(link.Partition, 1);
+        AddToCounts(transfer.Partition, 1);
     }
 
     private void AddToCounts(int partition, int sign)
