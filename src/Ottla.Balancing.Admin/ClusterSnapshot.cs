@@ -16,7 +16,7 @@ namespace Ottla.Balancing.Admin;
 /// </remarks>
 public sealed class ClusterSnapshot
 {
-    private readonly IReadOnlyList<NodeDescription> _registered;
+    private readonly IReadOnlyList<NodeDescription> _registeredBrokers;
     private readonly IReadOnlyDictionary<int, IReadOnlyList<LogDirDescription>> _logDirsByBroker;
     private readonly List<PartitionLayout> _partitions;
     private readonly List<int> _brokersWithFailedDirectory;
@@ -33,11 +33,11 @@ public sealed class ClusterSnapshot
         HiddenTopics = hidden;
         InternalTopics = internalTopics;
         Metadata = metadata;
-        _registered = registered;
+        _registeredBrokers = registered;
         _logDirsByBroker = directories;
-        var copies = new ReplicaCopies(directories);
-        _partitions = BuildPartitionLayouts(metadata, reassignments, copies);
-        Active = copies.ActiveMoves(reassignments, metadata);
+        var replicaLogs = new ReplicaCopies(directories);
+        _partitions = BuildPartitionLayouts(metadata, reassignments, replicaLogs);
+        Active = replicaLogs.ActiveMoves(reassignments, metadata);
         OfflineBrokers =
         [
             .. _partitions
@@ -46,12 +46,12 @@ public sealed class ClusterSnapshot
                 .Where(id => !directories.ContainsKey(id))
                 .Order(),
         ];
-        _brokersWithFailedDirectory = [.. directories.Keys.Where(copies.HasFailedDirectory).Order()];
+        _brokersWithFailedDirectory = [.. directories.Keys.Where(replicaLogs.HasFailedDirectory).Order()];
         FailedReplicas =
         [
             .. from broker in _brokersWithFailedDirectory
             from layout in _partitions
-            where layout.Replicas.Contains(broker) && copies.IsLost(layout.Partition, broker)
+            where layout.Replicas.Contains(broker) && replicaLogs.IsLost(layout.Partition, broker)
             select new PlacedReplica(layout.Partition, broker),
         ];
     }
@@ -62,6 +62,7 @@ public sealed class ClusterSnapshot
     /// </summary>
     internal HiddenTopics HiddenTopics { get; }
 
+    /// <summary>The replication that internal topics, such as __consumer_offsets, should have.</summary>
     internal InternalTopics InternalTopics { get; }
 
     /// <summary>
@@ -110,8 +111,12 @@ public sealed class ClusterSnapshot
     public bool Knows(int broker) =>
         _logDirsByBroker.ContainsKey(broker)
         || OfflineBrokers.Contains(broker)
-        || _registered.Any(node => node.Id == broker);
+        || _registeredBrokers.Any(node => node.Id == broker);
 
+    /// <summary>
+    /// Builds the planner's input: the brokers with their log directories, and the partitions with their replicas and
+    /// sizes.
+    /// </summary>
     /// <param name="drained">Brokers to empty, in addition to those whose log directories are all cordoned.</param>
     public ClusterLayout Layout(IReadOnlyCollection<int> drained, bool ignoreRacks = false)
     {
@@ -133,7 +138,7 @@ public sealed class ClusterSnapshot
                 .Select(replica => replica.Partition)
                 .ToHashSet();
             var rack = Metadata.Brokers.GetValueOrDefault(id)?.Rack
-                ?? _registered.FirstOrDefault(node => node.Id == id)?.Rack;
+                ?? _registeredBrokers.FirstOrDefault(node => node.Id == id)?.Rack;
             var isCordoned =
                 onlineDirectories.Count > 0 && onlineDirectories.TrueForAll(directory => directory.IsCordoned);
             return new BrokerLayout(id, ignoreRacks ? null : rack, isCordoned || drained.Contains(id))
@@ -178,7 +183,7 @@ public sealed class ClusterSnapshot
     private static List<PartitionLayout> BuildPartitionLayouts(
         ClusterMetadata metadata,
         IReadOnlyDictionary<TopicPartition, Reassignment> reassignments,
-        ReplicaCopies copies
+        ReplicaCopies replicaLogs
     )
     {
         List<PartitionLayout> layouts = [];
@@ -191,7 +196,7 @@ public sealed class ClusterSnapshot
                 if (reassignments.TryGetValue(partition, out var move))
                     replicas = [.. move.Replicas.Except(move.Removing)];
 
-                layouts.Add(new PartitionLayout(partition, replicas, copies.SizeOf(partition)));
+                layouts.Add(new PartitionLayout(partition, replicas, replicaLogs.SizeOf(partition)));
             }
         }
 

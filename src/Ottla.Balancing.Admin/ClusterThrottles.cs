@@ -20,12 +20,12 @@ namespace Ottla.Balancing.Admin;
 internal sealed class ClusterThrottles
 {
     private readonly AdminClient _admin;
-    private readonly MoveThrottles _throttles = new();
+    private readonly MoveThrottles _changePlanner = new();
 
     /// <summary>
     /// The throttle configs that are set. An empty string means that the config is set but its value is unknown.
     /// </summary>
-    private readonly Dictionary<ThrottleConfig, string> _current = [];
+    private readonly Dictionary<ThrottleConfig, string> _currentConfigs = [];
 
     private ClusterThrottles(AdminClient admin) => _admin = admin;
 
@@ -50,9 +50,9 @@ internal sealed class ClusterThrottles
                 .ConfigureAwait(false);
         // An offline broker cannot report its rates. If an earlier run left a marker for one of its rates, assume that
         // the rate is still set.
-        var marked = MoveThrottles.MarkedRates(throttles._current).ToList();
+        var marked = MoveThrottles.MarkedRates(throttles._currentConfigs).ToList();
         foreach (var rate in marked.Where(rate => !metadata.Brokers.ContainsKey(rate.Broker)))
-            throttles._current[rate] = "";
+            throttles._currentConfigs[rate] = "";
         return throttles;
     }
 
@@ -62,10 +62,10 @@ internal sealed class ClusterThrottles
     public SortedSet<string> DeniedTopics { get; } = new(StringComparer.Ordinal);
 
     /// <inheritdoc cref="MoveThrottles.OverrideWarning"/>
-    public string? OverrideWarning => _throttles.OverrideWarning;
+    public string? OverrideWarning => _changePlanner.OverrideWarning;
 
     /// <summary>Whether the partition's move has the balancer's throttle, and so was started by the balancer.</summary>
-    public bool IsThrottledByBalancer(TopicPartition partition) => MoveThrottles.Covers(_current, partition);
+    public bool IsThrottledByBalancer(TopicPartition partition) => MoveThrottles.Covers(_currentConfigs, partition);
 
     /// <summary>
     /// Throttles these moves and no others. An offline broker is skipped, because only a broker itself accepts changes
@@ -78,6 +78,7 @@ internal sealed class ClusterThrottles
         CancellationToken cancellation
     )
     {
+        // A move's receivers are the brokers that copy data for it. A move without any needs no throttle.
         var denied = moves.FirstOrDefault(move => move.Receivers.Any() && DeniedTopics.Contains(move.Partition.Topic));
         if (denied is not null)
         {
@@ -97,7 +98,7 @@ internal sealed class ClusterThrottles
                 entry.Value.Replicas.Select(broker => (entry.Key.Topic, entry.Key.Partition, Broker: broker))
             )
             .ToLookup(replica => replica.Topic, replica => (replica.Partition, replica.Broker));
-        var changes = _throttles.Update(_current, moves, bytesPerSecond, topic => replicasByTopic[topic]);
+        var changes = _changePlanner.Update(_currentConfigs, moves, bytesPerSecond, topic => replicasByTopic[topic]);
 
         bool IsForOfflineBroker(ThrottleChange change) =>
             change.Config.Topic is null && !online.ContainsKey(change.Config.Broker);
@@ -109,8 +110,10 @@ internal sealed class ClusterThrottles
             .Where(change => IsForOfflineBroker(change) && change.Value is null)
             .Select(change => change.Config)
             .ToList();
+
+        // Forget these rates, so that a later update does not mistake them for an operator's.
         foreach (var config in unremovedRates)
-            _current.Remove(config);
+            _currentConfigs.Remove(config);
         return [.. unremovedRates.Select(config => config.Broker).Distinct()];
     }
 
@@ -140,7 +143,7 @@ internal sealed class ClusterThrottles
                 BrokerException.ThrowIf(described.Error, described.Message);
             // Older Kafka versions report the rates as sensitive, without a value.
             foreach (var entry in described.Entries.Where(entry => !entry.IsDefault && names.Contains(entry.Name)))
-                _current[byResource[described.Resource] with { Name = entry.Name }] = entry.Value ?? "";
+                _currentConfigs[byResource[described.Resource] with { Name = entry.Name }] = entry.Value ?? "";
         }
     }
 
@@ -183,9 +186,9 @@ internal sealed class ClusterThrottles
         foreach (var (config, value) in changes)
         {
             if (value is null)
-                _current.Remove(config);
+                _currentConfigs.Remove(config);
             else
-                _current[config] = value;
+                _currentConfigs[config] = value;
         }
 
         changes.Clear();

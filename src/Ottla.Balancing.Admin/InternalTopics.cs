@@ -27,10 +27,10 @@ internal sealed class InternalTopics
     /// The number of brokers that accept replicas: they are neither fully cordoned nor emptied with `ottla rebalance
     /// --drain`.
     /// </summary>
-    private readonly int _openBrokerCount;
+    private readonly int _brokersAcceptingReplicas;
 
-    private InternalTopics(List<InternalTopicTarget> targets, int openBrokerCount) =>
-        (_targets, _openBrokerCount) = (targets, openBrokerCount);
+    private InternalTopics(List<InternalTopicTarget> targets, int brokersAcceptingReplicas) =>
+        (_targets, _brokersAcceptingReplicas) = (targets, brokersAcceptingReplicas);
 
     /// <summary>The topics that brokers create for their own state.</summary>
     public static IReadOnlyList<string> Names { get; } =
@@ -60,10 +60,10 @@ internal sealed class InternalTopics
     {
         var existing = CurrentFactors(metadata);
         if (existing.Count == 0)
-            return new InternalTopics(targets: [], openBrokerCount: 0);
+            return new InternalTopics(targets: [], brokersAcceptingReplicas: 0);
         var status = await BalancerStatus.Read(admin, cancellation).ConfigureAwait(false);
         var reported = new List<InternalTopicTarget>();
-        var openBrokerCount = 0;
+        var brokersAcceptingReplicas = 0;
         foreach (var broker in metadata.Brokers.Keys)
         {
             var described = await admin
@@ -79,7 +79,7 @@ internal sealed class InternalTopics
             reported.AddRange(InternalTopicTarget.Parse(values.GetValueOrDefault(InternalTopicTarget.ConfigName)));
             var isFullyCordoned = values.GetValueOrDefault(CordonedName) == "*";
             if (!isFullyCordoned && !status.Drained.Contains(broker))
-                openBrokerCount++;
+                brokersAcceptingReplicas++;
         }
 
         var highest = reported
@@ -90,7 +90,7 @@ internal sealed class InternalTopics
                 topic.Max(target => target.ReplicationFactor),
                 topic.Max(target => target.MinIsr)
             ));
-        return new([.. highest], openBrokerCount);
+        return new([.. highest], brokersAcceptingReplicas);
     }
 
     public static async Task RaiseMinIsr(AdminClient admin, InternalTopicTarget target, CancellationToken cancellation)
@@ -103,12 +103,22 @@ internal sealed class InternalTopics
             result.ThrowIfFailed();
     }
 
-    public IEnumerable<LowReplicationFactor> FindWithLowReplicationFactor(ClusterMetadata metadata) =>
-        from target in _targets
-        join current in CurrentFactors(metadata) on target.Topic equals current.Key
-        let missing = target.MissingReplicas(current.Value, _openBrokerCount)
-        where missing > 0
-        select new LowReplicationFactor(target.Topic, current.Value, current.Value + missing);
+    public IEnumerable<LowReplicationFactor> FindWithLowReplicationFactor(ClusterMetadata metadata)
+    {
+        var currentFactors = CurrentFactors(metadata);
+        List<LowReplicationFactor> low = [];
+        foreach (var target in _targets)
+        {
+            if (!currentFactors.TryGetValue(target.Topic, out var current))
+                continue;
+
+            var missing = target.MissingReplicas(current, _brokersAcceptingReplicas);
+            if (missing > 0)
+                low.Add(new LowReplicationFactor(target.Topic, current, current + missing));
+        }
+
+        return low;
+    }
 
     public async Task<List<InternalTopicTarget>> FindWithLowMinIsr(
         AdminClient admin,
@@ -125,12 +135,8 @@ internal sealed class InternalTopics
             var described = await admin.DescribeConfigs([resource], [MinIsrName], cancellation).ConfigureAwait(false);
             var topicOverride = described[0]
                 .Entries.FirstOrDefault(entry => entry is { Name: MinIsrName, Source: ConfigSource.DynamicTopic });
-            if (
-                target.ShouldRaiseMinIsr(
-                    topicOverride?.Value,
-                    topic.Partitions.Min(partition => partition.InSyncReplicas.Count)
-                )
-            )
+            var smallestIsrSize = topic.Partitions.Min(partition => partition.InSyncReplicas.Count);
+            if (target.ShouldRaiseMinIsr(topicOverride?.Value, smallestIsrSize))
                 low.Add(target);
         }
 

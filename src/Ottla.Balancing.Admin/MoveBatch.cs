@@ -60,9 +60,30 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
         var logDirs = await admin
             .Replicas.DescribeLogDirs([.. onlineReceivers], [.. _running.Select(move => move.Partition)], cancellation)
             .ConfigureAwait(false);
-        var copies = new ReplicaCopies(logDirs);
-        var inWrongDirectory = new List<PartitionMove>();
+        var replicaLogs = new ReplicaCopies(logDirs);
         var notReassigning = _running.FindAll(move => !reassigning.ContainsKey(move.Partition));
+        var inWrongDirectory = RemoveFinishedMoves(notReassigning, partitions, replicaLogs, online.ContainsKey);
+
+        // Request the directories again, because a broker forgets the directory for a new replica when it restarts.
+        await MoveToDirectories(inWrongDirectory, cancellation).ConfigureAwait(false);
+        CopiedBytes = _running.Sum(replicaLogs.CopiedBytes);
+
+        var obstacles = _running
+            .Where(move => partitions.ContainsKey(move.Partition))
+            .SelectMany(move => DescribeObstacles(move, partitions[move.Partition], replicaLogs, online.ContainsKey));
+        return [.. obstacles.Distinct()];
+    }
+
+    /// <summary>Stops tracking the moves that are complete or superseded, or whose topic was deleted.</summary>
+    /// <returns>The moves that have their planned replicas, but not yet in the planned log directories.</returns>
+    private List<PartitionMove> RemoveFinishedMoves(
+        List<PartitionMove> notReassigning,
+        Dictionary<TopicPartition, PartitionDescription> partitions,
+        ReplicaCopies replicaLogs,
+        Func<int, bool> isOnline
+    )
+    {
+        var inWrongDirectory = new List<PartitionMove>();
         foreach (var move in notReassigning)
         {
             if (!partitions.TryGetValue(move.Partition, out var current))
@@ -79,38 +100,38 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
                 continue;
             }
 
-            var isInPlannedDirectories = move.Disks.All(disk => copies.HasArrived(move.Partition, disk));
+            var isInPlannedDirectories = move.Disks.All(disk => replicaLogs.HasArrived(move.Partition, disk));
             if (isInPlannedDirectories)
             {
                 _running.Remove(move);
                 Completed.Add(move);
             }
-            else if (move.Disks.All(disk => online.ContainsKey(disk.Broker)))
+            else if (move.Disks.All(disk => isOnline(disk.Broker)))
             {
                 inWrongDirectory.Add(move);
             }
         }
 
-        // Request the directories again, because a broker forgets the directory for a new replica when it restarts.
-        await MoveToDirectories(inWrongDirectory, cancellation).ConfigureAwait(false);
-        CopiedBytes = _running.Sum(copies.CopiedBytes);
-        return [.. _running.Where(move => partitions.ContainsKey(move.Partition)).SelectMany(Obstacles).Distinct()];
+        return inWrongDirectory;
+    }
 
-        IEnumerable<string> Obstacles(PartitionMove move)
+    private static IEnumerable<string> DescribeObstacles(
+        PartitionMove move,
+        PartitionDescription partition,
+        ReplicaCopies replicaLogs,
+        Func<int, bool> isOnline
+    )
+    {
+        if (partition.Leader < 0)
+            yield return $"Waiting for {move.Partition}, which has no leader. Start one of its brokers.";
+        foreach (var broker in move.Receivers)
         {
-            var partition = partitions[move.Partition];
-            if (partition.Leader < 0)
-                yield return $"Waiting for {move.Partition}, which has no leader. Start one of its brokers.";
-            foreach (
-                var broker in move.Receivers.Where(broker =>
-                    !online.ContainsKey(broker) || copies.IsLost(move.Partition, broker)
-                )
-            )
-            {
-                var what = online.ContainsKey(broker) ? "has a failed log directory" : "is offline";
-                yield return $"Waiting for broker {broker}, which {what}. "
-                    + $"If this continues, interrupt this run and use --drain {broker}.";
-            }
+            if (isOnline(broker) && !replicaLogs.IsLost(move.Partition, broker))
+                continue;
+
+            var what = isOnline(broker) ? "has a failed log directory" : "is offline";
+            yield return $"Waiting for broker {broker}, which {what}. "
+                + $"If this continues, interrupt this run and use --drain {broker}.";
         }
     }
 

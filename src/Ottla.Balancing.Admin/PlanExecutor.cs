@@ -79,7 +79,7 @@ public sealed class PlanExecutor
     public async Task Resume(IReadOnlyList<ActiveMove> active, CancellationToken cancellation)
     {
         var moves = active.Select(found => found.Move).ToList();
-        await ThrottleOnly(moves.FindAll(move => _throttles.IsThrottledByBalancer(move.Partition)), cancellation)
+        await ReplaceThrottles(moves.FindAll(move => _throttles.IsThrottledByBalancer(move.Partition)), cancellation)
             .ConfigureAwait(false);
         var progress = new MoveProgress(
             Completed: 0,
@@ -110,7 +110,7 @@ public sealed class PlanExecutor
             planned.RemoveAll(move =>
                 !current.TryGetValue(move.Partition, out var now) || !now.Replicas.SequenceEqual(move.From)
             );
-            await ThrottleOnly(planned, cancellation).ConfigureAwait(false);
+            await ReplaceThrottles(planned, cancellation).ConfigureAwait(false);
             var batch = new MoveBatch(_admin, planned);
             await batch.Start(cancellation).ConfigureAwait(false);
             progress = await WaitForBatch(batch, progress, cancellation).ConfigureAwait(false);
@@ -184,7 +184,17 @@ public sealed class PlanExecutor
             );
         }
 
-        for (var polls = 0; polls < RevertPollsMax && reassignments.Count > 0; polls++)
+        if (reassignments.Count > 0)
+            await WaitUntilReverted(moves, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// The metadata of a moving partition lists its old and new replicas together, so a cancellation shows as the
+    /// original replica count.
+    /// </summary>
+    private async Task WaitUntilReverted(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
+    {
+        for (var polls = 0; polls < RevertPollsMax; polls++)
         {
             var current = await MoveBatch.DescribePartitions(_admin, moves, cancellation).ConfigureAwait(false);
             var areAllReverted = moves.All(move =>
@@ -196,10 +206,10 @@ public sealed class PlanExecutor
         }
     }
 
-    public Task RemoveThrottles(CancellationToken cancellation) => ThrottleOnly([], cancellation);
+    public Task RemoveThrottles(CancellationToken cancellation) => ReplaceThrottles([], cancellation);
 
     /// <summary>Throttles these moves, and removes the throttles of earlier batches.</summary>
-    private async Task ThrottleOnly(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
+    private async Task ReplaceThrottles(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
     {
         foreach (var broker in await _throttles.Update(moves, _bytesPerSecond, cancellation).ConfigureAwait(false))
         {
@@ -252,16 +262,17 @@ public sealed class PlanExecutor
                 .ConfigureAwait(false);
             foreach (var result in results.Values)
             {
-                if (result.Error == ErrorCode.None)
-                    elected++;
-                else if (
+                if (
                     result.Error
-                    is not (
-                        ErrorCode.ElectionNotNeeded
+                    is ErrorCode.ElectionNotNeeded
                         or ErrorCode.PreferredLeaderNotAvailable
                         or ErrorCode.UnknownTopicOrPartition
-                    )
                 )
+                    continue;
+
+                if (result.Error == ErrorCode.None)
+                    elected++;
+                else
                     result.ThrowIfFailed();
             }
         }

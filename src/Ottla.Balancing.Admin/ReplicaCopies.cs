@@ -9,48 +9,51 @@ namespace Ottla.Balancing.Admin;
 /// Indexes DescribeLogDirs responses by partition, to find each partition's size and the progress of its reassignment.
 /// </summary>
 /// <remarks>
-/// A copy is a partition's log in one log directory. While a replica moves between a broker's directories, that broker
-/// has two copies: the current one and the future one (KIP-113).
+/// While a replica moves between a broker's directories, that broker has two logs for it: the current one and the
+/// future one (KIP-113).
 /// </remarks>
 internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDirDescription>> directories)
 {
-    private readonly ILookup<TopicPartition, Copy> _copies = (
+    private readonly ILookup<TopicPartition, ReplicaLog> _logsByPartition = (
         from broker in directories
         from directory in broker.Value
         from replica in directory.Replicas
-        select (replica.Partition, Copy: new Copy(broker.Key, directory.Path, replica.Bytes, replica.IsFuture))
-    ).ToLookup(found => found.Partition, found => found.Copy);
+        select (
+            replica.Partition,
+            ReplicaLog: new ReplicaLog(broker.Key, directory.Path, replica.Bytes, replica.IsFuture)
+        )
+    ).ToLookup(found => found.Partition, found => found.ReplicaLog);
 
-    private readonly record struct Copy(int Broker, string Path, long Bytes, bool IsFuture);
+    private readonly record struct ReplicaLog(int Broker, string Path, long Bytes, bool IsFuture);
 
     /// <summary>The size of the largest replica.</summary>
     public long SizeOf(TopicPartition partition) =>
-        _copies[partition].Select(copy => copy.Bytes).DefaultIfEmpty().Max();
+        _logsByPartition[partition].Select(log => log.Bytes).DefaultIfEmpty().Max();
 
     public bool HasFailedDirectory(int broker) =>
         directories.GetValueOrDefault(broker, []).Any(found => found.Error != ErrorCode.None);
 
     /// <summary>Whether the broker has a failed log directory, and the replica is in none of its other ones.</summary>
     public bool IsLost(TopicPartition partition, int broker) =>
-        HasFailedDirectory(broker) && !_copies[partition].Any(copy => copy.Broker == broker && !copy.IsFuture);
+        HasFailedDirectory(broker) && !_logsByPartition[partition].Any(log => log.Broker == broker && !log.IsFuture);
 
     public long CopiedBytes(PartitionMove move) =>
-        move.Receivers.Sum(broker => Math.Min(move.Bytes, SmallestCopyBytes(move.Partition, broker)));
+        move.Receivers.Sum(broker => Math.Min(move.Bytes, SmallestLogBytes(move.Partition, broker)));
 
     /// <summary>
-    /// During a move between log directories, a broker has two copies, and the smaller one shows the progress.
+    /// During a move between log directories, a broker has two logs, and the smaller one shows the progress.
     /// </summary>
-    private long SmallestCopyBytes(TopicPartition partition, int broker) =>
-        _copies[partition].Where(copy => copy.Broker == broker).Select(copy => copy.Bytes).DefaultIfEmpty().Min();
+    private long SmallestLogBytes(TopicPartition partition, int broker) =>
+        _logsByPartition[partition].Where(log => log.Broker == broker).Select(log => log.Bytes).DefaultIfEmpty().Min();
 
     /// <summary>Whether the replica is in its target directory and nowhere else on that broker.</summary>
     public bool HasArrived(TopicPartition partition, DiskMove move)
     {
-        var copiesOnBroker = _copies[partition].Where(copy => copy.Broker == move.Broker).ToList();
-        if (copiesOnBroker.Count != 1)
+        var logsOnBroker = _logsByPartition[partition].Where(log => log.Broker == move.Broker).ToList();
+        if (logsOnBroker.Count != 1)
             return false;
 
-        return !copiesOnBroker[0].IsFuture && copiesOnBroker[0].Path == move.To;
+        return !logsOnBroker[0].IsFuture && logsOnBroker[0].Path == move.To;
     }
 
     /// <summary>The reassignments, and the moves between log directories.</summary>
@@ -59,7 +62,7 @@ internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDi
         ClusterMetadata metadata
     )
     {
-        var changingDirectory = _copies.Where(copies => copies.Any(copy => copy.IsFuture)).Select(copies => copies.Key);
+        var changingDirectory = _logsByPartition.Where(logs => logs.Any(log => log.IsFuture)).Select(logs => logs.Key);
         var moving = reassignments.Keys.Union(changingDirectory);
 
         List<ActiveMove> moves = [];
@@ -80,7 +83,7 @@ internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDi
 
     private PartitionMove MoveOf(TopicPartition partition, Reassignment reassignment)
     {
-        var copies = _copies[partition].ToList();
+        var logs = _logsByPartition[partition].ToList();
         var (replicas, adding, removing) = reassignment;
         return new PartitionMove(
             partition,
@@ -91,8 +94,8 @@ internal sealed class ReplicaCopies(IReadOnlyDictionary<int, IReadOnlyList<LogDi
         {
             Disks =
             [
-                .. from future in copies
-                from current in copies
+                .. from future in logs
+                from current in logs
                 where future.IsFuture && !current.IsFuture && future.Broker == current.Broker
                 select new DiskMove(future.Broker, current.Path, future.Path),
             ],
