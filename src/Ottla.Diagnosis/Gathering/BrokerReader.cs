@@ -19,12 +19,12 @@ namespace Ottla.Diagnosis.Gathering;
 /// broker's snapshot.
 /// </summary>
 /// <remarks>
-/// A failed read does not throw. The scope records it as an omission (a skipped check), using the description and the
-/// ACL that the call names. A failure under `Require` fails the diagnosis, and under `Try` it is only a warning.
+/// A failed read does not throw. The scope records it as a skipped check, using the description and the ACL that the
+/// call names. The failure of a required read fails the diagnosis, and that of an optional read is only a warning.
 /// </remarks>
 internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 {
-    private const string Activity = "clients' errors and the history of groups";
+    private const string ActivityCheckName = "clients' errors and the history of groups";
     private const string SlowSamplePrefix = "ottla_log_directory_slow{logDirectory=\"";
 
     /// <summary>Every Ottla broker reports this config, so its absence identifies Apache Kafka.</summary>
@@ -91,9 +91,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 
     public Task ReadDirectories() => scope.Require("log directories", NeededRight.DescribeCluster, async () =>
         {
-            var directories = (await scope.Admin.Replicas.DescribeLogDirs([broker.Id], of: null, scope.Deadline))[
-                broker.Id
-            ];
+            var directoriesByBroker = await scope.Admin.Replicas.DescribeLogDirs([broker.Id], of: null, scope.Deadline);
+            var directories = directoriesByBroker[broker.Id];
             var replicas = directories.SelectMany(directory => directory.Replicas).Where(replica => !replica.IsFuture);
             broker.ReplicaBytes = replicas
                 .DistinctBy(replica => replica.Partition)
@@ -110,15 +109,15 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         // Do not send the request if earlier reads show that it would fail. Kafka would log an error for the unknown
         // request, and Ottla would write a denial to its audit log.
         var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(OttlaOnlyConfigName) is null;
-        var isDenied = scope.Cluster.Omissions.Any(omission =>
-            omission.Reason.EndsWith(NeededRight.DescribeCluster, StringComparison.Ordinal)
+        var isDenied = scope.Cluster.Omissions.Any(skipped =>
+            skipped.Reason.EndsWith(NeededRight.DescribeCluster, StringComparison.Ordinal)
         );
         if (isKafka)
-            scope.Omit(Activity, "Apache Kafka's brokers do not record them");
+            scope.Omit(ActivityCheckName, "Apache Kafka's brokers do not record them");
         else if (isDenied)
-            scope.OmitDenied(Activity, NeededRight.DescribeCluster);
+            scope.OmitDenied(ActivityCheckName, NeededRight.DescribeCluster);
         else
-            await scope.Try(Activity, NeededRight.DescribeCluster, RequestActivity);
+            await scope.Try(ActivityCheckName, NeededRight.DescribeCluster, RequestActivity);
     }
 
     /// <summary>
@@ -130,7 +129,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         if (NodeSite.Of(broker.Configs.Text(OwnConfig.HttpListenerName), broker.Node.Host) is not { } site)
             return;
         var tls = site.IsHttps ? scope.Platform.Security?.Tls?.Invoke() : null;
-        // Without TLS settings, the token would be sent unencrypted.
+        // Without TLS settings, the access token for the metrics would be sent unencrypted.
         if (site.IsHttps && tls is null)
             return;
 
@@ -197,7 +196,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         catch (BrokerException failed) when (ServiceEnvelope.WasClosed(failed) || failed.Code.IsDenial())
         {
             // An older Ottla requires ClusterAction for any request that it does not know.
-            scope.Omit(Activity, "a broker runs Apache Kafka or an older Ottla, which do not record them");
+            scope.Omit(ActivityCheckName, "a broker runs Apache Kafka or an older Ottla, which do not record them");
         }
 
         foreach (var activity in broker.Activity?.Groups ?? [])

@@ -14,7 +14,7 @@ namespace Ottla.Diagnosis.Gathering;
 /// </summary>
 /// <remarks>
 /// A failed read does not throw. The scope lists it as a skipped check, using the description and the ACL that the call
-/// names. A failure under `Require` fails the diagnosis, and under `Try` it is only a warning.
+/// names. The failure of a required read fails the diagnosis, and that of an optional read is only a warning.
 /// </remarks>
 internal sealed class ClusterReader(ReadScope scope)
 {
@@ -40,7 +40,7 @@ internal sealed class ClusterReader(ReadScope scope)
     }
 
     /// <summary>
-    /// Reads what the metadata leaves out: fenced brokers, and the topics that the user may not describe.
+    /// Reads what the metadata leaves out: fenced brokers, and hidden topics, which the user may not describe.
     /// </summary>
     public Task ReadUnlisted() =>
         scope.Require("offline brokers and hidden topics", NeededRight.DescribeTopics, async () =>

@@ -16,7 +16,7 @@ namespace Ottla.Diagnosis.Gathering;
 /// <param name="previous">The snapshot of a recent run, whose lookups need not be repeated.</param>
 internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 {
-    private const string WaitingTimes = "the waiting times";
+    private const string WaitingTimesCheckName = "the waiting times";
 
     /// <summary>Each lookup fetches a batch, so a run reads only this many partitions of each group.</summary>
     private const int LookupsPerGroupMax = 4;
@@ -27,21 +27,19 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 
     private ClusterSnapshot Cluster => scope.Cluster;
 
-    public Task ReadWaitingRecords() => scope.Try($"{WaitingTimes} of some groups", NeededRight.ReadTopics, async () =>
+    public Task ReadWaitingRecords() =>
+        scope.Try($"{WaitingTimesCheckName} of some groups", NeededRight.ReadTopics, async () =>
         {
             var positions = ChoosePositionsToLookUp();
             var readable = await new TopicRights(scope).Filter(
                 positions.Select(position => position.Partition.Topic),
                 AclOperation.Read,
-                WaitingTimes
+                WaitingTimesCheckName
             );
 
             var records = new RecordReader(scope);
-            foreach (
-                var chunk in positions
-                    .Where(position => readable.Contains(position.Partition.Topic))
-                    .Chunk(ConcurrentLookups)
-            )
+            var readablePositions = positions.Where(position => readable.Contains(position.Partition.Topic));
+            foreach (var chunk in readablePositions.Chunk(ConcurrentLookups))
                 await Task.WhenAll(chunk.Select(position => LookUp(records, position)));
         });
 
@@ -62,7 +60,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     private List<Position> ChoosePositionsToLookUp()
     {
         // The number of lookups is limited, so every group gets its first lookup before any gets its second.
-        var ranked = Cluster.Groups.Values.SelectMany(group => PositionsOf(group).Index());
+        var ranked = Cluster.Groups.Values.SelectMany(group => LongestWaitingPositionsOf(group).Index());
         var candidates = ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item).Distinct();
 
         List<Position> positions = [];
@@ -120,7 +118,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     }
 
     /// <summary>Returns the positions at which the group has most likely waited longest.</summary>
-    private IEnumerable<Position> PositionsOf(GroupSnapshot group)
+    private IEnumerable<Position> LongestWaitingPositionsOf(GroupSnapshot group)
     {
         var lags = PartitionLag.Of(group, Cluster).FindAll(lag => lag.Lag > 0);
         var largest = lags.OrderByDescending(lag => lag.Lag).Take(LookupsPerGroupMax / 2);

@@ -17,8 +17,8 @@ namespace Ottla.Diagnosis.Gathering;
 /// the deadline.
 /// </summary>
 /// <remarks>
-/// A diagnosis must work on a broken cluster, so a failed read does not throw. It is recorded as an omission, which the
-/// user sees as a skipped check with its reason.
+/// A diagnosis must work on a broken cluster, so a failed read does not throw. It is recorded as a skipped check, which
+/// the user sees with its reason.
 /// </remarks>
 /// <param name="Deadline">Canceled when the time for these reads has expired.</param>
 internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, CancellationToken Deadline)
@@ -31,16 +31,18 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
     /// Runs a read that any healthy cluster can serve. An error or a timeout makes the diagnosis report a failure. A
     /// denial or an unsupported API version is only a warning.
     /// </summary>
-    /// <param name="what">Names the read in the list of skipped checks.</param>
-    /// <param name="right">The ACL that the read needs, for the message after a denial.</param>
-    public Task Require(string what, string right, Func<Task> read) => Run(what, right, read, isRequired: true);
+    /// <param name="checkName">Names the read in the list of skipped checks.</param>
+    /// <param name="permission">The ACL that the read needs, for the message after a denial.</param>
+    public Task Require(string checkName, string permission, Func<Task> read) =>
+        Run(checkName, permission, read, isRequired: true);
 
     /// <summary>Like <see cref="Require"/>, but a failure is only a warning.</summary>
-    public Task Try(string what, string right, Func<Task> read) => Run(what, right, read, isRequired: false);
+    public Task Try(string checkName, string permission, Func<Task> read) =>
+        Run(checkName, permission, read, isRequired: false);
 
-    public void Omit(string what, string reason) => Cluster.Omissions.Enqueue(new Omission(what, reason));
+    public void Omit(string checkName, string reason) => Cluster.Omissions.Enqueue(new Omission(checkName, reason));
 
-    public void OmitDenied(string what, string right) => Omit(what, $"this user lacks {right}");
+    public void OmitDenied(string checkName, string permission) => Omit(checkName, $"this user lacks {permission}");
 
     /// <summary>Sends one request to a broker, without retries.</summary>
     public async Task<TResponse> Send<TRequest, TResponse>(int broker, Api<TRequest, TResponse> api, TRequest request)
@@ -51,7 +53,7 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
         return await connection.SendRequest(api, request, Deadline);
     }
 
-    private async Task Run(string what, string right, Func<Task> read, bool isRequired)
+    private async Task Run(string checkName, string permission, Func<Task> read, bool isRequired)
     {
         try
         {
@@ -59,21 +61,21 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
         }
         catch (BrokerException denied) when (denied.Code.IsDenial())
         {
-            OmitDenied(what, right);
+            OmitDenied(checkName, permission);
         }
         catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion)
         {
-            Omit(what, "the brokers are too old to report it");
+            Omit(checkName, "the brokers are too old to report it");
         }
         catch (Exception failed) when (failed is BrokerException or MalformedMessageException or JsonException)
         {
             Cluster.Omissions.Enqueue(
-                new Omission(what, $"a request failed: {failed.Message.TrimEnd('.')}", isRequired)
+                new Omission(checkName, $"a request failed: {failed.Message.TrimEnd('.')}", isRequired)
             );
         }
         catch (OperationCanceledException)
         {
-            Cluster.Omissions.Enqueue(new Omission(what, "the cluster did not respond in time", isRequired));
+            Cluster.Omissions.Enqueue(new Omission(checkName, "the cluster did not respond in time", isRequired));
         }
     }
 }

@@ -14,7 +14,7 @@ namespace Ottla.Diagnosis.Gathering;
 /// <remarks>
 /// A run has two rounds. The first reads each broker independently, so that a frozen broker does not keep the others
 /// from being read. The second reads what depends on those results, such as the records at which groups lag. Whatever
-/// cannot be read in time is listed in the snapshot as an omission.
+/// cannot be read in time is listed in the snapshot as a skipped check.
 /// </remarks>
 internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform platform, DiagnosisOptions options)
     : IDisposable
@@ -69,8 +69,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
             cluster.Brokers[node.Id] = new BrokerSnapshot(node);
 
         var deadlineMs = DeadlineOf(cluster, startedMs);
-        await RunUntil(deadlineMs - SecondRoundMs, cluster, ReadFirstRound, cancellation);
-        await RunUntil(deadlineMs, cluster, ReadSecondRound, cancellation);
+        await ReadWithDeadline(deadlineMs - SecondRoundMs, cluster, ReadFirstRound, cancellation);
+        await ReadWithDeadline(deadlineMs, cluster, ReadSecondRound, cancellation);
         _previous = cluster;
         return cluster;
     }
@@ -89,7 +89,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         }
 
         await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, dueMs - NowMs)), platform.Time, cancellation);
-        await RunUntil(deadlineMs, cluster, ReadSecondSample, cancellation);
+        await ReadWithDeadline(deadlineMs, cluster, ReadOffsetsAgain, cancellation);
     }
 
     public void Dispose()
@@ -107,7 +107,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     private static ILookup<int, TopicPartition> PartitionsByLeader(ClusterSnapshot cluster) =>
         cluster.Partitions.ToLookup(partition => partition.State.Leader, partition => partition.Name);
 
-    private async Task RunUntil(
+    private async Task ReadWithDeadline(
         long deadlineMs,
         ClusterSnapshot cluster,
         Func<ReadScope, Task> read,
@@ -181,7 +181,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         }
     }
 
-    private async Task ReadSecondSample(ReadScope scope)
+    private async Task ReadOffsetsAgain(ReadScope scope)
     {
         var cluster = scope.Cluster;
         var sample = new OffsetSample();

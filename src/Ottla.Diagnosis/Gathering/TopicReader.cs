@@ -26,8 +26,8 @@ internal sealed class TopicReader(ReadScope scope)
     /// <summary>
     /// With these timestamps, ListOffsets finds the first record and the one with the largest timestamp.
     /// </summary>
-    private const long FirstRecord = 0;
-    private const long NewestRecord = -3;
+    private const long FirstRecordTimestamp = 0;
+    private const long MaxTimestamp = -3;
 
     private static readonly string[] _configNames =
     [
@@ -101,7 +101,7 @@ internal sealed class TopicReader(ReadScope scope)
             .. clientErrors.Select(incident => incident.Cause.Resource),
         ];
         return Cluster
-            .Topics.Where(topic => topicsOfInterest.Contains(topic.Name) || topic.Partitions.Any(IsOutOfSync))
+            .Topics.Where(topic => topicsOfInterest.Contains(topic.Name) || topic.Partitions.Any(IsUnderReplicated))
             .Select(topic => topic.Name);
     }
 
@@ -118,7 +118,7 @@ internal sealed class TopicReader(ReadScope scope)
         }
     }
 
-    private static bool IsOutOfSync(PartitionMetadata partition) =>
+    private static bool IsUnderReplicated(PartitionMetadata partition) =>
         partition.InSyncReplicas.Count < partition.Replicas.Count;
 
     private async Task SampleLogs(List<TopicPartition> largest)
@@ -165,8 +165,8 @@ internal sealed class TopicReader(ReadScope scope)
     private async Task ReadTimestamps(int leader, List<TopicPartition> partitions)
     {
         var offsets = new OffsetReader(scope, leader);
-        var oldest = await offsets.List(partitions, FirstRecord);
-        var newest = await offsets.List(partitions, NewestRecord);
+        var oldest = await offsets.List(partitions, FirstRecordTimestamp);
+        var newest = await offsets.List(partitions, MaxTimestamp);
         foreach (var partition in partitions)
             Cluster.LogSamples[partition.Topic] = new LogSample(
                 partition,

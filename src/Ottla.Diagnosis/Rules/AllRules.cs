@@ -22,7 +22,7 @@ internal static class AllRules
         || new TopicUsageRules(cluster).NeedSecondSample
         || new TransactionRules(cluster).NeedSecondSample;
 
-    /// <summary>Returns the failures, then the warnings, and then what is in order.</summary>
+    /// <summary>Returns the failures, then the warnings, and then the checks that passed.</summary>
     public static IReadOnlyList<Finding> Apply(ClusterSnapshot cluster)
     {
         List<Finding> findings =
@@ -47,7 +47,7 @@ internal static class AllRules
         // If the user asked about one topic or group, keep only what concerns it. Within each severity, findings about
         // internal topics come last.
         var selected = new Explanations(cluster).Select(findings).OrderBy(IsAboutInternalTopic);
-        return [.. selected.Concat(ReportOmissions(cluster)).OrderByDescending(finding => finding.Severity)];
+        return [.. selected.Concat(ReportSkippedChecks(cluster)).OrderByDescending(finding => finding.Severity)];
     }
 
     private static bool IsAboutInternalTopic(Finding finding) =>
@@ -62,16 +62,16 @@ internal static class AllRules
     }
 
     /// <summary>
-    /// Returns one finding that lists everything that could not be read (the omissions), with a line per reason.
+    /// Returns one finding that lists everything that could not be read (the skipped checks), with a line per reason.
     /// </summary>
-    private static IEnumerable<Finding> ReportOmissions(ClusterSnapshot cluster)
+    private static IEnumerable<Finding> ReportSkippedChecks(ClusterSnapshot cluster)
     {
         if (cluster.Omissions.IsEmpty)
             yield break;
 
-        var checksByReason = cluster.Omissions.GroupBy(omission => omission.Reason, omission => omission.What);
+        var checksByReason = cluster.Omissions.GroupBy(skipped => skipped.Reason, skipped => skipped.What);
         var lines = checksByReason.Select(checks => DescribeSkippedChecks(checks.Key, checks));
-        var hasFailed = cluster.Omissions.Any(omission => omission.IsFailure);
+        var hasFailed = cluster.Omissions.Any(skipped => skipped.IsFailure);
         yield return new Finding(
             hasFailed ? Severity.Failure : Severity.Warning,
             OmissionRule,

@@ -23,10 +23,10 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
     public const string DamageHistoryRule = "damage-history";
 
     [GeneratedRegex(@"^Broker (\d+) ")]
-    private static partial Regex BrokerOfAlert { get; }
+    private static partial Regex AlertBrokerIdPattern { get; }
 
     [GeneratedRegex(@"^(\S+)-\d+ ")]
-    private static partial Regex TopicOfDamage { get; }
+    private static partial Regex DamagedTopicPattern { get; }
 
     /// <summary>Each leader knows its own slow followers, so the alerts of all brokers are combined.</summary>
     public static IEnumerable<string> HealthAlerts(ClusterSnapshot cluster) =>
@@ -36,7 +36,7 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             .Order(StringComparer.Ordinal);
 
     public static bool ReportsFullDisk(string alert, int broker, string directory) =>
-        BrokerOfAlert.Match(alert).Groups[1].Value == $"{broker}"
+        AlertBrokerIdPattern.Match(alert).Groups[1].Value == $"{broker}"
         && (
             alert.Contains($"{directory} is full", StringComparison.Ordinal)
             || alert.Contains($"{directory}: the disk is full", StringComparison.Ordinal)
@@ -62,7 +62,7 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             : "Check that broker's disk and network.";
         return new Finding(Severity.Failure, DemotionRule, alert)
         {
-            Subjects = BrokerOfAlert.Match(alert) is { Success: true } match
+            Subjects = AlertBrokerIdPattern.Match(alert) is { Success: true } match
                 ? [new Subject(SubjectKind.Broker, match.Groups[1].Value)]
                 : [],
             Effect = "Other replicas take over its work where they can.",
@@ -102,7 +102,7 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
         };
 
     private static Subject[] SubjectsOfDamage(int broker, string line) =>
-        TopicOfDamage.Match(line) is { Success: true } match
+        DamagedTopicPattern.Match(line) is { Success: true } match
             ? [Subject.Topic(match.Groups[1].Value), Subject.Broker(broker)]
             : [Subject.Broker(broker)];
 

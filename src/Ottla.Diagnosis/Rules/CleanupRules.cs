@@ -37,15 +37,15 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private bool IsTopicRequestedByUser => cluster.Options.Topic == Topic;
 
     /// <summary>Null if there is no such limit.</summary>
-    private long? RetentionMs => ReadLimit("retention.ms");
+    private long? RetentionMs => ReadRetentionLimit("retention.ms");
 
     /// <summary>Null if there is no such limit.</summary>
-    private long? RetentionBytes => ReadLimit("retention.bytes");
+    private long? RetentionBytes => ReadRetentionLimit("retention.bytes");
 
     /// <summary>Retention deletes whole segments, so only twice the limit counts as exceeding it.</summary>
-    private bool ExceedsTime => (OldestAgeMs - GraceMs) / 2 > RetentionMs;
+    private bool ExceedsRetentionMs => (OldestAgeMs - GraceMs) / 2 > RetentionMs;
 
-    private bool ExceedsSize => (Bytes - SegmentBytesMin) / 2 > RetentionBytes;
+    private bool ExceedsRetentionBytes => (Bytes - SegmentBytesMin) / 2 > RetentionBytes;
 
     public static IEnumerable<Finding> FindAll(ClusterSnapshot cluster)
     {
@@ -78,7 +78,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 + "read: see docs/reference/batch-validation.md. After removing any other cause, restart the broker.",
         };
 
-    private long? ReadLimit(string config)
+    private long? ReadRetentionLimit(string config)
     {
         var value = _configs.Number(config);
         return value >= 0 ? value : null;
@@ -100,7 +100,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
     private Finding RetentionExceededFinding(string rule)
     {
-        var excess = ExceedsSize
+        var excess = ExceedsRetentionBytes
             ? $"holds {Size(Bytes)} despite {_configs.Setting("retention.bytes")}"
             : $"holds records that are {Duration(OldestAgeMs)} old despite {_configs.Setting("retention.ms")}";
         return new Finding(Severity.Warning, rule, $"{log.Partition} {excess}")
@@ -162,7 +162,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     {
         var suitableBytes = Math.Max(SegmentBytesMin, RetentionBytes / 4 ?? 0);
         var isExcessWithinOneSegment = Bytes - RetentionBytes <= _configs.Number("segment.bytes");
-        if (!ExceedsSize || !isExcessWithinOneSegment)
+        if (!ExceedsRetentionBytes || !isExcessWithinOneSegment)
             return null;
 
         return RetentionExceededFinding("retention-large-segments") with
@@ -182,7 +182,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         // If the newest record has expired too, the next retention check deletes everything.
         var hasUnexpiredRecord = cluster.NowMs - log.NewestTimestampMs <= RetentionMs;
         var hasLongSegments = _configs.Number("segment.ms") > RetentionMs;
-        if (!ExceedsTime || !hasUnexpiredRecord || !hasLongSegments)
+        if (!ExceedsRetentionMs || !hasUnexpiredRecord || !hasLongSegments)
             return null;
 
         // Rule out that the old records are in a closed segment that only awaits the next retention check.
@@ -206,7 +206,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         // The default interval ends soon enough that it is only mentioned to a user who asks about the topic.
         var intervalMs = cluster.BrokerConfigs.Number(CheckIntervalConfig) ?? 0;
         var isWorthMentioning = intervalMs > DefaultCheckIntervalMs || (IsTopicRequestedByUser && intervalMs > GraceMs);
-        if (!(ExceedsTime || ExceedsSize) || !isWorthMentioning)
+        if (!(ExceedsRetentionMs || ExceedsRetentionBytes) || !isWorthMentioning)
             return null;
 
         return RetentionExceededFinding("retention-rare-checks") with
@@ -219,8 +219,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private Finding? CheckIgnoredRetention()
     {
         var exceedsExplicitLimit =
-            (ExceedsTime && _configs.IsSetOnTopic("retention.ms"))
-            || (ExceedsSize && _configs.IsSetOnTopic("retention.bytes"));
+            (ExceedsRetentionMs && _configs.IsSetOnTopic("retention.ms"))
+            || (ExceedsRetentionBytes && _configs.IsSetOnTopic("retention.bytes"));
         if (!exceedsExplicitLimit)
             return null;
 
@@ -234,7 +234,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 "--topic",
                 Topic,
                 "--delete-config",
-                ExceedsSize ? "retention.bytes" : "retention.ms"
+                ExceedsRetentionBytes ? "retention.bytes" : "retention.ms"
             ),
         };
     }
@@ -242,7 +242,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     /// <summary>Duplicate keys at the very start of a log show that the cleaner has never compacted it.</summary>
     private Finding? CheckCompaction()
     {
-        if (!IsCompactionExpected() || OldestAgeMs < GraceMs)
+        if (!HasEnoughDuplicatesToReport() || OldestAgeMs < GraceMs)
             return null;
 
         var finding = new Finding(
@@ -305,7 +305,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     /// Every young compacted log has some duplicate keys. Any duplicate is reported if the user asked about the topic.
     /// Otherwise it takes 2 records per key if the topic's compaction was tuned, and 20 if it was not.
     /// </summary>
-    private bool IsCompactionExpected()
+    private bool HasEnoughDuplicatesToReport()
     {
         if (!_configs.HasCleanupPolicy("compact") || log.SampledRecords == log.SampledKeys)
             return false;
@@ -315,10 +315,10 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             return log.SampledRecords >= 2 * log.SampledKeys;
 
         // Kafka Streams and Connect manage these topics, and rewrite a few keys all the time.
-        var isOfFramework =
+        var isFrameworkTopic =
             Topic.StartsWith('_')
             || Topic.EndsWith("-changelog", StringComparison.Ordinal)
             || Topic.Contains("connect", StringComparison.Ordinal);
-        return !isOfFramework && Bytes >= SegmentBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
+        return !isFrameworkTopic && Bytes >= SegmentBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
     }
 }

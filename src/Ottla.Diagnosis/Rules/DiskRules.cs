@@ -97,11 +97,11 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
                 "disk-nearly-full",
                 $"{name} is {100 * usedBytes / directory.TotalBytes} % full: {Size(directory.UsableBytes)} are free"
             );
-        return WithLargestUsers(finding, broker, directory, usedBytes, logBytes);
+        return WithSpaceUsageAndRemedy(finding, broker, directory, usedBytes, logBytes);
     }
 
     /// <summary>Completes a finding about disk space with what uses the space, and how to free some.</summary>
-    private Finding WithLargestUsers(
+    private Finding WithSpaceUsageAndRemedy(
         Finding finding,
         int broker,
         LogDirDescription directory,
@@ -125,7 +125,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         };
         var topicToShorten = isMostlyOtherFiles
             ? null
-            : largest.Select(topic => topic.Name).FirstOrDefault(HasRetention);
+            : largest.Select(topic => topic.Name).FirstOrDefault(CanShortenRetention);
         return WithRemedy(finding, topicToShorten);
     }
 
@@ -148,7 +148,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         ];
     }
 
-    private bool HasRetention(string topic) =>
+    private bool CanShortenRetention(string topic) =>
         !ClusterSnapshot.IsInternal(topic) && cluster.ConfigsOf(topic).Text("cleanup.policy") != "compact";
 
     /// <summary>

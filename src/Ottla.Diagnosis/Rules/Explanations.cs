@@ -143,7 +143,7 @@ internal sealed class Explanations(ClusterSnapshot cluster)
             return line;
 
         var size = cluster.LeaderOf(partition)?.Directories is null ? "" : $", {Size(cluster.SizeOf(partition))}";
-        return $"{line}, start offset {range.Start}, end offset {range.End}{size}{OpenTransactionIn(range)}";
+        return $"{line}, start offset {range.Start}, end offset {range.End}{size}{OpenTransactionSuffix(range)}";
     }
 
     private Finding DescribeGroup(string id)
@@ -180,11 +180,13 @@ internal sealed class Explanations(ClusterSnapshot cluster)
     private static string DescribeLag(PartitionLag lag)
     {
         var changed = lag.Progress is { } progress ? $" (unchanged for {Duration(progress.UnchangedMs)})" : "";
+
+        // The offset is null if the search for the next record found nothing that a consumer would receive.
         var waiting = lag.Next is { Offset: null }
             ? ", which is only transaction markers or aborted records"
             : WaitingSuffix(lag.WaitingMs);
         return $"{lag.Partition}: committed offset {lag.Committed}{changed}, end offset {lag.Range.End}, "
-            + $"lag {lag.Lag:N0}{waiting}{OpenTransactionIn(lag.Range)}";
+            + $"lag {lag.Lag:N0}{waiting}{OpenTransactionSuffix(lag.Range)}";
     }
 
     private static string DescribeEvent(MemberEvent change) =>
@@ -194,7 +196,7 @@ internal sealed class Explanations(ClusterSnapshot cluster)
     private static string WaitingSuffix(long? waitingMs) =>
         waitingMs is null ? "" : $", waiting for {Duration(waitingMs.Value)}";
 
-    private static string OpenTransactionIn(OffsetRange range) =>
+    private static string OpenTransactionSuffix(OffsetRange range) =>
         range.LastStable < range.End ? $", open transaction from offset {range.LastStable}" : "";
 
     private static List<string> TruncatePartitionLines(List<string> lines) =>

@@ -22,8 +22,13 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
 
     public void AddTo(List<Finding> findings)
     {
-        AddIfUncreatable(findings, "__consumer_offsets", "offsets.topic.replication.factor", "Consumer groups");
-        AddIfUncreatable(
+        CheckInternalTopicCanBeCreated(
+            findings,
+            "__consumer_offsets",
+            "offsets.topic.replication.factor",
+            "Consumer groups"
+        );
+        CheckInternalTopicCanBeCreated(
             findings,
             "__transaction_state",
             "transaction.state.log.replication.factor",
@@ -43,7 +48,12 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
     private static bool HasSingleReplica(TopicMetadata topic) =>
         topic.Partitions.Any(partition => partition.Replicas.Count == 1);
 
-    private void AddIfUncreatable(List<Finding> findings, string topic, string factorConfig, string clients)
+    private void CheckInternalTopicCanBeCreated(
+        List<Finding> findings,
+        string topic,
+        string factorConfig,
+        string clients
+    )
     {
         var running = cluster.Brokers.Count;
         var factor = cluster.BrokerConfigs.Number(factorConfig) ?? 0;

@@ -24,8 +24,11 @@ internal static class QuorumRules
 
     public static IEnumerable<Finding> Find(ClusterSnapshot cluster)
     {
-        if (cluster.Quorum is not { Description: var quorum, ClockSkewMs: var skewMs })
+        if (cluster.Quorum is null)
             yield break;
+
+        var quorum = cluster.Quorum.Description;
+        var skewMs = cluster.Quorum.ClockSkewMs;
         if (quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.LeaderId) is not { } leader)
         {
             yield return new Finding(Severity.Failure, "quorum", "the metadata quorum has no leader")
@@ -41,13 +44,13 @@ internal static class QuorumRules
             $"controller {leader.Id} leads the metadata quorum of {quorum.Voters.Count} voter(s)"
         );
 
-        // A negative time is unknown. A voter that is also an offline broker is reported as that.
-        foreach (
-            var voter in quorum.Voters.Where(voter =>
-                voter.LastFetchMs >= 0 && !cluster.FencedBrokers.Contains(voter.Id)
-            )
-        )
+        foreach (var voter in quorum.Voters)
         {
+            // A negative fetch time is unknown. A voter that is also an offline broker already has a finding.
+            if (voter.LastFetchMs < 0 || cluster.FencedBrokers.Contains(voter.Id))
+                continue;
+
+            // The leader reports its current time as its own last fetch time.
             var silentMs = leader.LastFetchMs - voter.LastFetchMs;
             if (silentMs <= VoterSilenceMsMax)
                 continue;

@@ -21,7 +21,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private const string LeaderRate = "leader.replication.throttled.rate";
     private const string FollowerRate = "follower.replication.throttled.rate";
 
-    private static readonly ErrorCode[] _clientErrors =
+    private static readonly ErrorCode[] _errorsCausedByMissingReplicas =
     [
         ErrorCode.NotEnoughReplicas,
         ErrorCode.NotEnoughReplicasAfterAppend,
@@ -59,12 +59,12 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
 
         var byBroker =
             from partition in unhealthy.Except(moving)
-            from broker in RunningBrokersAtFault(partition)
+            from broker in RunningBrokersOutOfSync(partition)
             group partition by broker;
         foreach (var partitions in byBroker.OrderBy(partitions => partitions.Key))
             AddForRunningBroker(findings, partitions.Key, [.. partitions]);
 
-        var unexplained = withAllBrokersRunning.Where(partition => !RunningBrokersAtFault(partition).Any()).ToList();
+        var unexplained = withAllBrokersRunning.Where(partition => !RunningBrokersOutOfSync(partition).Any()).ToList();
         if (unexplained.Count > 0)
             findings.Add(LeaderlessFinding(unexplained));
         if (unhealthy.Count == 0)
@@ -76,7 +76,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private PartitionMetadata StateOf(TopicPartition partition) =>
         cluster.Metadata.Topics[partition.Topic].Partitions[partition.Partition];
 
-    private IEnumerable<int> RunningBrokersAtFault(TopicPartition partition)
+    private IEnumerable<int> RunningBrokersOutOfSync(TopicPartition partition)
     {
         // Without a leader no replica can catch up, so only a failed disk is the broker's own fault.
         var state = StateOf(partition);
@@ -87,7 +87,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private bool IsOnlyBeingMoved(TopicPartition partition) =>
         StateOf(partition).HasLeader
         && cluster.Reassignments.TryGetValue(partition, out var move)
-        && RunningBrokersAtFault(partition).All(move.Adding.Contains);
+        && RunningBrokersOutOfSync(partition).All(move.Adding.Contains);
 
     /// <summary>
     /// Returns null if the topic's configs are unknown. Brokers require no more replicas than a partition has.
@@ -148,7 +148,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                 isVoter ? "The controller quorum tolerates fewer failures." : null
             ),
             Remedy = $"Start {names}. If a broker or its disk is lost, see docs/recovery.md.",
-            Explains = _clientErrors,
+            Explains = _errorsCausedByMissingReplicas,
         };
     }
 
@@ -164,11 +164,8 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         );
         if (existingIndex >= 0)
         {
-            findings[existingIndex] = findings[existingIndex]
-                .WithEffect(EffectOn(partitions), Subject.TopicsOf(partitions)) with
-            {
-                Explains = _clientErrors,
-            };
+            var extended = findings[existingIndex].WithEffect(EffectOn(partitions), Subject.TopicsOf(partitions));
+            findings[existingIndex] = extended with { Explains = _errorsCausedByMissingReplicas };
             return;
         }
 
@@ -177,9 +174,9 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             Subjects = [Subject.Broker(broker), .. Subject.TopicsOf(partitions)],
             Effect = EffectOn(partitions),
             Remedy = "Wait if the broker has just started. Otherwise check its disk, its network and its log.",
-            Explains = _clientErrors,
+            Explains = _errorsCausedByMissingReplicas,
         };
-        findings.Add(WithThrottle(finding, partitions));
+        findings.Add(WithThrottleAsCause(finding, partitions));
     }
 
     private Finding LeaderlessFinding(List<TopicPartition> partitions)
@@ -206,7 +203,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                 "--partition",
                 $"{partitions[0].Partition}"
             ),
-            Explains = _clientErrors,
+            Explains = _errorsCausedByMissingReplicas,
         };
     }
 
@@ -214,7 +211,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     {
         var bytesLeft =
             from partition in partitions
-            from broker in RunningBrokersAtFault(partition)
+            from broker in RunningBrokersOutOfSync(partition)
             select Math.Max(
                 0,
                 cluster.SizeOf(partition) - cluster.Brokers[broker].ReplicaBytes.GetValueOrDefault(partition)
@@ -232,13 +229,13 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                 + "Their current replicas serve clients as usual.",
             Remedy = "Wait while the remainder shrinks. Otherwise check the disks and logs of the new replicas.",
         };
-        return WithThrottle(finding, partitions);
+        return WithThrottleAsCause(finding, partitions);
     }
 
     /// <summary>
     /// Names the lowest replication quota that applies to the partitions' out-of-sync replicas, if any.
     /// </summary>
-    private Finding WithThrottle(Finding finding, List<TopicPartition> partitions)
+    private Finding WithThrottleAsCause(Finding finding, List<TopicPartition> partitions)
     {
         if (partitions.SelectMany(ThrottlesOf).MinBy(throttle => throttle.BytesPerSecond) is not { } lowest)
             return finding;
@@ -269,10 +266,11 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         if (configs.Text("leader.replication.throttled.replicas") is { Length: > 0 })
             candidates.Add((StateOf(partition).Leader, LeaderRate));
         if (configs.Text("follower.replication.throttled.replicas") is { Length: > 0 })
-            candidates.AddRange(RunningBrokersAtFault(partition).Select(broker => (broker, FollowerRate)));
+            candidates.AddRange(RunningBrokersOutOfSync(partition).Select(broker => (broker, FollowerRate)));
 
         foreach (var (broker, config) in candidates)
         {
+            // The default rate, long.MaxValue, means no limit.
             if (cluster.Brokers.GetValueOrDefault(broker)?.Configs.Number(config) is { } rate and < long.MaxValue)
                 yield return new Throttle(broker, config, rate);
         }

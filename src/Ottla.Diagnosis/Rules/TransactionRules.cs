@@ -7,7 +7,7 @@ namespace Ottla.Diagnosis.Rules;
 
 /// <summary>The check of `ottla doctor` for long-running transactions, which block read_committed consumers.</summary>
 /// <remarks>
-/// An <see cref="OpenTransaction"/> is reported by a partition's leader. Its `Transaction` is the coordinator's
+/// An <see cref="OpenTransaction"/> is reported by a partition's leader. Its `AtCoordinator` is the coordinator's
 /// description, or null if no coordinator lists it. In that case, the offsets are read again a few seconds later (the
 /// second sample), to confirm that the last stable offset has not moved.
 /// </remarks>

@@ -54,14 +54,14 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     {
         var incidents = cluster
             .Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? [])
-            .Where(IsReported)
+            .Where(ShouldReport)
             .ToList();
         RemoveConnectionsOfNewProducers(incidents);
 
         var byCause = incidents
             .GroupBy(GroupingKeyOf)
             .Select(same => new AffectedClients([.. same]))
-            .OrderByDescending(IsRequestedByUser)
+            .OrderByDescending(ConcernsRequestedTopicOrGroup)
             .ThenByDescending(clients => clients.ActiveSeconds)
             .ToList();
         foreach (var clients in byCause.Take(FindingsMax))
@@ -93,7 +93,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     private static bool IsSameClient(ClientIncident first, ClientIncident second) =>
         first.Host == second.Host && first.ClientIds.Intersect(second.ClientIds).Any();
 
-    private bool IsRequestedByUser(AffectedClients clients) =>
+    private bool ConcernsRequestedTopicOrGroup(AffectedClients clients) =>
         clients.Cause.Resource == cluster.Options.Topic || clients.Cause.Resource == cluster.Options.Group;
 
     private void AddOrExtendFinding(List<Finding> findings, AffectedClients clients)
@@ -133,6 +133,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             return (cause, incident.Principal);
         if (IsAboutConnections(incident))
             return (cause with { Kind = IncidentKind.ShortConnection }, incident.ClientIds[0]);
+        // Anything else, such as a failed login, is grouped by user and by the broker's message or the client ID.
         return (cause, $"{incident.Principal} {incident.Detail ?? incident.ClientIds[0]}");
     }
 
@@ -141,18 +142,18 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         if (!finding.Explains.Contains(cause.Error))
             return false;
         if (cause.Error == ErrorCode.CoordinatorNotAvailable)
-            return finding.Concerns(
-                Subject.Topic(
-                    cause.ResourceType == AclResourceType.Group ? "__consumer_offsets" : "__transaction_state"
-                )
-            );
+        {
+            var coordinatorTopic =
+                cause.ResourceType == AclResourceType.Group ? "__consumer_offsets" : "__transaction_state";
+            return finding.Concerns(Subject.Topic(coordinatorTopic));
+        }
         // A full disk refuses the writes of all its topics, and its finding names only the largest.
-        var isOfDisk =
+        var isDiskFinding =
             cause.Error == ErrorCode.KafkaStorageError && finding.Subjects is [{ Kind: SubjectKind.Broker }, ..];
-        return isOfDisk || (AffectedClients.SubjectOf(cause) is { } subject && finding.Concerns(subject));
+        return isDiskFinding || (AffectedClients.SubjectOf(cause) is { } subject && finding.Concerns(subject));
     }
 
-    private bool IsReported(ClientIncident incident)
+    private bool ShouldReport(ClientIncident incident)
     {
         // Ignore Ottla's web console. A page that is left open on a deleted topic keeps getting an error, which that
         // page already shows.

@@ -10,8 +10,11 @@ namespace Ottla.Diagnosis.Rules.Clients;
 internal sealed record Advice(string? Cause, string Remedy, string? Command = null);
 
 /// <summary>
-/// Knows the cause and the remedy of the errors that applications commonly get, with the limit concerned.
+/// Gives `ottla doctor` the cause and the remedy of an error code that clients keep getting, with the config concerned.
 /// </summary>
+/// <param name="incident">
+/// The error code, and the topic, group or transactional ID (the resource) for which brokers returned it.
+/// </param>
 internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause incident)
 {
     private ConfigValues Topic => cluster.ConfigsOf(incident.Resource);
@@ -19,18 +22,19 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
     private ConfigValues Broker => cluster.BrokerConfigs;
 
     public Advice Find() =>
-        OfTopicError()
-        ?? OfGroupError()
-        ?? OfProducerError()
+        AdviceForTopicError()
+        ?? AdviceForGroupError()
+        ?? AdviceForProducerError()
         ?? new Advice(
             Cause: null,
             $"Look up {incident.Error.ProtocolName()} in docs/reference/errors.md, and read the client's log."
         );
 
-    private Advice? OfTopicError() =>
+    private Advice? AdviceForTopicError() =>
         incident.Error switch
         {
-            ErrorCode.UnknownTopicOrPartition when incident.ResourceType == AclResourceType.Topic => OfUnknownTopic(),
+            ErrorCode.UnknownTopicOrPartition when incident.ResourceType == AclResourceType.Topic =>
+                AdviceForUnknownTopic(),
             ErrorCode.UnknownTopicId => new Advice(
                 "The topic with this ID was deleted.",
                 "Restart the client, so that it looks the topic up again."
@@ -84,7 +88,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             _ => null,
         };
 
-    private Advice? OfGroupError() =>
+    private Advice? AdviceForGroupError() =>
         incident.Error switch
         {
             ErrorCode.InconsistentGroupProtocol => new Advice(
@@ -117,7 +121,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             _ => null,
         };
 
-    private Advice? OfProducerError() =>
+    private Advice? AdviceForProducerError() =>
         incident.Error switch
         {
             ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch => new Advice(
@@ -142,7 +146,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             _ => null,
         };
 
-    private Advice OfUnknownTopic()
+    private Advice AdviceForUnknownTopic()
     {
         if (cluster.Metadata.Topic(incident.Resource) is { } topic)
             return new Advice(

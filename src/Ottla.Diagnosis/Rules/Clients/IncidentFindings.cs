@@ -10,7 +10,7 @@ namespace Ottla.Diagnosis.Rules.Clients;
 /// Builds the warning of `ottla doctor` for one incident: a problem that brokers have seen clients run into repeatedly.
 /// </summary>
 /// <remarks>
-/// The meaning of `Cause.Action` depends on the kind of incident. It is the API for an error response, the ACL
+/// The meaning of `Incident.Action` depends on the kind of incident. It is the API for an error response, the ACL
 /// operation for a denial, the quota type for throttling, and the listener for a failed login, a refused connection or
 /// an invalid request.
 /// </remarks>
@@ -19,19 +19,19 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
     private const string ReuseRemedy =
         "Create the client once, and reuse it for all messages. Producers are thread-safe.";
 
-    private IncidentCause Cause => clients.Cause;
+    private IncidentCause Incident => clients.Cause;
 
-    private string? Detail =>
+    private string? BrokerMessage =>
         clients.Latest.Detail is { } detail ? $"The broker reports: {detail.TrimEnd('.')}." : null;
 
     public Finding Create() =>
-        Cause.Kind switch
+        Incident.Kind switch
         {
             IncidentKind.ErrorResponse => ErrorResponseFinding(),
             IncidentKind.Denial => DenialFinding(),
             IncidentKind.FailedLogin => Warning(
                 "client-login",
-                $"authentication on listener {Cause.Action} keeps failing for {clients.Names}"
+                $"authentication on listener {Incident.Action} keeps failing for {clients.Names}"
             ) with
             {
                 Effect = $"The client cannot connect. It has tried {clients.Frequency}.",
@@ -41,7 +41,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
             },
             IncidentKind.RefusedConnection => Warning(
                 "client-connection-refused",
-                $"listener {Cause.Action} keeps refusing connections from {clients.Names}"
+                $"listener {Incident.Action} keeps refusing connections from {clients.Names}"
             ) with
             {
                 Effect = $"Clients there are disconnected at once. That has happened {clients.Frequency}.",
@@ -50,7 +50,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
             },
             IncidentKind.InvalidRequest => Warning(
                 "client-invalid-request",
-                $"listener {Cause.Action} keeps getting invalid requests from {clients.Names}"
+                $"listener {Incident.Action} keeps getting invalid requests from {clients.Names}"
             ) with
             {
                 Effect = $"The broker closes the connection without a response. That has happened {clients.Frequency}.",
@@ -58,7 +58,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
             },
             IncidentKind.Throttling => Warning(
                 "client-throttled",
-                $"a quota on {Cause.Action} keeps throttling {clients.Names}"
+                $"a quota on {Incident.Action} keeps throttling {clients.Names}"
             ) with
             {
                 Effect = $"The client is slow without getting an error. It was delayed {clients.Frequency}.",
@@ -94,22 +94,22 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
         };
 
     private Finding Warning(string rule, string summary) =>
-        new(Severity.Warning, rule, summary) { Subjects = [.. clients.Subjects], Cause = Detail };
+        new(Severity.Warning, rule, summary) { Subjects = [.. clients.Subjects], Cause = BrokerMessage };
 
     private Finding ErrorResponseFinding()
     {
-        var advice = new ErrorAdvice(cluster, Cause).Find();
+        var advice = new ErrorAdvice(cluster, Incident).Find();
         var resource = clients.Resource is null ? "" : $" for {clients.Resource}";
         return Warning(
             "client-error",
-            $"{Cause.Error.ProtocolName()}{resource} keeps being returned to {clients.Names}"
+            $"{Incident.Error.ProtocolName()}{resource} keeps being returned to {clients.Names}"
         ) with
         {
             Effect = Join(
-                $"{Cause.Action} requests have failed {clients.Frequency}.",
-                Cause.Action == "Produce" && !Cause.Error.IsRetriable() ? "Their records were not written." : null
+                $"{Incident.Action} requests have failed {clients.Frequency}.",
+                Incident.Action == "Produce" && !Incident.Error.IsRetriable() ? "Their records were not written." : null
             ),
-            Cause = Join(advice.Cause, Detail) ?? Cause.Error.UsualMessage(),
+            Cause = Join(advice.Cause, BrokerMessage) ?? Incident.Error.UsualMessage(),
             Remedy = advice.Remedy,
             Command = advice.Command,
         };
@@ -118,20 +118,20 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
     private Finding DenialFinding()
     {
         var principal = clients.Latest.Principal;
-        string[]? resource = Cause.ResourceType switch
+        string[]? resource = Incident.ResourceType switch
         {
-            AclResourceType.Topic => ["--topic", Cause.Resource],
-            AclResourceType.Group => ["--group", Cause.Resource],
-            AclResourceType.TransactionalId => ["--transactional-id", Cause.Resource],
+            AclResourceType.Topic => ["--topic", Incident.Resource],
+            AclResourceType.Group => ["--group", Incident.Resource],
+            AclResourceType.TransactionalId => ["--transactional-id", Incident.Resource],
             AclResourceType.Cluster => ["--cluster"],
             _ => null,
         };
 
         // The client chooses the name, and in an ACL the name * would grant the right on all resources.
-        var canSuggestAcl = resource is not null && Cause.Resource.Trim() != "*";
+        var canSuggestAcl = resource is not null && Incident.Resource.Trim() != "*";
         return Warning(
             "client-denied",
-            $"{Cause.Action} on {clients.Resource} keeps being denied to {clients.Names}"
+            $"{Incident.Action} on {clients.Resource} keeps being denied to {clients.Names}"
         ) with
         {
             Effect = $"The client has got an authorization error {clients.Frequency}.",
@@ -140,7 +140,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
             Command = canSuggestAcl
                 ? cluster.Commands.Of(
                     "acls",
-                    ["--add", "--allow-principal", principal, "--operation", Cause.Action, .. resource!]
+                    ["--add", "--allow-principal", principal, "--operation", Incident.Action, .. resource!]
                 )
                 : null,
         };

@@ -25,10 +25,10 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         var groups = cluster.Groups.Values.OrderBy(group => group.Id, StringComparer.Ordinal);
         var findings = groups.SelectMany(group => new GroupRules(cluster, group).Find()).ToList();
 
-        // Report the groups as healthy only if all could be read. An omission is a read that failed or was skipped.
+        // Report the groups as healthy only if all could be read.
         var wereAllRead =
             cluster.Brokers.Values.All(broker => broker.IsReachable)
-            && !cluster.Omissions.Any(omission => omission.IsFailure || omission.What == Omission.GroupProgress);
+            && !cluster.Omissions.Any(skipped => skipped.IsFailure || skipped.What == Omission.GroupProgress);
         if (findings.Count == 0 && wereAllRead)
             findings.Add(
                 Finding.Ok(

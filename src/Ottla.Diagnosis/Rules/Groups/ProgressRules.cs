@@ -13,17 +13,16 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Lag alone means little, because a busy group always has some. So each <see cref="PartitionLag"/> has three further
-/// kinds of evidence. Each is null if it is unavailable, and a comparison with null is false.
-/// </para>
-/// <para>`Next` is the next record that the group would consume, and `WaitingMs` is that record's age.</para>
-/// <para>
-/// `Progress` is the coordinator's history of the committed offset: for how long it has been unchanged, and the
-/// interval between its last two changes. Apache Kafka does not report it.
+/// Lag alone means little, because a busy group always has some. So the checks also use the age of the next record that
+/// the group would consume, and the coordinator's commit history: for how long the offset has been unchanged, and the
+/// interval between its last two changes.
 /// </para>
 /// <para>
-/// `Consumed` and `Produced` are how far the committed offset and the end offset have moved between two samples, which
-/// are readings of the offsets a few seconds apart. The second sample is taken only if the first looks suspicious.
+/// If the first reading of the offsets (a sample) looks suspicious, a second sample is taken a few seconds later, which
+/// shows how much was consumed and produced in between.
+/// </para>
+/// <para>
+/// Evidence that is unavailable is null, as the commit history is with Apache Kafka. A comparison with null is false.
 /// </para>
 /// </remarks>
 internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group, List<PartitionLag> lags)
@@ -48,7 +47,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private const int LateMsMin = 30_000;
 
     /// <summary>A slow group consumes less than this share of what is produced. Commits blur the measurement.</summary>
-    private const double SlowShare = 0.7;
+    private const double SlowRateFraction = 0.7;
 
     /// <summary>Where the next record is unknown, a smaller lag may consist of transaction markers.</summary>
     private const int UnverifiedLagMin = 10;
@@ -82,22 +81,25 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     }
 
     /// <summary>For how long a record has waited without the offset changing; 0 if nothing is known to wait.</summary>
-    private static long StandstillMs(PartitionLag lag)
+    private static long StuckForMs(PartitionLag lag)
     {
         var readable = lag.Range.LastStable - lag.Position.Offset;
+
+        // If the next record was not fetched, judge by the lag. If it was, a null offset means that only markers and
+        // aborted records remain.
         var isRecordWaiting = lag.Next is null ? readable >= UnverifiedLagMin : lag.Next.Offset is not null;
         var hasOffsetMoved = lag.Consumed is not null && lag.Consumed != 0;
         if (!isRecordWaiting || hasOffsetMoved)
             return 0;
 
-        // The standstill began when the record arrived or when the offset last moved, whichever was later.
+        // The wait began when the record arrived or when the offset last moved, whichever was later.
         long?[] upperBounds = [lag.WaitingMs, lag.Progress?.UnchangedMs];
         return upperBounds.Min() ?? 0;
     }
 
     private bool IsStuck(PartitionLag lag)
     {
-        if (!HasStoodStillTooLong(lag))
+        if (!HasWaitedTooLong(lag))
             return false;
 
         var lagsAtSameOffsetInBothSamples = lag.Consumed == 0 && lag.EarlierRange?.End > lag.Committed;
@@ -117,13 +119,10 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// </summary>
     public IEnumerable<Finding> FindOutOfRange()
     {
-        foreach (var topicLags in RelevantLags.Where(IsOvertaken).GroupBy(lag => lag.Partition.Topic))
-            yield return OvertakenFinding([.. topicLags]);
-        foreach (
-            var topicLags in RelevantLags
-                .Where(lag => lag.Consumed == 0 && lag.Committed > lag.Range.End)
-                .GroupBy(lag => lag.Partition.Topic)
-        )
+        foreach (var topicLags in RelevantLags.Where(IsBelowLogStart).GroupBy(lag => lag.Partition.Topic))
+            yield return BelowLogStartFinding([.. topicLags]);
+        var beyondEnd = RelevantLags.Where(lag => lag.Consumed == 0 && lag.Committed > lag.Range.End);
+        foreach (var topicLags in beyondEnd.GroupBy(lag => lag.Partition.Topic))
             yield return BeyondEndFinding([.. topicLags]);
     }
 
@@ -137,15 +136,15 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var stuck = RelevantLags
             .Where(lag => IsStuck(lag) && !explainedTopics.Contains(lag.Partition.Topic))
-            .OrderByDescending(StandstillMs)
+            .OrderByDescending(StuckForMs)
             .ToList();
         // A consumer that assigns its partitions itself is not a member, but it still commits.
         var isRunning = group.HasMembers || stuck.Exists(lag => lag.Progress?.CommittedAgoMs < LateMsMin);
-        var standstill = isRunning ? CheckStuck(stuck) : CheckAbandoned(stuck);
-        if (standstill is not null)
+        var stuckFinding = isRunning ? CheckStuck(stuck) : CheckAbandoned(stuck);
+        if (stuckFinding is not null)
         {
             explainedTopics.UnionWith(stuck.Select(lag => lag.Partition.Topic));
-            yield return standstill;
+            yield return stuckFinding;
         }
 
         foreach (var topicLags in lags.GroupBy(lag => lag.Partition.Topic))
@@ -162,11 +161,11 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>Adds the offset that the group has not passed during its rebalances, if there is one.</summary>
     public Finding AddStandstill(Finding rebalancing)
     {
-        const int standstillMsMin = 15_000;
-        if (RelevantLags.MaxBy(StandstillMs) is not { } lag || StandstillMs(lag) < standstillMsMin)
+        const int stuckMsWorthMentioning = 15_000;
+        if (RelevantLags.MaxBy(StuckForMs) is not { } lag || StuckForMs(lag) < stuckMsWorthMentioning)
             return rebalancing;
 
-        var finding = rebalancing.WithEffect($"The group is {StuckAt(lag)}.", [RecordOf(lag)]);
+        var finding = rebalancing.WithEffect($"The group is {DescribeStuckOffset(lag)}.", [RecordOf(lag)]);
         if (finding.Rule != RebalanceRules.RestartRule)
             return finding;
 
@@ -178,8 +177,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private static bool HasStoodStillTooLong(PartitionLag lag) =>
-        StandstillMs(lag) >= Math.Clamp(2L * (lag.Progress?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
+    private static bool HasWaitedTooLong(PartitionLag lag) =>
+        StuckForMs(lag) >= Math.Clamp(2L * (lag.Progress?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
 
     private static bool IsLate(PartitionLag lag) => lag.WaitingMs >= LateMsMin + (2L * (lag.Progress?.IntervalMs ?? 0));
 
@@ -187,13 +186,13 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var isOutOfRange = lag.Committed < lag.Range.Start || lag.Committed > lag.Range.End;
 
-        return isOutOfRange || IsLate(lag) || HasStoodStillTooLong(lag);
+        return isOutOfRange || IsLate(lag) || HasWaitedTooLong(lag);
     }
 
     /// <summary>
     /// Whether the log start offset has passed the group, so that records were deleted before it read them.
     /// </summary>
-    private bool IsOvertaken(PartitionLag lag)
+    private bool IsBelowLogStart(PartitionLag lag)
     {
         // A transactional topic ends with a marker, which a consumer need not commit before it expires.
         var isBelowStart = lag.Committed + 1 < lag.EarlierRange?.Start;
@@ -212,8 +211,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
 
     private static Subject RecordOf(PartitionLag lag) => Subject.Record(lag.Partition, NextOffset(lag));
 
-    private static string StuckAt(PartitionLag lag) =>
-        $"stuck for {Duration(StandstillMs(lag))} at offset {NextOffset(lag)} of {lag.Partition}";
+    private static string DescribeStuckOffset(PartitionLag lag) =>
+        $"stuck for {Duration(StuckForMs(lag))} at offset {NextOffset(lag)} of {lag.Partition}";
 
     private string SkipCommand(PartitionLag lag) =>
         cluster.Commands.ResetOffsets(
@@ -230,12 +229,12 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             Subjects = [Subject.Group(group.Id), .. Subject.TopicsOf(affected.Select(lag => lag.Partition))],
         };
 
-    private Finding OvertakenFinding(List<PartitionLag> overtaken)
+    private Finding BelowLogStartFinding(List<PartitionLag> overtaken)
     {
         var first = overtaken[0];
         var configs = cluster.ConfigsOf(first.Partition.Topic);
         var missed = overtaken.Sum(lag => lag.Range.Start - lag.Committed);
-        return OutOfRange(
+        return OutOfRangeFinding(
             "group-overtaken",
             $"has missed {Count(missed, "record")} of {first.Partition.Topic}, "
                 + "which were deleted before it committed them",
@@ -256,7 +255,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private Finding BeyondEndFinding(List<PartitionLag> ahead)
     {
         var first = ahead[0];
-        return OutOfRange(
+        return OutOfRangeFinding(
             "group-beyond-end",
             $"has committed offset {first.Committed} of {first.Partition}, beyond the log end offset {first.Range.End}",
             ahead
@@ -269,7 +268,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private Finding OutOfRange(string rule, string problem, List<PartitionLag> affected) =>
+    private Finding OutOfRangeFinding(string rule, string problem, List<PartitionLag> affected) =>
         Warning(rule, problem, affected) with
         {
             Effect = "Its consumers get OFFSET_OUT_OF_RANGE, and then fail or jump as auto.offset.reset says.",
@@ -294,7 +293,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         var offByOne = stuck.TrueForAll(lag => lag.Lag == 1)
             ? " A lag of 1 also remains if it commits the last processed offset instead of the next one."
             : "";
-        var finding = Warning("group-stuck", $"is {StuckAt(first)}", stuck);
+        var finding = Warning("group-stuck", $"is {DescribeStuckOffset(first)}", stuck);
         return finding with
         {
             Subjects = [.. finding.Subjects, RecordOf(first)],
@@ -323,7 +322,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         ) with
         {
             Effect =
-                $"Nothing has been processed for {Duration(StandstillMs(first))}, "
+                $"Nothing has been processed for {Duration(StuckForMs(first))}, "
                 + "and retention will delete the records unread.",
             Cause = group.Events is [.., var last]
                 ? $"Its last member, {ClientAt(last.ClientId, last.Host)}, left {Duration(last.AgoMs)} ago: "
@@ -375,7 +374,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         // The backlog must have built up over some time. Otherwise a short burst would count.
         var backlogMs = 1000 * readable / produced;
         return consumed > 0
-            && consumed < SlowShare * produced
+            && consumed < SlowRateFraction * produced
             && backlogMs >= LateMsMin + (lag.Progress?.IntervalMs ?? 0);
     }
 
@@ -391,6 +390,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         {
             var commitsRarely = progress.IntervalMs > lag.SampledMs;
             var isStillCommitting = progress.UnchangedMs < 2L * progress.IntervalMs;
+
+            // Step is the number of offsets by which the last commit advanced.
             if (commitsRarely && isStillCommitting)
                 return 1000.0 * progress.Step / progress.IntervalMs;
         }

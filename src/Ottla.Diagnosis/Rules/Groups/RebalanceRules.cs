@@ -14,7 +14,7 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// <remarks>
 /// Ottla's coordinators keep each group's recent membership events (joins, rejoins and departures), oldest first.
 /// Apache Kafka reports none. A loop is an event that keeps recurring, such as a member that joins and then times out.
-/// Each occurrence is a round, and the period is the average time between rounds.
+/// Its period is the average time between occurrences.
 /// </remarks>
 internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
@@ -24,18 +24,18 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     private const int LongRebalanceMs = 30_000;
 
     /// <summary>This many timeouts in a row are a loop.</summary>
-    private const int TimeoutRoundsMin = 3;
+    private const int TimeoutsForLoopMin = 3;
 
     /// <summary>
     /// People and scheduled jobs also stop consumers on purpose, so such a loop must be longer and faster.
     /// </summary>
-    private const int RestartRoundsMin = 5;
+    private const int RestartsForLoopMin = 5;
     private const int RestartPeriodMsMax = 45_000;
 
-    /// <summary>A loop has ended after this time or two of its periods without a new round.</summary>
+    /// <summary>A loop has ended after this time or two of its periods without a new occurrence.</summary>
     private const int QuietMsMin = 15_000;
 
-    private static readonly ErrorCode[] _clientErrors =
+    private static readonly ErrorCode[] _errorsCausedByRebalances =
     [
         ErrorCode.UnknownMemberId,
         ErrorCode.IllegalGeneration,
@@ -44,7 +44,10 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         ErrorCode.StaleMemberEpoch,
     ];
 
-    /// <summary>Without the coordinator's history, only a second look shows whether a rebalance lasts.</summary>
+    /// <summary>
+    /// Whether the group's state must be read again a few seconds later. Without the coordinator's history, only that
+    /// shows whether a rebalance lasts.
+    /// </summary>
     public bool NeedSecondSample => group.Events.Count == 0 && IsRebalancingIn(cluster.Offsets);
 
     public Finding? Find() => CheckDepartures() ?? CheckRejoinLoop() ?? CheckLongRebalance();
@@ -57,11 +60,13 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         departure.Change == MembershipChange.MissedRebalance
         || departure.Reason.Contains("poll", StringComparison.OrdinalIgnoreCase);
 
-    private static long PeriodMs(List<MemberEvent> rounds) => (rounds[0].AgoMs - rounds[^1].AgoMs) / (rounds.Count - 1);
+    private static long PeriodMs(List<MemberEvent> occurrences) =>
+        (occurrences[0].AgoMs - occurrences[^1].AgoMs) / (occurrences.Count - 1);
 
-    private static bool IsOngoing(List<MemberEvent> rounds) =>
-        rounds[^1].AgoMs <= Math.Max(QuietMsMin, 2 * PeriodMs(rounds));
+    private static bool IsOngoing(List<MemberEvent> occurrences) =>
+        occurrences[^1].AgoMs <= Math.Max(QuietMsMin, 2 * PeriodMs(occurrences));
 
+    /// <summary>Each reading of the offsets (a sample) also records the groups' states at that time.</summary>
     private bool IsRebalancingIn(OffsetSample? sample) =>
         sample?.Groups.GetValueOrDefault(group.Id)?.IsRebalancing == true;
 
@@ -101,7 +106,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         var timeouts = departures.FindAll(departure =>
             departure.Change == MembershipChange.SessionExpired || MissedPoll(departure)
         );
-        if (timeouts.Count < TimeoutRoundsMin || !IsOngoing(timeouts))
+        if (timeouts.Count < TimeoutsForLoopMin || !IsOngoing(timeouts))
             return null;
 
         if (MissedPoll(timeouts[^1]))
@@ -124,8 +129,8 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
 
     private Finding? CheckRestartLoop(List<MemberEvent> departures)
     {
-        List<MemberEvent> latest = [.. departures.TakeLast(RestartRoundsMin)];
-        if (latest.Count < RestartRoundsMin || PeriodMs(latest) > RestartPeriodMsMax || !IsOngoing(latest))
+        List<MemberEvent> latest = [.. departures.TakeLast(RestartsForLoopMin)];
+        if (latest.Count < RestartsForLoopMin || PeriodMs(latest) > RestartPeriodMsMax || !IsOngoing(latest))
             return null;
 
         if (latest[^1].Change == MembershipChange.Replaced)
@@ -155,7 +160,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
             .TakeWhile(change => change.Change == MembershipChange.Rejoined)
             .Reverse()
             .ToList();
-        if (rejoins.Count < RestartRoundsMin || !IsOngoing(rejoins))
+        if (rejoins.Count < RestartsForLoopMin || !IsOngoing(rejoins))
             return null;
 
         return LoopFinding(
@@ -166,23 +171,27 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         );
     }
 
-    private Finding LoopFinding(string rule, List<MemberEvent> rounds, string action, string remedy)
+    private Finding LoopFinding(string rule, List<MemberEvent> occurrences, string action, string remedy)
     {
         var clients = NameList.Of(
-            rounds.AsEnumerable().Reverse().Select(round => ClientAt(round.ClientId, round.Host)).Distinct()
+            occurrences
+                .AsEnumerable()
+                .Reverse()
+                .Select(occurrence => ClientAt(occurrence.ClientId, occurrence.Host))
+                .Distinct()
         );
         return new Finding(
             Severity.Warning,
             rule,
-            $"group {group.Id} keeps rebalancing: {clients} has {action} {rounds.Count} times in "
-                + $"{Duration(rounds[0].AgoMs)}"
+            $"group {group.Id} keeps rebalancing: {clients} has {action} {occurrences.Count} times in "
+                + $"{Duration(occurrences[0].AgoMs)}"
         )
         {
             Subjects = [Subject.Group(group.Id)],
             Effect = "Each rebalance interrupts the consumers, and uncommitted records are processed again.",
-            Cause = $"The last reason was: {rounds[^1].Reason}.",
+            Cause = $"The last reason was: {occurrences[^1].Reason}.",
             Remedy = remedy,
-            Explains = _clientErrors,
+            Explains = _errorsCausedByRebalances,
         };
     }
 
@@ -206,7 +215,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
                     ? "This is normal during a deployment. "
                         + "If it lasts, the coordinator's log names the member and its reason."
                     : "Restart that consumer. Otherwise the group waits for its max.poll.interval.ms.",
-            Explains = _clientErrors,
+            Explains = _errorsCausedByRebalances,
         };
     }
 
