@@ -24,8 +24,8 @@ internal sealed class AclIndex
 {
     private const string AnyUser = "User:*";
 
-    private readonly SharedTable<string, Resource> _literal = new(StringComparer.Ordinal);
-    private readonly SharedTable<string, Resource> _prefixed = new(StringComparer.Ordinal);
+    private readonly SharedTable<string, Resource> _literalResources = new(StringComparer.Ordinal);
+    private readonly SharedTable<string, Resource> _prefixedResources = new(StringComparer.Ordinal);
 
     /// <summary>Readers take no lock, so the arrays in this table are replaced and never changed.</summary>
     private readonly SharedTable<Key, AclRule[]> _rules = new();
@@ -79,15 +79,19 @@ internal sealed class AclIndex
     public AclMatches Find(Requester requester, Operation operation, string name)
     {
         var matches = default(AclMatches);
-        if (_literal.TryGetValue(name, out var resource))
+        if (_literalResources.TryGetValue(name, out var resource))
             CollectForResource(resource, requester, operation, ref matches);
-        if (_literal.TryGetValue(AclRule.Wildcard, out resource))
+        if (_literalResources.TryGetValue(AclRule.Wildcard, out resource))
             CollectForResource(resource, requester, operation, ref matches);
         foreach (var length in _prefixLengths)
         {
             if (length > name.Length)
                 break;
-            if (_prefixed.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name.AsSpan(0, length), out resource))
+            if (
+                _prefixedResources
+                    .GetAlternateLookup<ReadOnlySpan<char>>()
+                    .TryGetValue(name.AsSpan(0, length), out resource)
+            )
                 CollectForResource(resource, requester, operation, ref matches);
         }
 
@@ -114,7 +118,8 @@ internal sealed class AclIndex
             return;
         foreach (var rule in rules)
         {
-            if (!rule.Decides(operation))
+            var appliesToOperation = rule.Decides(operation);
+            if (!appliesToOperation)
                 continue;
             if (rule.Effect == Effect.Deny)
                 matches.Deny ??= rule;
@@ -124,7 +129,7 @@ internal sealed class AclIndex
     }
 
     private SharedTable<string, Resource> TableOf(AclRule rule) =>
-        rule.Pattern == PatternType.Prefixed ? _prefixed : _literal;
+        rule.Pattern == PatternType.Prefixed ? _prefixedResources : _literalResources;
 
     /// <summary>
     /// Counts a prefixed resource pattern that was added (1) or removed (-1), and rebuilds the sorted lengths if a

@@ -104,13 +104,13 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
             foreach (var rule in removed.Where(rule => rule.IsConcrete))
             {
                 _indexByResourceType[(int)rule.Type].Remove(rule);
-                CountTopicWrite(rule, -1);
+                TrackTopicWriteAcl(rule, -1);
             }
 
             foreach (var rule in added.Where(rule => rule.IsConcrete))
             {
                 _indexByResourceType[(int)rule.Type].Add(rule);
-                CountTopicWrite(rule, 1);
+                TrackTopicWriteAcl(rule, 1);
             }
 
             Interlocked.Increment(ref _version);
@@ -150,11 +150,11 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
         // names: a name that only wildcard ACLs cover, and a name covered by each of the requester's allow ACLs.
         lock (_gate)
             return MayWrite(UnusedSuffix)
-                || IsAllowedBy(requester.Principal)
-                || IsAllowedBy("User:*")
-                || requester.Groups.Any(IsAllowedBy);
+                || MayWriteTopicGrantedTo(requester.Principal)
+                || MayWriteTopicGrantedTo("User:*")
+                || requester.Groups.Any(MayWriteTopicGrantedTo);
 
-        bool IsAllowedBy(string principal) =>
+        bool MayWriteTopicGrantedTo(string principal) =>
             _topicWriteAclsByPrincipal.TryGetValue(principal, out var rules)
             && rules.Keys.Any(rule =>
                 MayWrite(rule.Pattern == PatternType.Prefixed ? rule.Name + UnusedSuffix : rule.Name)
@@ -166,7 +166,7 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
     /// <summary>
     /// Records an added (1) or removed (-1) ACL for MayWriteAnyTopic, if it allows writing to topics.
     /// </summary>
-    private void CountTopicWrite(AclRule rule, int change)
+    private void TrackTopicWriteAcl(AclRule rule, int change)
     {
         if (rule is not { Type: ResourceType.Topic, Effect: Effect.Allow } || !rule.Decides(Operation.Write))
             return;

@@ -44,9 +44,11 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
     private static JaasLogin Find(SecurityProperties properties, string mechanism, string[] sections)
     {
         var source = properties.PrefixedName(JaasConfigName);
-        var modules = properties.PrefixedText(JaasConfigName) is { } text
-            ? Parse(source, () => JaasParser.ParseModules(text))
-            : FromFile(properties, mechanism, sections, ref source);
+        List<JaasModule> modules;
+        if (properties.PrefixedText(JaasConfigName) is { } text)
+            modules = Parse(source, () => JaasParser.ParseModules(text));
+        else
+            (modules, source) = ReadSectionFromFile(properties, mechanism, sections);
         foreach (var module in modules)
             CheckAllowed(module.ClassName, source, properties.Environment);
 
@@ -57,42 +59,39 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
             "GSSAPI" => JaasModule.Kerberos,
             _ => JaasModule.Scram,
         };
-        if (
-            moduleClass == JaasModule.Plain
-            && modules.FindAll(module => module.ClassName == moduleClass) is { Count: > 1 } plainModules
-        )
+        var matchingModules = modules.FindAll(module => module.ClassName == moduleClass);
+        if (moduleClass == JaasModule.Plain && matchingModules.Count > 1)
         {
             // Merge the PLAIN modules. As in Kafka, a user that several of them define is taken from the first.
-            var options = plainModules.SelectMany(module => module.Options).DistinctBy(option => option.Key);
+            var options = matchingModules.SelectMany(module => module.Options).DistinctBy(option => option.Key);
             return new JaasLogin(new JaasModule(moduleClass, options.ToDictionary()), source);
         }
 
-        var found = modules.Find(module => module.ClassName == moduleClass);
+        var found = matchingModules.FirstOrDefault();
         // A PLAIN module is accepted for SCRAM, and the reverse, because both have the same options. Kafka also accepts
         // any module for SCRAM, since SCRAM users are stored in the metadata.
         var isPasswordModule = moduleClass is JaasModule.Plain or JaasModule.Scram;
         if (found is null && isPasswordModule)
             found = modules.Find(module => module.ClassName is JaasModule.Plain or JaasModule.Scram);
-        return new(
-            found
-                ?? throw new SecurityConfigException(
-                    source,
-                    $"the mechanism {mechanism} needs the login module {moduleClass}"
-                ),
-            source
-        );
+        if (found is null)
+            throw new SecurityConfigException(
+                source,
+                $"the mechanism {mechanism} needs the login module {moduleClass}"
+            );
+
+        return new JaasLogin(found, source);
     }
 
     /// <summary>
-    /// Reads the first of the sections that the JAAS file has, and sets <paramref name="source"/> to its location.
+    /// Reads the first of the sections that the JAAS file has. Returns its modules, and its location for messages.
     /// </summary>
-    private static List<JaasModule> FromFile(
+    private static (List<JaasModule> Modules, string Source) ReadSectionFromFile(
         SecurityProperties properties,
         string mechanism,
-        string[] sections,
-        ref string source
+        string[] sections
     )
     {
+        var unsetProperty = properties.PrefixedName(JaasConfigName);
         var environment = properties.Environment;
         var missingMessageStart =
             $"the mechanism {mechanism} has no JAAS configuration. Set this property, or define the section {sections[^1]} in ";
@@ -101,7 +100,7 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
         var path = environment.SystemProperties.GetValueOrDefault(SystemProperties.JaasFile)?.TrimStart('=');
         if (string.IsNullOrEmpty(path))
             throw new SecurityConfigException(
-                source,
+                unsetProperty,
                 $"{missingMessageStart}a file named by {SystemProperties.Variable}=-D{SystemProperties.JaasFile}=FILE"
             );
         if (path.StartsWith("file:", StringComparison.Ordinal) && Uri.TryCreate(path, UriKind.Absolute, out var url))
@@ -111,12 +110,9 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
         var bytes = new SecurityProperties(_ => path, environment).ReadFile(SystemProperties.JaasFile);
         var file = Parse(path, () => JaasParser.ParseFile(TextDecoder.Decode(bytes)));
         var section = Array.Find(sections, file.ContainsKey)
-            ?? throw new SecurityConfigException(source, missingMessageStart + path);
-        source = $"{section} in {path}";
-
-        // A lambda cannot capture a ref parameter.
-        var sectionSource = source;
-        return file[section].ConvertAll(WithExpandedOptions);
+            ?? throw new SecurityConfigException(unsetProperty, missingMessageStart + path);
+        var sectionSource = $"{section} in {path}";
+        return (file[section].ConvertAll(WithExpandedOptions), sectionSource);
 
         JaasModule WithExpandedOptions(JaasModule module)
         {

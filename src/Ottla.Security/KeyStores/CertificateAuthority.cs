@@ -103,6 +103,8 @@ public sealed class CertificateAuthority : IDisposable
         var builder = new CertificateRevocationListBuilder();
         foreach (var id in revoked.Where(HasIssued).Distinct())
             builder.AddEntry(id.Serial.ToByteArray(isBigEndian: true), now);
+
+        // The time serves as the CRL number, which must increase with each list.
         var list = builder.Build(
             _root,
             _environment.UnixMs,

@@ -120,7 +120,8 @@ internal ref struct JksReader(ReadOnlySpan<byte> file)
         if (tag != PrivateKeyTag)
             throw Damaged();
 
-        var entry = new JksEntry(Take(ReadInt32()).ToArray(), []);
+        var keyLength = ReadInt32();
+        var entry = new JksEntry(ProtectedKey: Take(keyLength).ToArray(), Certificates: []);
         for (var count = ReadInt32(); count > 0; count--)
             entry.Certificates.Add(ReadCertificate(version));
         return entry;

@@ -36,7 +36,7 @@ internal static class KeyStoreLoader
             );
         if (key is not null)
         {
-            RefuseBoth(properties, InlineKey, KeyStoreLocation);
+            ThrowIfFileIsAlsoSet(properties, InlineKey, KeyStoreLocation);
             var certificates = LoadForProperty(properties, InlineChain, () => Certificates(PemReader.Read(chain!)));
             return LoadForProperty(properties, InlineKey, () =>
                 AttachKey(PrivateKeys.SingleKeyBlock(PemReader.Read(key)), keyPassword, certificates)
@@ -46,7 +46,7 @@ internal static class KeyStoreLoader
         if (properties.Text(KeyStoreLocation) is null)
             return [];
         var file = properties.ReadFile(KeyStoreLocation);
-        return LoadForProperty(properties, KeyStoreLocation, () => KeyEntries(file, password, keyPassword));
+        return LoadForProperty(properties, KeyStoreLocation, () => ReadKeyEntries(file, password, keyPassword));
     }
 
     /// <summary>
@@ -58,7 +58,7 @@ internal static class KeyStoreLoader
         CheckType(properties, "ssl.truststore.type");
         if (properties.Text(InlineTrusted) is { } text)
         {
-            RefuseBoth(properties, InlineTrusted, TrustStoreLocation);
+            ThrowIfFileIsAlsoSet(properties, InlineTrusted, TrustStoreLocation);
             return LoadForProperty(properties, InlineTrusted, () => Certificates(PemReader.Read(text)));
         }
 
@@ -82,11 +82,11 @@ internal static class KeyStoreLoader
     {
         var file = properties.ReadFile(locationProperty);
         return LoadForProperty(properties, locationProperty, () =>
-            TrustedEntries(file, properties.Text(passwordProperty))
+            ReadTrustedEntries(file, properties.Text(passwordProperty))
         );
     }
 
-    private static List<X509Certificate2> KeyEntries(byte[] file, string? password, string? keyPassword)
+    private static List<X509Certificate2> ReadKeyEntries(byte[] file, string? password, string? keyPassword)
     {
         if (JksReader.IsJks(file))
         {
@@ -96,12 +96,12 @@ internal static class KeyStoreLoader
             var secret = keyPassword ?? password ?? throw new KeyStoreException("ssl.keystore.password is not set");
             return
             [
-                .. ChainOf(entries[0], secret),
+                .. DecryptKeyWithChain(entries[0], secret),
                 .. entries.Skip(1).SelectMany(entry => LoadAdditionalKey(entry, secret)),
             ];
         }
 
-        if (PemBlocks(file) is { } blocks)
+        if (ReadPemUnlessPkcs12(file) is { } blocks)
             return AttachKey(PrivateKeys.SingleKeyBlock(blocks), keyPassword, Certificates(blocks));
         var all = Pkcs12Reader.Read(file, password ?? keyPassword);
         var mainCertificate = all.Find(certificate => certificate.HasPrivateKey) ?? throw NoKey();
@@ -110,7 +110,7 @@ internal static class KeyStoreLoader
         static KeyStoreException NoKey() => new("it contains no private key; it may be a trust store");
     }
 
-    private static List<X509Certificate2> ChainOf(JksEntry entry, string password)
+    private static List<X509Certificate2> DecryptKeyWithChain(JksEntry entry, string password)
     {
         var key = new PemBlock(PrivateKeys.Pkcs8Label, JksReader.DecryptKey(entry.ProtectedKey!, password));
         return AttachKey(key, null, entry.Certificates.ConvertAll(X509CertificateLoader.LoadCertificate));
@@ -124,7 +124,7 @@ internal static class KeyStoreLoader
     {
         try
         {
-            return ChainOf(entry, password)[..1];
+            return DecryptKeyWithChain(entry, password)[..1];
         }
         catch (Exception unusable) when (unusable is KeyStoreException or CryptographicException)
         {
@@ -132,7 +132,7 @@ internal static class KeyStoreLoader
         }
     }
 
-    private static List<X509Certificate2> TrustedEntries(byte[] file, string? password)
+    private static List<X509Certificate2> ReadTrustedEntries(byte[] file, string? password)
     {
         List<X509Certificate2> certificates;
         if (JksReader.IsJks(file))
@@ -143,7 +143,7 @@ internal static class KeyStoreLoader
         }
         else
         {
-            certificates = PemBlocks(file) is { } blocks
+            certificates = ReadPemUnlessPkcs12(file) is { } blocks
                 ? Certificates(blocks)
                 : Pkcs12Reader.ReadTrusted(file, password);
         }
@@ -180,7 +180,7 @@ internal static class KeyStoreLoader
     /// Parses the file as PEM, or returns null if it is PKCS12. PKCS12 starts with an ASN.1 sequence tag (0x30) and a
     /// length byte with its high bit set.
     /// </summary>
-    private static List<PemBlock>? PemBlocks(byte[] file)
+    private static List<PemBlock>? ReadPemUnlessPkcs12(byte[] file)
     {
         if (file is [0x30, >= 0x80, ..])
             return null;
@@ -213,7 +213,7 @@ internal static class KeyStoreLoader
             throw properties.Invalid(name, $"{type} is not supported; use PEM, PKCS12 or JKS");
     }
 
-    private static void RefuseBoth(SecurityProperties properties, string inline, string location)
+    private static void ThrowIfFileIsAlsoSet(SecurityProperties properties, string inline, string location)
     {
         if (properties.Text(location) is not null)
             throw properties.Invalid(inline, $"it cannot be set together with {properties.NameOf(location)}");

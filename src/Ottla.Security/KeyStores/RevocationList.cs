@@ -38,15 +38,18 @@ internal sealed record RevocationList(string Issuer, DateTimeOffset? NextUpdate,
     /// Returns the certificates that any of the lists revokes, except suspended ones that a later list has reinstated.
     /// Other revocations are permanent.
     /// </summary>
-    public static HashSet<CertificateId> Combine(List<RevocationList> lists) =>
-        [
-            .. from list in lists
-            from id in list.Revoked
-            let isHoldReleased = list.OnHold.Contains(id)
-                && lists.Exists(later => later.IssuedAt > list.IssuedAt && later.ReleasedFromHold.Contains(id))
-            where !isHoldReleased
-            select id,
-        ];
+    public static HashSet<CertificateId> Combine(List<RevocationList> lists)
+    {
+        HashSet<CertificateId> revoked = [];
+        foreach (var list in lists)
+            revoked.UnionWith(list.Revoked.Where(id => !IsReinstatedLater(list, id)));
+
+        return revoked;
+
+        bool IsReinstatedLater(RevocationList listing, CertificateId id) =>
+            listing.OnHold.Contains(id)
+            && lists.Exists(later => later.IssuedAt > listing.IssuedAt && later.ReleasedFromHold.Contains(id));
+    }
 
     /// <summary>Reads one or more lists in PEM or DER.</summary>
     /// <exception cref="KeyStoreException">The file has none, or one is invalid.</exception>

@@ -45,12 +45,12 @@ internal sealed class AccessTokens
     /// <summary>
     /// Whether the tokens come from the application's callback rather than from the configured endpoint.
     /// </summary>
-    private readonly bool _isCallback;
+    private readonly bool _usesApplicationCallback;
     private readonly Lock _gate = new();
-    private Task<AccessToken>? _renewal;
+    private Task<AccessToken>? _latestRenewal;
 
     /// <summary>The latest token; null until a request has succeeded.</summary>
-    private volatile AccessToken? _current;
+    private volatile AccessToken? _currentToken;
 
     /// <summary>Null unless <see cref="RenewInBackground"/> was called.</summary>
     private volatile ITimer? _renewalTimer;
@@ -102,7 +102,7 @@ internal sealed class AccessTokens
 
     /// <summary>Gets the tokens from the application, whose stated lifetime also applies to a JWT.</summary>
     public AccessTokens(SecurityEnvironment environment, Func<Task<(string Token, double? LifetimeSeconds)>> request) =>
-        (_environment, _requestToken, _isCallback) = (environment, request, true);
+        (_environment, _requestToken, _usesApplicationCallback) = (environment, request, true);
 
     private bool RenewsInBackground => _renewalTimer is not null;
 
@@ -117,16 +117,16 @@ internal sealed class AccessTokens
         {
             // With background renewal, a token is used until it expires, so a provider that hangs does not delay a
             // login.
-            var usableUntilMs = RenewsInBackground ? _current?.ExpiresAtMs : _current?.RenewAtMs;
+            var usableUntilMs = RenewsInBackground ? _currentToken?.ExpiresAtMs : _currentToken?.RenewAtMs;
             // The comparison is false if there is no token yet.
             if (_environment.UnixMs < usableUntilMs)
-                return Task.FromResult(_current!);
+                return Task.FromResult(_currentToken!);
 
             // The logins of many connections must not add to the load of a provider that is failing.
-            var isBackingOff = _renewal is { IsFaulted: true } && _environment.UnixMs < _retryAtMs;
-            if (isBackingOff || _renewal is { IsCompleted: false })
-                return _renewal!;
-            return _renewal = Renew();
+            var isBackingOff = _latestRenewal is { IsFaulted: true } && _environment.UnixMs < _retryAtMs;
+            if (isBackingOff || _latestRenewal is { IsCompleted: false })
+                return _latestRenewal!;
+            return _latestRenewal = Renew();
         }
     }
 
@@ -150,9 +150,9 @@ internal sealed class AccessTokens
     /// </summary>
     public bool MayRecover(IOException failure)
     {
-        if (_isCallback)
+        if (_usesApplicationCallback)
             return RenewsInBackground;
-        var hasReceivedToken = _current is not null;
+        var hasReceivedToken = _currentToken is not null;
         var hasTimedOut = failure.InnerException is TimeoutException;
         return hasReceivedToken || (RenewsInBackground && hasTimedOut);
     }
@@ -162,15 +162,15 @@ internal sealed class AccessTokens
         lock (_gate)
         {
             // A login may have started a renewal just before the timer fired.
-            if (_renewal is { IsCompleted: false } || _environment.UnixMs < _current?.RenewAtMs)
+            if (_latestRenewal is { IsCompleted: false } || _environment.UnixMs < _currentToken?.RenewAtMs)
             {
                 ScheduleRenewal(TimeUntilRenewal());
                 return;
             }
 
             // The continuation observes a failure that no login waits for.
-            _renewal = Renew();
-            _ = _renewal.ContinueWith(static renewal => renewal.Exception, TaskScheduler.Default);
+            _latestRenewal = Renew();
+            _ = _latestRenewal.ContinueWith(static renewal => renewal.Exception, TaskScheduler.Default);
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed class AccessTokens
     /// </summary>
     private double StatedLifetimeMs(string token, double? lifetimeSeconds, long nowMs)
     {
-        if (!_isCallback && JwtText.ExpiryOf(token) is { } expirySeconds)
+        if (!_usesApplicationCallback && JwtText.ExpiryOf(token) is { } expirySeconds)
             return (expirySeconds * 1000) - nowMs;
 
         return (lifetimeSeconds ?? 0) * 1000;
@@ -188,7 +188,7 @@ internal sealed class AccessTokens
 
     private TimeSpan TimeUntilRenewal()
     {
-        var remainingMs = _current is { } token ? token.RenewAtMs - _environment.UnixMs : 0;
+        var remainingMs = _currentToken is { } token ? token.RenewAtMs - _environment.UnixMs : 0;
         return TimeSpan.FromMilliseconds(Math.Clamp(remainingMs, BackoffMin.TotalMilliseconds, int.MaxValue));
     }
 
@@ -210,7 +210,7 @@ internal sealed class AccessTokens
             var statedLifetimeMs = StatedLifetimeMs(value, lifetimeSeconds, now);
             var lifetimeMs = (long)Math.Clamp(statedLifetimeMs, 0, int.MaxValue);
             var token = new AccessToken(value, now + (long)(lifetimeMs * RenewalFraction), now + lifetimeMs);
-            _current = token;
+            _currentToken = token;
             _consecutiveFailures = 0;
             ScheduleRenewal(token.HasLifetime ? TimeUntilRenewal() : Timeout.InfiniteTimeSpan);
             return token;
@@ -224,7 +224,7 @@ internal sealed class AccessTokens
                 ScheduleRenewal(backoff);
             }
 
-            if (_current is { } old && _environment.UnixMs < old.ExpiresAtMs)
+            if (_currentToken is { } old && _environment.UnixMs < old.ExpiresAtMs)
                 return old;
             throw;
         }

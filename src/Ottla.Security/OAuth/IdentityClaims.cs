@@ -97,9 +97,11 @@ internal sealed class IdentityClaims
     /// </summary>
     public string? WhyIncomplete(JsonElement token, JsonElement userInfo)
     {
-        // Null also fails this check, because an invalid or omitted claim means that the user may have groups.
-        if (_groupsClaim is not null && !_groupsClaim.IsIn(token) && GroupsOf(userInfo) is not [])
-            return $"the user's {_groupsClaim.Name} are in UserInfo, but not in the token. Configure the provider to include that claim in the token";
+        // An invalid or omitted claim (null) also means that the user may have groups.
+        var tokenLacksGroups = _groupsClaim is not null && !_groupsClaim.IsIn(token);
+        var userInfoMayAddGroups = tokenLacksGroups && GroupsOf(userInfo)?.Count != 0;
+        if (userInfoMayAddGroups)
+            return $"the user's {_groupsClaim!.Name} are in UserInfo, but not in the token. Configure the provider to include that claim in the token";
 
         return WhyUnverified(token, userInfo);
     }
@@ -110,10 +112,10 @@ internal sealed class IdentityClaims
     /// </summary>
     private string? WhyUnverified(JsonElement token, JsonElement verificationClaims)
     {
-        if (
-            ContactClaimOf(token) is not { } contact
-            || !verificationClaims.TryGetProperty($"{contact}_verified", out var flag)
-        )
+        if (ContactClaimOf(token) is not { } contact)
+            return null;
+
+        if (!verificationClaims.TryGetProperty($"{contact}_verified", out var flag))
             return null;
         // Some providers send the flag as a string.
         return bool.TryParse(flag.ToString(), out var isVerified) && isVerified

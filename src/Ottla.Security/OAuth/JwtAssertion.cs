@@ -26,12 +26,12 @@ internal sealed class JwtAssertion
     {
         if (properties.Text(AssertionFileProperty) is null && properties.Text(KeyFileProperty) is null)
             return null;
-        foreach (
-            var name in new[] { AssertionFileProperty, KeyFileProperty, TemplateFileProperty }.Where(name =>
-                properties.Text(name) is not null
-            )
-        )
-            OAuthEndpoint.RequireAllowed(properties, name, SystemProperties.AllowedFiles);
+        string[] fileProperties = [AssertionFileProperty, KeyFileProperty, TemplateFileProperty];
+        foreach (var name in fileProperties)
+        {
+            if (properties.Text(name) is not null)
+                OAuthEndpoint.RequireAllowed(properties, name, SystemProperties.AllowedFiles);
+        }
         var assertion = new JwtAssertion(properties);
         try
         {
@@ -55,10 +55,7 @@ internal sealed class JwtAssertion
         if (_properties.Text(AssertionFileProperty) is not null)
             return ReadFileOfProperty(AssertionFileProperty);
         using var key = ImportKey();
-        var template = _properties.Text(TemplateFileProperty) is null
-            ? []
-            : JwtText.ParseObject(ReadFileOfProperty(TemplateFileProperty))
-                ?? throw new IOException($"{_properties[TemplateFileProperty]} is not a JSON object");
+        var template = ReadTemplate();
         var header = template["header"]?.DeepClone() as JsonObject ?? [];
         header["alg"] = key is RSA ? "RS256" : "ES256";
         header["typ"] = "JWT";
@@ -68,6 +65,16 @@ internal sealed class JwtAssertion
                 ? rsa.SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
                 : ((ECDsa)key).SignData(data, HashAlgorithmName.SHA256)
         );
+    }
+
+    /// <summary>The optional template file has further fields for the assertion's header and payload.</summary>
+    private JsonObject ReadTemplate()
+    {
+        if (_properties.Text(TemplateFileProperty) is null)
+            return [];
+
+        return JwtText.ParseObject(ReadFileOfProperty(TemplateFileProperty))
+            ?? throw new IOException($"{_properties[TemplateFileProperty]} is not a JSON object");
     }
 
     private JsonObject AddClaims(JsonObject claims)

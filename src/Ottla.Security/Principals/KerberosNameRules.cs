@@ -8,6 +8,11 @@ namespace Ottla.Security.Principals;
 /// Maps Kerberos principals to user names by `sasl.kerberos.principal.to.local.rules`. Each rule is `DEFAULT` or
 /// `RULE:[n:format](pattern)s/from/to/[g]/[L|U]`, and the first that matches wins.
 /// </summary>
+/// <remarks>
+/// For example, `RULE:[2:$1@$0](.*@EXAMPLE.COM)s/@.*//L` applies to principals with 2 components. It formats
+/// `App/host1@EXAMPLE.COM` as `App@EXAMPLE.COM`, which matches the pattern. The substitution leaves `App`, and `L`
+/// makes that `app`.
+/// </remarks>
 public sealed class KerberosNameRules
 {
     public const string Name = "sasl.kerberos.principal.to.local.rules";
@@ -33,7 +38,11 @@ public sealed class KerberosNameRules
     /// </summary>
     public string? Map(string principal)
     {
-        if (principal.Split('@') is not [var name, var realm] || name.Split('/') is not { Length: <= 2 } components)
+        if (principal.Split('@') is not [var name, var realm])
+            return null;
+
+        var components = name.Split('/');
+        if (components.Length > 2)
             return null;
         try
         {

@@ -18,8 +18,8 @@ public sealed class SslPrincipalRules
     /// <exception cref="FormatException">A rule is invalid.</exception>
     public SslPrincipalRules(string text, PatternTranslator translate)
     {
-        var rest = text.AsSpan();
-        while (!(rest = rest.TrimStart(", \t\r\n")).IsEmpty)
+        const string separators = ", \t\r\n";
+        for (var rest = text.AsSpan().TrimStart(separators); !rest.IsEmpty; rest = rest.TrimStart(separators))
         {
             if (rest.StartsWith(Default))
             {

@@ -22,7 +22,7 @@ internal sealed class ScramClient(
     /// Caches the keys derived from the password. All brokers have the same salt for a user, so the slow derivation
     /// runs only once.
     /// </summary>
-    private volatile Derived? _derived;
+    private volatile DerivedKeys? _cachedKeys;
 
     public string Mechanism => hash.Mechanism;
 
@@ -37,7 +37,7 @@ internal sealed class ScramClient(
 
         // Prove knowledge of the password. The transcript is the RFC's AuthMessage, and the proof is the client key
         // XORed with a signature of it.
-        var (keys, clientKey) = Derive(salt, iterations);
+        var (keys, clientKey) = GetOrDeriveKeys(salt, iterations);
         var finalWithoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Gs2Header.Empty))},r={fullNonce}";
         var transcript = Encoding.UTF8.GetBytes($"{clientFirstBare},{challenge},{finalWithoutProof}");
         var proof = Convert.ToBase64String(hash.Mask(clientKey, keys, transcript));
@@ -80,13 +80,13 @@ internal sealed class ScramClient(
         return (fullNonce, Convert.FromBase64String(salt), iterations);
     }
 
-    private Derived Derive(byte[] salt, int iterations)
+    private DerivedKeys GetOrDeriveKeys(byte[] salt, int iterations)
     {
-        if (_derived is { } known && known.Keys.Iterations == iterations && known.Keys.Salt.Span.SequenceEqual(salt))
+        if (_cachedKeys is { } known && known.Keys.Iterations == iterations && known.Keys.Salt.Span.SequenceEqual(salt))
             return known;
         var salted = hash.SaltPassword(password, salt, iterations);
-        return _derived = new(hash.KeysOf(salted, salt, iterations), hash.ClientKey(salted));
+        return _cachedKeys = new(hash.KeysOf(salted, salt, iterations), hash.ClientKey(salted));
     }
 
-    private sealed record Derived(ScramKeySet Keys, byte[] ClientKey);
+    private sealed record DerivedKeys(ScramKeySet Keys, byte[] ClientKey);
 }

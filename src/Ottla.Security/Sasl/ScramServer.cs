@@ -54,10 +54,13 @@ internal sealed class ScramServer(
         if (Gs2Header.Parse(message) is not { } header)
             throw Failure("malformed first message");
         var clientFirstBare = message[header.Length..];
-        // The rest is `n=user,r=nonce[,extensions]`. Each variable keeps its two-character prefix.
-        if (clientFirstBare.Split(',') is not [['n', '=', _, ..] name, ['r', '=', _, ..] nonce, .. var extensions])
+        // The rest is `n=user,r=nonce[,extensions]`. The name and the nonce must not be empty.
+        if (
+            clientFirstBare.Split(',')
+            is not [['n', '=', _, ..] nameField, ['r', '=', _, ..] nonceField, .. var extensions]
+        )
             throw Failure("malformed first message");
-        _user = Gs2Header.DecodeName(name[2..]);
+        _user = Gs2Header.DecodeName(FieldValue(nameField));
         if (_user is null)
             throw Failure("malformed first message");
         if (header.AuthorizationId is { } other && other != _user)
@@ -66,11 +69,12 @@ internal sealed class ScramServer(
         var isToken = extensions.Contains("tokenauth=true", StringComparer.OrdinalIgnoreCase);
         var account = await accounts.Find(hash, _user, isToken).ConfigureAwait(false);
         var keys = account?.Keys ?? DecoyKeys(_user);
-        var fullNonce = nonce[2..] + Convert.ToHexStringLower(environment.RandomBytes(NonceBytes));
+        var clientNonce = FieldValue(nonceField);
+        var fullNonce = clientNonce + Convert.ToHexStringLower(environment.RandomBytes(NonceBytes));
         var challenge = $"r={fullNonce},s={Convert.ToBase64String(keys.Salt.Span)},i={keys.Iterations}";
         _firstRound = new(
             Header: message[..header.Length],
-            ClientNonce: nonce[2..],
+            ClientNonce: clientNonce,
             Nonce: fullNonce,
             Transcript: $"{clientFirstBare},{challenge},",
             keys,
@@ -84,23 +88,24 @@ internal sealed class ScramServer(
         // The message is `c=Base64 of the GS2 header,r=nonce[,extensions],p=proof`.
         var proofAt = message.LastIndexOf(ProofField, StringComparison.Ordinal);
         var encodedProof = proofAt < 0 ? "" : message[(proofAt + ProofField.Length)..];
-        if (
-            !Base64.IsValid(encodedProof, out var proofLength)
-            || proofLength != hash.Bytes
-            || message[..proofAt].Split(',') is not [['c', '=', ..] binding, ['r', '=', ..] nonce, ..]
-        )
+        if (!Base64.IsValid(encodedProof, out var proofLength) || proofLength != hash.Bytes)
             throw Failure("malformed final message");
-        if (binding[2..] != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
+
+        var finalWithoutProof = message[..proofAt];
+        if (finalWithoutProof.Split(',') is not [['c', '=', ..] bindingField, ['r', '=', ..] nonceField, ..])
+            throw Failure("malformed final message");
+        if (FieldValue(bindingField) != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
             throw Failure("the final message has another GS2 header");
 
         // librdkafka before 2.6.1 repeats its client nonce in front of the full nonce, so that form is accepted too.
         // Both forms contain the server's part, which must be verified (CVE-2024-56128).
-        if (nonce[2..] != first.Nonce && nonce[2..] != first.ClientNonce + first.Nonce)
+        var nonce = FieldValue(nonceField);
+        if (nonce != first.Nonce && nonce != first.ClientNonce + first.Nonce)
             throw Failure("the final message has another nonce");
 
         // The transcript is the RFC's AuthMessage. The proof is the client key XORed with a signature of the
         // transcript, so Mask recovers the key by applying the same XOR. The key's hash must equal the stored key.
-        var transcript = Encoding.UTF8.GetBytes(first.Transcript + message[..proofAt]);
+        var transcript = Encoding.UTF8.GetBytes(first.Transcript + finalWithoutProof);
         var clientKey = hash.Mask(Convert.FromBase64String(encodedProof), first.Keys, transcript);
         // The proof is also checked for an unknown user, so that both failures do the same work.
         var isProven = CryptographicOperations.FixedTimeEquals(hash.Hash(clientKey), first.Keys.StoredKey.Span);
@@ -111,6 +116,9 @@ internal sealed class ScramServer(
         var signature = Convert.ToBase64String(hash.Hmac(first.Keys.ServerKey.Span, transcript));
         return new(Encoding.UTF8.GetBytes($"v={signature}"), account.Principal, account.ExpiresAtMs);
     }
+
+    /// <summary>Removes the one-letter name and the equals sign from a field such as `n=alice`.</summary>
+    private static string FieldValue(string nameAndValue) => nameAndValue[2..];
 
     private ScramKeySet DecoyKeys(string user) =>
         new(

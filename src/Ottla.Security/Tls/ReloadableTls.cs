@@ -13,7 +13,7 @@ public sealed class ReloadableTls
 {
     private readonly Lock _gate = new();
     private readonly bool _isServer;
-    private readonly StoreFileChanges _fileChanges;
+    private readonly StoreFileChanges _fileWatcher;
     private volatile TlsContext _current;
 
     /// <param name="properties">The `ssl.*` properties.</param>
@@ -22,7 +22,7 @@ public sealed class ReloadableTls
     public ReloadableTls(SecurityProperties properties, bool isServer = true)
     {
         _isServer = isServer;
-        _fileChanges = new(properties);
+        _fileWatcher = new(properties);
         _current = Load(properties);
         if (isServer)
             RequireHandshake(_current);
@@ -57,7 +57,7 @@ public sealed class ReloadableTls
         {
             var files = StoreFileChanges.ReadFiles(properties);
             _current = LoadAndTest(properties);
-            _fileChanges.MarkLoaded(files);
+            _fileWatcher.MarkLoaded(files);
         }
     }
 
@@ -76,7 +76,7 @@ public sealed class ReloadableTls
     {
         lock (_gate)
         {
-            if (!_fileChanges.TryTakeStableChange(_current.Properties))
+            if (!_fileWatcher.TryTakeStableChange(_current.Properties))
                 return false;
             _current = Validate(_current.Properties);
             return true;
@@ -159,7 +159,7 @@ public sealed class ReloadableTls
     private TlsContext LoadAndTest(SecurityProperties properties)
     {
         var next = Load(properties);
-        if (next.Certificate is not { } newCertificate || HandshakeFailureOf(next) is not { } failure)
+        if (next.Certificate is not { } newCertificate || TestNewStores(next) is not { } failure)
             return next;
         ScheduleRetryIfNotValidYet(newCertificate, properties);
 
@@ -180,14 +180,14 @@ public sealed class ReloadableTls
         {
             var isNotValidYet = validFrom > properties.Environment.Time.GetUtcNow();
             if (isNotValidYet)
-                _fileChanges.RetryAt(validFrom);
+                _fileWatcher.RetryAt(validFrom);
         }
     }
 
     /// <summary>
     /// Tests new stores with in-memory handshakes. Returns the failure, or null if the stores can be used.
     /// </summary>
-    private TlsException? HandshakeFailureOf(TlsContext next)
+    private TlsException? TestNewStores(TlsContext next)
     {
         // Test node-to-node handshakes with the new stores only if the current stores pass that test, or fail it only
         // because of expiry. If this node does not trust its own certificate, a handshake with itself cannot predict
@@ -200,14 +200,14 @@ public sealed class ReloadableTls
                 return failureWithNewStores;
 
             // Nodes that still have an expired certificate cannot connect anyway.
-            return currentFailure is null ? FailureWithUnchangedNodes(next, auth) : null;
+            return currentFailure is null ? TestAgainstCurrentStores(next, auth) : null;
         }
 
-        return FailureWithTrustingClient(next);
+        return TestWithTrustingClient(next);
     }
 
     /// <summary>Tests only a handshake with a client that trusts the new certificate.</summary>
-    private TlsException? FailureWithTrustingClient(TlsContext next)
+    private TlsException? TestWithTrustingClient(TlsContext next)
     {
         var failure = TrialHandshake.Run(next.TrustingOwnChain(), next, ClientAuth.None);
 
@@ -219,7 +219,7 @@ public sealed class ReloadableTls
     /// Tests the new stores against the current ones in both directions, because other nodes keep the old stores during
     /// a rolling change.
     /// </summary>
-    private TlsException? FailureWithUnchangedNodes(TlsContext next, ClientAuth auth)
+    private TlsException? TestAgainstCurrentStores(TlsContext next, ClientAuth auth)
     {
         var failure = TrialHandshake.Run(next, _current, auth) ?? TrialHandshake.Run(_current, next, auth);
         return failure is null

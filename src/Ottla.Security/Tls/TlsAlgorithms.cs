@@ -18,13 +18,15 @@ internal sealed record TlsAlgorithms(SslProtocols Protocols, CipherSuitesPolicy?
     public static TlsAlgorithms Of(SecurityProperties properties)
     {
         var protocols = ProtocolsOf(properties);
+
+        // Java lists this signaling value (RFC 5746) among its cipher suites, but it selects no cipher.
         var names = properties.List(SuitesName).Where(name => name != "TLS_EMPTY_RENEGOTIATION_INFO_SCSV");
         var suites = names.Select(name => SuiteOf(name, properties)).ToList();
         if (suites.Count == 0)
             return new TlsAlgorithms(protocols, Ciphers: null);
-        if (!suites.Exists(IsOfTls13))
+        if (!suites.Exists(IsTls13Suite))
             protocols &= SslProtocols.Tls12;
-        if (suites.TrueForAll(IsOfTls13))
+        if (suites.TrueForAll(IsTls13Suite))
             protocols &= SslProtocols.Tls13;
         if (protocols == SslProtocols.None)
             throw properties.Invalid(SuitesName, "no suite belongs to a version in ssl.enabled.protocols");
@@ -40,7 +42,7 @@ internal sealed record TlsAlgorithms(SslProtocols Protocols, CipherSuitesPolicy?
         }
     }
 
-    private static bool IsOfTls13(TlsCipherSuite suite) =>
+    private static bool IsTls13Suite(TlsCipherSuite suite) =>
         suite is >= TlsCipherSuite.TLS_AES_128_GCM_SHA256 and <= TlsCipherSuite.TLS_AES_128_CCM_8_SHA256;
 
     /// <summary>Java's names of the oldest suites begin with SSL_ instead of TLS_.</summary>

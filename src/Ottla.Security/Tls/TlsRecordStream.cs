@@ -24,7 +24,7 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     private readonly byte[] _idleInput = new byte[IdleInputBytes];
     private byte[]? _bulkInput;
     private Memory<byte> _unreadInput;
-    private bool _wasInputFull;
+    private bool _lastReceiveFilledBuffer;
     private byte[] _output = [];
     private int _outputBytes;
 
@@ -108,7 +108,7 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
         var receiveBuffer = NextInputBuffer();
         var count = await connection.Receive(receiveBuffer).ConfigureAwait(false);
         _unreadInput = receiveBuffer.AsMemory(0, count);
-        _wasInputFull = count == receiveBuffer.Length;
+        _lastReceiveFilledBuffer = count == receiveBuffer.Length;
         if (count > 0 && HandshakeWorkers is { } workers)
         {
             // The first byte of a TLS connection is the type of its first record, which must be a handshake or an
@@ -129,7 +129,7 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     /// </summary>
     private byte[] NextInputBuffer()
     {
-        if (_wasInputFull && HandshakeWorkers is null)
+        if (_lastReceiveFilledBuffer && HandshakeWorkers is null)
             return _bulkInput ??= ArrayPool<byte>.Shared.Rent(BulkInputBytes);
         if (_bulkInput is not null)
             ArrayPool<byte>.Shared.Return(_bulkInput);

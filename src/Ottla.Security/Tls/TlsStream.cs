@@ -14,8 +14,8 @@ namespace Ottla.Security.Tls;
 /// <summary>TLS on top of a connection, by the platform's SslStream. It owns the connection.</summary>
 /// <remarks>
 /// The handshake runs on <see cref="Settings.CryptoWorkers"/> and has no timeout: the owner enforces one with
-/// <see cref="Close"/>. Records are encrypted and decrypted on the calling thread. Every failure after the handshake is
-/// a <see cref="ConnectionLostException"/>.
+/// <see cref="Close"/>. TLS records are encrypted and decrypted on the calling thread. Every failure after the
+/// handshake is a <see cref="ConnectionLostException"/>.
 /// </remarks>
 public sealed class TlsStream : IByteStream
 {
@@ -34,7 +34,7 @@ public sealed class TlsStream : IByteStream
     private static readonly byte[] _notTlsAlert = [0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x50];
 
     private readonly IByteStream _connection;
-    private readonly TlsRecordStream _records;
+    private readonly TlsRecordStream _recordStream;
     private readonly SslStream _ssl;
 
     /// <summary>
@@ -47,8 +47,8 @@ public sealed class TlsStream : IByteStream
     public TlsStream(IByteStream connection)
     {
         _connection = connection;
-        _records = new(connection);
-        _ssl = new(_records);
+        _recordStream = new(connection);
+        _ssl = new(_recordStream);
     }
 
     /// <summary>The verified certificate of the peer; null if it presented none.</summary>
@@ -71,7 +71,7 @@ public sealed class TlsStream : IByteStream
     public long Moved => _connection.Moved;
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>
-    public bool HasReceived => _records.HasReceived;
+    public bool HasReceived => _recordStream.HasReceived;
 
     /// <exception cref="TlsException">The handshake failed.</exception>
     /// <exception cref="ConnectionLostException">The connection ended during the handshake.</exception>
@@ -87,7 +87,7 @@ public sealed class TlsStream : IByteStream
         // during the handshake, so that a rejected client receives a TLS alert. It is enabled once, just before the
         // server's first send.
         if (clientAuth != ClientAuth.None)
-            _records.BeforeHandshakeSend = EnableAlerts;
+            _recordStream.BeforeHandshakeSend = EnableAlerts;
         try
         {
             await Handshake(context, () => _ssl.AuthenticateAsServerAsync(options)).ConfigureAwait(false);
@@ -104,7 +104,7 @@ public sealed class TlsStream : IByteStream
 
         void EnableAlerts()
         {
-            _records.BeforeHandshakeSend = null;
+            _recordStream.BeforeHandshakeSend = null;
             alerts = OpenSslAlerts.TryEnable(_ssl, clientAuth == ClientAuth.Required, Verify);
         }
 
@@ -140,7 +140,7 @@ public sealed class TlsStream : IByteStream
             _revocation?.Check();
             return count;
         }
-        catch (Exception failure) when (IsTlsFailure(failure))
+        catch (Exception failure) when (ShouldReportAsConnectionLost(failure))
         {
             throw ToConnectionLost(failure);
         }
@@ -151,13 +151,13 @@ public sealed class TlsStream : IByteStream
         for (; bytes.Length > PlaintextBytesPerSend; bytes = bytes[PlaintextBytesPerSend..])
         {
             Encrypt(bytes.Span[..PlaintextBytesPerSend]);
-            await _records.Send().ConfigureAwait(false);
+            await _recordStream.Send().ConfigureAwait(false);
         }
 
         Encrypt(bytes.Span);
         // If more data follows, keep a small amount buffered, so that one system call sends both.
-        if (!more || _records.UnsentBytes >= PlaintextBytesPerSend)
-            await _records.Send().ConfigureAwait(false);
+        if (!more || _recordStream.UnsentBytes >= PlaintextBytesPerSend)
+            await _recordStream.Send().ConfigureAwait(false);
     }
 
     public async ValueTask SendFile(IStorageFile file, long position, int length)
@@ -166,7 +166,7 @@ public sealed class TlsStream : IByteStream
         {
             var count = Math.Min(length, PlaintextBytesPerSend);
             Encrypt(file, position, count);
-            await _records.Send().ConfigureAwait(false);
+            await _recordStream.Send().ConfigureAwait(false);
             position += count;
             length -= count;
         } while (length > 0);
@@ -179,16 +179,16 @@ public sealed class TlsStream : IByteStream
         _isDisposed = true;
         _connection.Dispose();
         _ssl.Dispose();
-        _records.Dispose();
+        _recordStream.Dispose();
     }
 
     private async Task Handshake(TlsContext context, Func<Task> run)
     {
-        _records.HandshakeWorkers = context.Properties.Environment.Workers;
+        _recordStream.HandshakeWorkers = context.Properties.Environment.Workers;
         try
         {
             await run().ConfigureAwait(false);
-            _records.HandshakeWorkers = null;
+            _recordStream.HandshakeWorkers = null;
         }
         catch (Exception failure)
             when (failure
@@ -203,7 +203,7 @@ public sealed class TlsStream : IByteStream
                 throw CertificateVerifier.NoCertificate();
             throw _rejection ?? new(TlsFailure.Negotiation, cause, failure);
         }
-        catch (Exception failure) when (failure is not TlsException && IsTlsFailure(failure))
+        catch (Exception failure) when (failure is not TlsException && ShouldReportAsConnectionLost(failure))
         {
             throw ToConnectionLost(failure);
         }
@@ -250,10 +250,10 @@ public sealed class TlsStream : IByteStream
         _revocation?.Check();
         try
         {
-            _records.Reserve(plaintext.Length + OverheadBytes);
+            _recordStream.Reserve(plaintext.Length + OverheadBytes);
             _ssl.Write(plaintext);
         }
-        catch (Exception failure) when (IsTlsFailure(failure))
+        catch (Exception failure) when (ShouldReportAsConnectionLost(failure))
         {
             throw ToConnectionLost(failure);
         }
@@ -263,7 +263,7 @@ public sealed class TlsStream : IByteStream
     /// Whether an exception from SslStream must be converted to a ConnectionLostException. After Dispose, an exception
     /// of any other type is converted.
     /// </summary>
-    private bool IsTlsFailure(Exception failure) =>
+    private bool ShouldReportAsConnectionLost(Exception failure) =>
         failure is not ConnectionLostException
         && (
             _isDisposed
